@@ -81,6 +81,7 @@ export class Ensemble {
     this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...options.config };
     this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...options.ensemble, members };
     const powerLosses: FactListener = {
+      hears: ["recovered"],
       ended: (host, power) => void (power && this.#lostPower.add(host)),
       fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
     };
@@ -195,6 +196,7 @@ const LOOKING: RoleSeen = { code: ROLE_CODES.looking, epoch: 0 };
 
 /** What each server said last that it is. */
 export class Roles implements FactListener {
+  readonly hears: readonly FactName[] = ["role"];
   readonly #roles: Map<string, RoleSeen> = new Map();
 
   of(host: string): RoleSeen {

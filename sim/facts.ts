@@ -34,6 +34,8 @@ export const SYNC_CODES = { diff: 13, trunc: 14, snap: 15 } as const;
 
 /** Told of every fact, at the very moment the protocol decided it. Must not change the world: it is inside a handler. */
 export interface FactListener {
+  /** The facts that it needs; all if absent. */
+  readonly hears?: readonly FactName[];
   /** `a` and `b` are the fact's arguments in order; 0 where there is none. */
   fact(host: string, name: FactName, a: number | bigint, b: number): void;
   log?(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void;
@@ -45,17 +47,39 @@ export interface FactListener {
   ended?(host: string, power: boolean, exit: Exit): void;
 }
 
+/** A simulation's listeners, sorted by what they listen to. Each list keeps the order in which they were added. */
+export class Listeners {
+  readonly all: FactListener[] = [];
+  readonly ofLogs: FactListener[] = [];
+  readonly ofDisks: FactListener[] = [];
+  readonly ofFact = Object.fromEntries(FACT_NAMES.map((name) => [name, [] as FactListener[]])) as Record<
+    FactName,
+    FactListener[]
+  >;
+
+  constructor(listeners: readonly FactListener[] = []) {
+    for (const listener of listeners) this.add(listener);
+  }
+
+  add(listener: FactListener): void {
+    this.all.push(listener);
+    if (listener.log !== undefined) this.ofLogs.push(listener);
+    if (listener.did !== undefined) this.ofDisks.push(listener);
+    for (const name of listener.hears ?? FACT_NAMES) this.ofFact[name].push(listener);
+  }
+}
+
 export class HostFacts implements Facts {
   readonly #host: string;
-  readonly #listeners: readonly FactListener[];
+  readonly #listeners: Listeners;
 
-  constructor(host: string, listeners: readonly FactListener[]) {
+  constructor(host: string, listeners: Listeners) {
     this.#host = host;
     this.#listeners = listeners;
   }
 
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: Readonly<Record<string, unknown>>): void {
-    for (const listener of this.#listeners) listener.log?.(this.#host, level, message, fields);
+    for (const listener of this.#listeners.ofLogs) listener.log!(this.#host, level, message, fields);
   }
   logged(zxid: number): void {
     this.#tell("logged", zxid, 0);
@@ -107,6 +131,6 @@ export class HostFacts implements Facts {
   }
 
   #tell(name: FactName, a: number | bigint, b: number): void {
-    for (const listener of this.#listeners) listener.fact(this.#host, name, a, b);
+    for (const listener of this.#listeners.ofFact[name]) listener.fact(this.#host, name, a, b);
   }
 }

@@ -90,6 +90,7 @@ export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
 type Sync = "begun" | "acknowledged";
 
 export class Marks implements FactListener {
+  readonly hears: readonly FactName[] = ["synced", "acknowledged", "committed", "established", "activated", "role"];
   readonly seen: Map<Mark, number> = new Map();
   readonly #syncs: Map<string, Sync> = new Map();
   #epochs = 0;
@@ -121,7 +122,8 @@ export class Marks implements FactListener {
     }
   }
 
-  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+  log(_host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+    if (level === "debug") return;
     const reason = fields?.["why"] ?? fields?.["reason"];
     for (const [part, mark] of SAID) {
       if (message.includes(part) || (typeof reason === "string" && reason.includes(part))) this.mark(mark);

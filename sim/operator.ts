@@ -21,6 +21,7 @@ const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
 
 export class Operator implements FactListener {
+  readonly hears: readonly FactName[] = ["recovered"];
   /** Servers that rightly refuse to start on corrupt files. */
   readonly refusing: Set<string> = new Set();
   readonly #rotten: Set<string> = new Set();

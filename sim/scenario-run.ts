@@ -52,6 +52,7 @@ import { runProbes } from "./probes/run-probes.ts";
 import { epochQuorums } from "./checkers/epoch-quorums.ts";
 import { featureSettings, withQuorumAuth } from "./features.ts";
 import { SnapshotPace } from "./checkers/snapshot-pace.ts";
+import { withTripwires } from "./tripwires.ts";
 
 export interface Violation {
   /** Of invariants.ts. */
@@ -108,10 +109,13 @@ interface Inside extends Actor {
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
-  if (scenario.standalone === true) return runStandalone(scenario, options);
-  const run = new ScenarioRun(scenario, options);
-  run.live();
-  return run.report();
+  // Once for the whole run, not for each of its many waits.
+  return withTripwires(() => {
+    if (scenario.standalone === true) return runStandalone(scenario, options);
+    const run = new ScenarioRun(scenario, options);
+    run.live();
+    return run.report();
+  });
 }
 
 class ScenarioRun {
@@ -527,6 +531,7 @@ class ScenarioRun {
 
 /** The epoch that each server has adopted. */
 class Epochs implements FactListener {
+  readonly hears: readonly FactName[] = ["adopted"];
   readonly #epochs: Map<string, number> = new Map();
   newest = 0;
   of(server: string): number {

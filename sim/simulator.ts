@@ -25,6 +25,7 @@ import type { Range } from "./range.ts";
 import type { Traced } from "./trace.ts";
 import { Trace } from "./trace.ts";
 import { withTripwires } from "./tripwires.ts";
+import { Listeners } from "./facts.ts";
 
 export interface SimulatorOptions {
   /** Any safe integer. There is no unseeded mode. */
@@ -73,9 +74,7 @@ export class Simulator implements Subject, FaultWorld {
   readonly network: Network;
   readonly #agenda: Agenda = new Agenda();
   readonly #prng: Prng;
-  readonly #listeners: FactListener[] = [];
-  /** Those of them that hear of disks. */
-  readonly #diskListeners: FactListener[] = [];
+  readonly #listeners: Listeners = new Listeners();
   readonly #onExit: ((host: SimHost, exit: Exit) => void) | undefined;
   readonly #hosts: Map<string, SimHost> = new Map();
   readonly #world: HostWorld;
@@ -126,8 +125,7 @@ export class Simulator implements Subject, FaultWorld {
 
   /** One more listener, from now on. */
   hear(listener: FactListener): void {
-    this.#listeners.push(listener);
-    if (listener.did !== undefined) this.#diskListeners.push(listener);
+    this.#listeners.add(listener);
   }
 
   addHost(options: HostOptions): SimHost {
@@ -223,12 +221,13 @@ export class Simulator implements Subject, FaultWorld {
     this.trace.text(fault.kind);
     if (this.trace.wordy) this.trace.detail(kind.tell(fault));
     this.trace.end();
-    for (const listener of this.#listeners) listener.struck?.(fault);
+    for (const listener of this.#listeners.all) listener.struck?.(fault);
     kind.strike(this, fault);
   }
 
   #passed(host: SimHost, event: Traced, request?: DiskRequest, outcome?: DiskOutcome): void {
-    if (request !== undefined) for (const listener of this.#diskListeners) listener.did!(host.name, request, outcome!);
+    if (request !== undefined)
+      for (const listener of this.#listeners.ofDisks) listener.did!(host.name, request, outcome!);
     for (const fault of this.#triggers.passed(host.name, event, request)) this.strike(fault);
   }
 }

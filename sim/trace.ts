@@ -40,6 +40,13 @@ export interface Recording {
 
 const HIGH_UNIT = 0x1_0000_0000;
 
+/** The frequent events first: a lookup by a varying key is slow. */
+function codeOf(what: Traced): number {
+  if (what === "received") return TRACED.received;
+  if (what === "disk did") return TRACED["disk did"];
+  return what === "deadline" ? TRACED.deadline : TRACED[what];
+}
+
 export class Trace {
   #low = 0x811c9dc5 | 0;
   #high = 0x1b873593 | 0;
@@ -76,7 +83,7 @@ export class Trace {
 
   begin(at: Micros, host: string, hostNumber: number, what: Traced, a: number, b: number): void {
     this.mix(at);
-    this.mix((TRACED[what] << 16) ^ (hostNumber << 8) ^ Math.floor(at / HIGH_UNIT));
+    this.mix((codeOf(what) << 16) ^ (hostNumber << 8) ^ Math.floor(at / HIGH_UNIT));
     this.mix(a);
     this.mix(b);
     if (this.#recording === undefined) return;

@@ -39,6 +39,7 @@ export function inRange(address: Uint8Array, range: IpRange): boolean {
  */
 export function hostAddress(remote: Address): string {
   const host = hostOf(remote);
+  if (!host.includes(":")) return host;
   const mapped = /^::ffff:([0-9.]+)$/i.exec(host)?.[1];
   if (mapped !== undefined && parseV4(mapped) !== undefined) return mapped;
   const zone = host.indexOf("%");

@@ -273,9 +273,12 @@ export class Election {
   #castOwn(): void {
     const { myId, view } = this.#host;
     if (!view.isVoter(myId) || this.#initial.zxid === -1 || !view.isVoter(this.#proposal.leader)) return;
+    this.#received.set(myId, this.#castProposal());
+  }
+
+  #castProposal(): CastVote {
     const { leader, zxid, peerEpoch } = this.#proposal;
-    const state = PeerState.looking;
-    this.#received.set(myId, { leader, zxid, peerEpoch, round: this.#round, state, unversioned: false });
+    return { leader, zxid, round: this.#round, peerEpoch, state: PeerState.looking, unversioned: false };
   }
 
   #answer(cx: Context, id: number): void {
@@ -347,7 +350,8 @@ export class Election {
       this.#answer(cx, from);
       return this.#host.onVoterLooks(cx);
     }
-    cx.facts.log("debug", "election message", { server: from, ...n, config: undefined });
+    const { state, leader, zxid, round, peerEpoch } = n;
+    cx.facts.log("debug", "election message", { server: from, state, leader, zxid, round, peerEpoch });
     if (n.state === PeerState.looking) this.#onLooking(cx, from, n);
     else if (n.state !== PeerState.observing) this.#onSettled(cx, from, n);
   }
@@ -517,7 +521,7 @@ export class Election {
   #consider(cx: Context): void {
     const { view, myId, ensemble } = this.#host;
     if (!this.looking || !view.isVoter(myId)) return;
-    const proposal: CastVote = { ...this.#proposal, round: this.#round, state: PeerState.looking, unversioned: false };
+    const proposal = this.#castProposal();
     if (!view.containsQuorum(supporters(this.#received, proposal))) return this.#timers.disarm("decide");
     const settles = (id: number): boolean =>
       this.#received.get(id)?.leader === proposal.leader || view.weightOf(id) === 0 || this.#links.isDown(id);

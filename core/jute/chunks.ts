@@ -2,9 +2,12 @@
  * Bytes that arrive in chunks of any size, looked at where they are lent: only what a chunk leaves over is copied, so
  * that memory grows with what has arrived, never with what a length claims. What the bytes mean is its user's business.
  */
+import { allocateBytes, copyBytes } from "../base/bytes.ts";
 const EMPTY = new Uint8Array(0);
 /** A spare buffer above this size is given back. */
 const KEEP_CAPACITY = 64 * 1024;
+/** Room for the rest of a short frame. */
+const KEEP_ROOM = 64;
 
 export class ChunkBuffer {
   /** Unread bytes are `bytes[at..limit)`; whoever reads them advances `at`. Valid until the next call. */
@@ -32,9 +35,9 @@ export class ChunkBuffer {
     const needed = left + chunk.length;
     if (this.#lent || this.limit + chunk.length > this.bytes.length) {
       const larger =
-        this.bytes.length >= needed && !this.#lent ? this.bytes : new Uint8Array(Math.max(needed, left * 2));
+        this.bytes.length >= needed && !this.#lent ? this.bytes : allocateBytes(Math.max(needed, left * 2));
       if (larger === this.bytes) larger.copyWithin(0, this.at, this.limit);
-      else larger.set(this.bytes.subarray(this.at, this.limit));
+      else copyBytes(this.bytes, this.at, this.limit, larger, 0);
       this.bytes = larger;
       this.at = 0;
       this.limit = left;
@@ -68,8 +71,8 @@ export class ChunkBuffer {
       this.at = this.limit = 0;
     } else if (this.#lent) {
       // A copy also where a host lends a kind of Uint8Array whose slice is a view, as Node's Buffer is.
-      const kept = new Uint8Array(left);
-      kept.set(this.bytes.subarray(this.at, this.limit));
+      const kept = allocateBytes(left + KEEP_ROOM);
+      copyBytes(this.bytes, this.at, this.limit, kept, 0);
       this.bytes = kept;
       this.at = 0;
       this.limit = left;

@@ -108,18 +108,12 @@ export function readNotification(bytes: Uint8Array, start = 0, end: number = byt
   if (!isState(state) || !isVoteField(leader) || !isVoteField(zxid) || !isVoteField(round)) {
     return undefined;
   }
-  const vote = { state, leader, zxid: zxid as Zxid, round };
-  if (size === V0_BYTES) {
-    return { ...vote, peerEpoch: zxid < 0 ? zxid : epochOf(zxid as Zxid), config: undefined };
-  }
-  const peerEpoch = readLong(r);
-  if (!isVoteField(peerEpoch)) return undefined;
-  // Who sends this size wrote no more than a 1 after it; Java does not even read that.
-  if (size === V1_BYTES) return { ...vote, peerEpoch, config: undefined };
-  const version = r.int();
-  const config = version >= NOTIFICATION_VERSION ? r.string() : undefined;
-  if (r.failed || config === null) return undefined;
-  return { ...vote, peerEpoch, config };
+  const peerEpoch = size > V0_BYTES ? readLong(r) : zxid < 0 ? zxid : epochOf(zxid as Zxid);
+  // A message of 40 bytes ends with a version that Java does not read.
+  const hasConfig = size !== V0_BYTES && size !== V1_BYTES && r.int() >= NOTIFICATION_VERSION;
+  const config = hasConfig ? r.string() : undefined;
+  if (r.failed || !isVoteField(peerEpoch) || config === null) return undefined;
+  return { state, leader, zxid: zxid as Zxid, round, peerEpoch, config };
 }
 
 function isState(value: number): value is PeerState {

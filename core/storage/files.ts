@@ -61,9 +61,9 @@ export function temporaryNameOf(file: FileName): FileName {
 
 /** The second dot-separated part, when the first is `prefix`; further parts do not matter (Java: Util.getZxidFromName). */
 function zxidInName(name: string, prefix: string): Zxid | undefined {
-  const parts = name.split(".");
-  if (parts.length < 2 || parts[0] !== prefix) return undefined;
-  return parseZxidHex(parts[1]!);
+  if (name[prefix.length] !== "." || !name.startsWith(prefix)) return undefined;
+  const end = name.indexOf(".", prefix.length + 1);
+  return parseZxidHex(name.slice(prefix.length + 1, end < 0 ? undefined : end));
 }
 
 export function compressionOf(name: string): Compression {

@@ -138,7 +138,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<HistoryFiles & { re
 }
 
 interface SnapshotSearch {
-  readonly loaded: (LoadedSnapshot & SnapshotFile) | undefined;
+  loaded: Pick<LoadedSnapshot & SnapshotFile, "tree" | "reader" | "file" | "zxid"> | undefined;
   /** Newer snapshots that look complete and do not load. */
   readonly broken: (SnapshotFile & { readonly error: StorageError })[];
   /** Newer snapshots that are cut short. */
@@ -161,7 +161,8 @@ function* loadNewest(
       outcome.tree.lastProcessedZxid = snapshot.zxid;
       if (outcome.reader.isOldOrCut)
         facts.log("debug", "the snapshot lacks sections that newer servers write", { file });
-      return { ...search, loaded: { ...outcome, ...snapshot } };
+      search.loaded = { tree: outcome.tree, reader: outcome.reader, file: snapshot.file, zxid: snapshot.zxid };
+      return search;
     }
     if (outcome.kind === "incomplete") {
       facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason });

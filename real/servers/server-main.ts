@@ -8,7 +8,7 @@ import "../../core/server/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import type { LogLevel } from "../../net/logger.ts";
-import { HostFacts } from "../../sim/facts.ts";
+import { HostFacts, Listeners } from "../../sim/facts.ts";
 import { serve } from "./serve.ts";
 import { Talker } from "./messages.ts";
 
@@ -18,7 +18,7 @@ const orders = talker.ready();
 class ToldFacts extends HostFacts {
   readonly #logging: Facts;
   constructor(logging: Facts) {
-    super(orders.name, [talker]);
+    super(orders.name, new Listeners([talker]));
     this.#logging = logging;
   }
   override log(...line: Parameters<Facts["log"]>): void {

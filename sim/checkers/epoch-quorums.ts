@@ -9,6 +9,7 @@ import type { DiskTruth } from "./disk-truth.ts";
 /** For ensembles without reconfiguration. */
 export function epochQuorums(electorate: Electorate, truth: DiskTruth, blame: Blame): FactListener {
   return {
+    hears: ["adopted", "established"],
     fact(host: string, name: FactName, epoch: number | bigint): void {
       if (name !== "adopted" && name !== "established") return;
       // Each server writes epoch 0 on its first start.

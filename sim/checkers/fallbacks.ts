@@ -4,7 +4,7 @@
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener } from "../facts.ts";
+import type { FactListener, FactName } from "../facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
@@ -15,6 +15,7 @@ const PEER_TROUBLE =
   /malformed|unreadable configuration|is cut short|which cannot come while|of an unknown type|UPTODATE again|an observer was sent|differs from what its leader predicted/;
 
 export class Fallbacks implements FactListener {
+  readonly hears: readonly FactName[] = [];
   readonly #truth: DiskTruth;
   readonly #blame: Blame;
   readonly #diskFailed = new Set<string>();

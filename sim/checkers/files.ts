@@ -18,6 +18,7 @@ const PURGE_TAKES: Millis = 1000;
 
 /** Must listen before `truth` does, which forgets a removed file. */
 export class Files implements FactListener {
+  readonly hears: readonly FactName[] = ["role"];
   readonly #retain: number;
   readonly #interval: Millis;
   readonly #world: () => Simulator;
@@ -77,7 +78,7 @@ export class Files implements FactListener {
   #list(host: string): { snapshots: number[]; logs: number[]; oldestKept: number } {
     const snapshots: number[] = [];
     const logs: number[] = [];
-    for (const [name] of this.#world().host(host).disk.files()) {
+    for (const name of this.#world().host(host).disk.names()) {
       const match = HISTORY_FILE.exec(name);
       if (match !== null) (match[1] === "log" ? logs : snapshots).push(Number.parseInt(match[2]!, 16));
     }

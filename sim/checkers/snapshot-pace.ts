@@ -8,6 +8,7 @@ import type { Blame } from "./checker.ts";
 const SLACK = 10;
 
 export class SnapshotPace implements FactListener {
+  readonly hears: readonly FactName[] = ["role", "logged"];
   readonly #snapCount: number;
   readonly #blame: Blame;
   /** Txns that each serving server has logged since its last snapshot. */

@@ -14,6 +14,7 @@ import type { Electorate } from "./checker.ts";
 import { majorityOf } from "./checker.ts";
 
 export class Voters implements FactListener {
+  readonly hears: readonly FactName[] = ["activated"];
   current: Electorate;
   #version = 0;
   readonly #payloadOf: (zxid: number) => Uint8Array | undefined;

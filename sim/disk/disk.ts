@@ -103,7 +103,7 @@ export class Disk implements Subject {
   readonly #oneVolume: boolean;
   readonly #directories: Map<string, Directory> = new Map();
   /** By the names that requests use. */
-  #places: Map<string, Place> = new Map();
+  readonly #places: Map<string, Place> = new Map();
   #notifyUntil: Micros = 0;
   readonly #faults: DiskFaults = new DiskFaults();
   /** What was reported as synced and was not: it will be, once the disk does what it says again. */
@@ -189,7 +189,7 @@ export class Disk implements Subject {
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
     this.lostSyncedData ||= survival !== undefined && this.#owed.size > 0;
-    this.#places = new Map();
+    for (const place of this.#places.values()) place.busyUntil = place.busyWithin = 0;
     this.#notifyUntil = 0;
     const files = new Set<DiskFile>();
     for (const directory of this.#directories.values()) {
@@ -210,6 +210,10 @@ export class Disk implements Subject {
       for (const [name, file] of directory.names) yield [`${path}/${name}`, file.read(0, file.filled)];
     }
   }
+  names(): string[] {
+    return [...this.#directories].flatMap(([path, { names }]) => Array.from(names.keys(), (name) => `${path}/${name}`));
+  }
+
   file(name: string): DiskFile | undefined {
     const place = this.#place(name);
     return this.#directories.get(place.directory)?.names.get(place.name);
@@ -224,12 +228,9 @@ export class Disk implements Subject {
   /** Of the files whose names contain `part`, the one with the highest number behind it. */
   newest(part: string): DiskFile | undefined {
     let newest = "";
-    for (const [path, directory] of this.#directories) {
-      for (const last of directory.names.keys()) {
-        const name = `${path}/${last}`;
-        const isNewer = name.length > newest.length || (name.length === newest.length && name > newest);
-        if (name.includes(part) && isNewer) newest = name;
-      }
+    for (const name of this.names()) {
+      const isNewer = name.length > newest.length || (name.length === newest.length && name > newest);
+      if (name.includes(part) && isNewer) newest = name;
     }
     return newest === "" ? undefined : this.file(newest);
   }

@@ -4,6 +4,7 @@
  */
 import type { DiskError } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
+import { allocateBytes, copyBytes } from "../../core/base/bytes.ts";
 
 /**
  * What of the changes since the last sync is found after a loss of power.
@@ -20,6 +21,7 @@ export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, 
 }
 
 export const SECTOR_BYTES = 512;
+const NO_BYTES = new Uint8Array(0);
 
 type Change =
   | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
@@ -27,15 +29,15 @@ type Change =
 
 /** Bytes, and behind them as many zeros as `size` says; a reserved tail costs nothing. */
 class Content {
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = NO_BYTES;
   filled = 0;
   size = 0;
 
   write(offset: number, source: Uint8Array, start = 0, end: number = source.length): void {
     const stop = offset + end - start;
     if (stop > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(stop, this.bytes.length * 2, 64));
-      grown.set(this.bytes.subarray(0, this.filled));
+      const grown = allocateBytes(Math.max(stop, this.bytes.length * 2, 64));
+      copyBytes(this.bytes, 0, this.filled, grown, 0);
       this.bytes = grown;
     }
     this.bytes.set(start === 0 && end === source.length ? source : source.subarray(start, end), offset);
@@ -53,8 +55,8 @@ class Content {
 
   read(offset: number, length: number): Uint8Array {
     const stop = Math.min(this.size, offset + length);
-    const bytes = new Uint8Array(Math.max(0, stop - offset));
-    if (offset < this.filled) bytes.set(this.bytes.subarray(offset, Math.min(stop, this.filled)));
+    const bytes = allocateBytes(Math.max(0, stop - offset));
+    if (offset < this.filled) copyBytes(this.bytes, offset, Math.min(stop, this.filled), bytes, 0);
     return bytes;
   }
 

@@ -5,7 +5,7 @@
 import { budgetFor } from "../bounds.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskFile } from "../disk/file-image.ts";
-import type { FactListener } from "../facts.ts";
+import type { FactListener, FactName } from "../facts.ts";
 import type { Scenario } from "../scenario.ts";
 import { serversOf } from "../scenario.ts";
 import type { Budget, GivenUp } from "./budget.ts";
@@ -18,6 +18,7 @@ import type { Fault } from "./table.ts";
 const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 
 export class Waivers implements Budget, FactListener {
+  readonly hears: readonly FactName[] = [];
   readonly #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Budget | undefined;
@@ -68,7 +69,7 @@ export class Waivers implements Budget, FactListener {
   }
 
   ended(host: string): void {
-    if (this.#corrupt.length > 0) for (const [name] of this.#diskOf(host).files()) this.#expose(host, name);
+    if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
   }
 
   #noteCorrupt(fault: Rot | Misdirect, file: DiskFile | undefined): void {

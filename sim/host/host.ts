@@ -133,7 +133,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     // The process is down, but its unsynced writes can still be lost.
     if (survival === undefined) return;
     this.disk.crash(survival, prng);
-    for (const listener of this.#parts.listeners) listener.ended?.(this.name, true, { kind: "crashed" });
+    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, true, { kind: "crashed" });
   }
 
   pause(lasts: Micros): void {
@@ -368,7 +368,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     for (const { address } of this.#parts.listens) if (!power) this.#world.network.unlisten(address);
     this.#world.network.abandon(this, power);
     this.disk.crash(survival, prng);
-    for (const listener of this.#parts.listeners) listener.ended?.(this.name, power, exit);
+    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, power, exit);
     this.#world.exited(this, exit);
   }
 

@@ -4,7 +4,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
 import type { Agenda, Micros } from "../events.ts";
-import type { FactListener } from "../facts.ts";
+import type { Listeners } from "../facts.ts";
 import type { SimHost } from "./host.ts";
 import type { Network } from "../network/network.ts";
 import type { Range } from "../range.ts";
@@ -43,7 +43,7 @@ export interface HostParts {
   readonly listens: readonly Listening[];
   /** A new run of the actor. `run` counts from 1. `alias`: the id of the server that it takes itself for. */
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
-  readonly listeners: readonly FactListener[];
+  readonly listeners: Listeners;
   /** Host and disk know each other. */
   readonly disk: (user: DiskUser) => Disk;
   readonly prng: Prng;

@@ -144,7 +144,7 @@ export class RequestModel {
     if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
     const node = this.#see(path)!;
     if (expected.err === Code.OK) this.#changed.set(path, { ...node, version: node.version + 1 });
-    return { ...expected, mayExceed: quota === "near" };
+    return { mayExceed: quota === "near", ...expected };
   }
 
   #quota(path: string, count: number, bytes: number): "fine" | "near" | "exceeded" {

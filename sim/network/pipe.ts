@@ -1,8 +1,8 @@
 /** One direction of a connection: a buffer that both ends read and write without copying twice. Belongs to endpoint.ts. */
-import { copyBytes } from "../../core/base/bytes.ts";
+import { allocateBytes, copyBytes } from "../../core/base/bytes.ts";
 import type { Micros } from "../events.ts";
 
-const BUFFER_INITIAL = 512;
+const BUFFER_INITIAL = 256;
 const VIEWS_LENGTH_MAX = 128;
 const NO_BYTES = new Uint8Array(0);
 
@@ -44,8 +44,8 @@ export class Pipe {
     const target = size === this.bytes.length && held > size >> 1 ? size * 2 : size;
     if (target === this.bytes.length) this.bytes.copyWithin(0, this.head, this.tail);
     else {
-      const bytes = new Uint8Array(target);
-      bytes.set(this.bytes.subarray(this.head, this.tail));
+      const bytes = allocateBytes(target);
+      copyBytes(this.bytes, this.head, this.tail, bytes, 0);
       this.bytes = bytes;
       this.#views = [];
     }

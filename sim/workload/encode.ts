@@ -26,6 +26,7 @@ import {
 } from "../../core/protocol/requests.ts";
 import type { CreateRequest, SetDataRequest } from "../../core/protocol/requests.ts";
 import type { AclName, CreateStep, MultiStep, Request, SetDataStep, StepData } from "./steps.ts";
+import { allocateBytes } from "../../core/base/bytes.ts";
 
 /** What alice and bob prove with: `user:user`. */
 export function credentialsOf(user: string): string {
@@ -50,7 +51,9 @@ export const ACLS: Readonly<Record<AclName, readonly Acl[]>> = {
 export function bytesOf(data: StepData | undefined): Uint8Array | null {
   if (data === undefined) return null;
   if (typeof data === "string") return encodeUtf8(data);
-  return Uint8Array.from({ length: data }, (_, i) => (i * 7 + data) & 0xff);
+  const bytes = allocateBytes(data);
+  for (let i = 0; i < data; i++) bytes[i] = i * 7 + data;
+  return bytes;
 }
 
 /** ZooKeeper's type of a request, which for creates depends on what is created. */

@@ -82,7 +82,7 @@ export class Broadcast implements TxnSink, LogSink {
       syncedFollowers,
       ensemble.multiAddress,
     );
-    this.prepare = new PrepareStage({ ...state, reconfig }, this);
+    this.prepare = new PrepareStage({ reconfig, ...state }, this);
     this.begin = state.tree.lastProcessedZxid;
     // Not zero: a learner that is synchronized before the first txn must not look as if it were ahead (ZOOKEEPER-1319).
     this.#lastProposed = this.begin;
@@ -145,7 +145,7 @@ export class Broadcast implements TxnSink, LogSink {
     }
     this.#backlogSince += length;
     if (this.#backlogBefore + this.#backlogSince <= this.#host.ensemble.learnerQueueBytes) return;
-    this.#ending ??= { kind: "leave", reason: "its send queue is fulls own disk" };
+    this.#ending ??= { kind: "leave", reason: "the leader's own disk is too far behind" };
   }
 
   /** From this proposal on both configurations must agree to everything, until the commit. */

@@ -17,6 +17,7 @@ import type { Call } from "../../workload/history.ts";
 
 /** The leader and start of each epoch, and the time of each proposal. */
 export class Terms implements FactListener {
+  readonly hears: readonly FactName[] = ["established", "proposed"];
   readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
   readonly proposed: Map<number, Micros> = new Map();
   readonly #now: () => Micros;

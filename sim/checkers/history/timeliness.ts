@@ -13,6 +13,7 @@ import type { Request } from "../../workload/steps.ts";
 
 /** When each txn was first called committed. */
 export class CommitTimes implements FactListener {
+  readonly hears: readonly FactName[] = ["committed"];
   readonly of: Map<number, Micros> = new Map();
   readonly #now: () => Micros;
 
