@@ -1,8 +1,9 @@
 /** Finds what is still readable in a damaged stretch of a log. txn-log-reader.ts reads healthy logs. */
 import { adler32 } from "../base/checksums.ts";
-import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
+import { TXN_DIGEST_BYTES, TXN_HEADER_BYTES, readTxn } from "../protocol/txns.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
 import { intAt } from "./snapshot-body.ts";
+import { Reader } from "../jute/reader.ts";
 
 export interface FoundEntry {
   readonly offset: number;
@@ -22,15 +23,18 @@ export function* intactEntries(bytes: Uint8Array): Generator<FoundEntry> {
 }
 
 /**
- * Whether the entry at `offset` was written whole, and its length or end byte changed later: its checksum still matches
- * some payload. An interrupted write leaves zeros, never another value.
+ * Whether the entry at `offset` was written whole, and its length or end byte changed later: the checksum or the
+ * txn's own layout shows another end, or the end byte is wrong. An interrupted write leaves zeros, never another value.
  */
 export function hasDamagedFrame(bytes: Uint8Array, offset: number): boolean {
   const stored = intAt(bytes, offset + 4) >>> 0;
   if (stored === 0) return false;
   const start = offset + ENTRY_PREFIX_BYTES;
   const claimed = start + intAt(bytes, offset + 8);
-  if (claimed < bytes.length && bytes[claimed] !== 0 && adler32(bytes, start, claimed) === stored) return true;
+  // With a part of the txn header there, the length before it was written in full.
+  const hasLength = bytes.subarray(start, start + TXN_HEADER_BYTES).some((byte) => byte !== 0);
+  if (hasLength && claimed < bytes.length && bytes[claimed] !== 0) return true;
+  if (hasLength && isCompleteTxn(bytes, start)) return true;
   let [sum, summed] = [1, start];
   for (
     let end = bytes.indexOf(ENTRY_END, start + TXN_HEADER_BYTES);
@@ -42,4 +46,11 @@ export function hasDamagedFrame(bytes: Uint8Array, offset: number): boolean {
     if (sum === stored) return true;
   }
   return false;
+}
+
+/** Whether a txn begins at `start`, and an end byte follows it or its digest. */
+function isCompleteTxn(bytes: Uint8Array, start: number): boolean {
+  const r = new Reader(bytes, start + TXN_HEADER_BYTES - 4);
+  if (readTxn(r, r.int()) === undefined) return false;
+  return bytes[r.offset] === ENTRY_END || bytes[r.offset + TXN_DIGEST_BYTES] === ENTRY_END;
 }

@@ -228,6 +228,9 @@ export class TxnLogReader {
    * everything from here on would be lost without a word.
    */
   #torn(): LogStep {
+    // A length that has shrunk shows only at the entry's real end, which may be in the next piece.
+    const longest = Math.min(this.#payloadMax, SEARCH_BYTES) + ENTRY_OVERHEAD_BYTES;
+    if (!this.#isPadding && !this.#endOfFile && this.bytes.length - this.#at < longest) return this.#short(longest);
     this.#hasDamagedFrame = hasDamagedFrame(this.bytes, this.#at);
     this.#tornAt = this.#base + this.#at;
     this.#at++;

@@ -67,3 +67,24 @@ test("no flipped bit passes for a torn tail, even in the last entry and after a 
     }
   }
 });
+
+test("a last entry with a damaged frame and damaged contents is no torn tail", () => {
+  const { changed, ends } = history([0, 270]);
+  const [start, end] = ends as [number, number];
+  for (const frame of [start + 10, start + 11, end - 1]) {
+    for (const content of [start + 5, start + 20, end - 2]) {
+      const disk = changed((log) => [frame, content].forEach((at) => (log[at]! ^= 16)));
+      expect(recover(disk), `${frame}, ${content}`).toEqual({ fatal: expect.stringContaining("is damaged") });
+    }
+  }
+});
+
+test("a last length that has shrunk is found wherever a read ends", () => {
+  const { changed, ends } = history([0, 270]);
+  for (let batchBytes = 128; batchBytes < ends[1]!; batchBytes += 16) {
+    const sizes = { batchBytes, queueBytes: 1000, snapshotNodes: 9, committedTxns: 9 };
+    // The length now ends on a zero of the txn header.
+    const disk = changed((log) => log.set([0, 12], ends[0]! + 10));
+    expect(recover(disk, configWith({ sizes }))).toEqual({ fatal: expect.stringContaining("is damaged") });
+  }
+});
