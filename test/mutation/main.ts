@@ -4,11 +4,11 @@
  */
 import { availableParallelism } from "node:os";
 import { whole } from "../../cli/options/integer.ts";
-import { WorkerPool } from "../../cli/workers/pool.ts";
 import { temporaryDirectory } from "../interop/support/processes.ts";
 import { script } from "../support/script.ts";
+import { Runner } from "./runner.ts";
 import { buildSample } from "./sample.ts";
-import type { Result, Task } from "./worker.ts";
+import type { Result } from "./worker.ts";
 
 const options = script(
   "mutation",
@@ -19,7 +19,7 @@ const options = script(
   .option("--seeds <n>", "seeds of the campaign", whole(1), 600)
   .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), 600)
   .option("--only <pattern>", "only files of core that match, such as storage|zab", "")
-  .option("--workers <n>", "threads", whole(1), availableParallelism())
+  .option("--workers <n>", "processes", whole(1), availableParallelism())
   .parse()
   .opts<{ sample: number; size: number; seeds: number; tries: number; only: string; workers: number }>();
 
@@ -30,54 +30,62 @@ const directory = temporaryDirectory("mutation");
 const { population, mutations } = await buildSample(directory, options.sample, options.size, new RegExp(options.only));
 console.log(`sample ${options.sample}: ${mutations.length} of ${population} mutations`);
 
-const newPool = (workers: number) =>
-  new WorkerPool<Task, Result>(new URL("./worker.js", import.meta.url), {
-    workers,
-    cpuLimit: (20_000 * options.workers) / workers,
-  });
-const shared = newPool(options.workers);
-const seeds = Array.from({ length: options.seeds }, (_, i) => i + 1);
-const baseline = await Promise.all(seeds.map((seed) => shared.run({ directory, seed })));
-const failing = baseline.findIndex(({ violated }) => violated !== undefined);
-if (failing >= 0) throw new Error(`seed ${failing + 1} fails without a mutation`);
+const runners = Array.from({ length: options.workers }, () => new Runner());
+async function forEach<T>(items: readonly T[], work: (item: T, runner: Runner) => Promise<unknown>): Promise<void> {
+  const queue = items.values();
+  await Promise.all(
+    runners.map(async (runner) => {
+      for (const item of queue) await work(item, runner);
+    }),
+  );
+}
 
-async function judge(mutation: string): Promise<Verdict> {
-  // Code that runs when a module is loaded needs a thread of its own, and may matter in any seed.
-  const atLoad = baseline[0]!.reachedAtLoad.includes(mutation);
-  const reaching = seeds
-    .filter((seed) => atLoad || baseline[seed - 1]!.reached.includes(mutation))
+const baseline = new Map<number, Result>();
+const seeds = Array.from({ length: options.seeds }, (_, i) => i + 1);
+await forEach(seeds, async (seed, runner) => {
+  baseline.set(seed, await runner.run({ directory, seed }));
+  if (baseline.get(seed)!.violated !== undefined) throw new Error(`seed ${seed} fails without a mutation`);
+});
+
+// Seeds that reach what earlier ones did not come first, so that a low --tries still sees all kinds of run.
+const weights = new Map(mutations.map(({ id }) => [id, 1]));
+const novelty = (seed: number): number =>
+  baseline.get(seed)!.reached.reduce((sum, id) => sum + (weights.get(id) ?? 0), 0);
+const ordered = Array.from({ length: seeds.length }, () => {
+  const scores = seeds.map(novelty);
+  const seed = seeds.splice(scores.indexOf(Math.max(...scores)), 1)[0]!;
+  for (const id of baseline.get(seed)!.reached) weights.set(id, (weights.get(id) ?? 0) / 2);
+  return seed;
+});
+
+async function judge(mutation: string, shared: Runner): Promise<Verdict> {
+  // Code that runs when a module is loaded needs a process of its own, and may matter in any seed.
+  const atLoad = baseline.get(1)!.reachedAtLoad.includes(mutation);
+  const reaching = ordered
+    .filter((seed) => atLoad || baseline.get(seed)!.reached.includes(mutation))
     .slice(0, options.tries);
-  const pool = atLoad ? newPool(1) : shared;
+  const runner = atLoad ? new Runner() : shared;
   let differing = 0;
   try {
     for (const seed of reaching) {
-      // explore reports a seed that hangs or ends its thread as a failure too.
-      const result = await pool
-        .run({ directory, seed, mutation })
-        .catch((error: Error) => ({ violated: error.message, hash: 0 }));
-      if (result.violated !== undefined) return ["found", `seed ${seed}, ${result.violated}`];
-      if (result.hash !== baseline[seed - 1]!.hash) differing++;
+      const { violated, hash } = await runner.run({ directory, seed, mutation });
+      if (violated !== undefined) return ["found", `seed ${seed}, ${violated}`];
+      if (hash !== baseline.get(seed)!.hash) differing++;
     }
   } finally {
-    if (atLoad) pool.close();
+    // A module's state that this mutation has corrupted must not be credited to the next one.
+    const [seed = 1] = reaching;
+    if (atLoad || (await runner.run({ directory, seed })).hash !== baseline.get(seed)!.hash) runner.close();
   }
   if (differing > 0) return ["missed", `${differing} of ${reaching.length} runs differ`];
   return [reaching.length > 0 ? "same trace" : "not reached", `${reaching.length} runs`];
 }
 
 const verdicts: Verdict[0][] = [];
-const queue = mutations.values();
-await Promise.all(
-  Array.from({ length: options.workers }, async () => {
-    for (const { id, text } of queue) {
-      const [verdict, detail] = await judge(id);
-      verdicts.push(verdict);
-      console.log(`${verdict.padEnd(12)}${text}  (${detail})`);
-    }
-  }),
-);
-// Threads are reused. A mutation that corrupted a module's state would have been credited to later ones.
-const again = await Promise.all(seeds.slice(0, options.workers).map((seed) => shared.run({ directory, seed })));
-if (again.some(({ hash }, i) => hash !== baseline[i]!.hash)) throw new Error("a mutation has left state behind");
-shared.close();
+await forEach(mutations, async ({ id, text }, runner) => {
+  const [verdict, detail] = await judge(id, runner);
+  verdicts.push(verdict);
+  console.log(`${verdict.padEnd(12)}${text}  (${detail})`);
+});
+for (const runner of runners) runner.close();
 console.log(VERDICTS.map((verdict) => `${verdicts.filter((one) => one === verdict).length} ${verdict}`).join(", "));

@@ -1,4 +1,4 @@
-/** Runs one seed of the default campaign in the mutated copy of the build. */
+/** A process that runs seeds of the default campaign in the mutated copy of the build. */
 import { pathToFileURL } from "node:url";
 import type * as Explore from "../../sim/explore/explore-seed.ts";
 
@@ -28,10 +28,12 @@ function takeReached(): string[] {
 
 let explore: typeof Explore | undefined;
 
-export async function work({ directory, seed, mutation }: Task): Promise<Result> {
+async function work({ directory, seed, mutation }: Task): Promise<Result> {
   switches.activeMutant = mutation;
   explore ??= (await import(pathToFileURL(`${directory}/dist/sim/explore/explore-seed.js`).href)) as typeof Explore;
   const reachedAtLoad = takeReached();
   const { hash, violation } = explore.exploreSeed(seed, {});
   return { hash, violated: violation?.invariant, reached: takeReached(), reachedAtLoad };
 }
+
+process.on("message", (task: Task) => void work(task).then((result) => process.send!(result)));
