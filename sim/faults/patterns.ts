@@ -243,6 +243,10 @@ function hurryBack(dice: Prng, stage: Stage): ScheduledFault[] {
 function rotThenRestart(dice: Prng, stage: Stage): ScheduledFault[] {
   // The same server in most patterns of a schedule, so that a quorum usually stays intact.
   const host = dice.chance(1, 4) ? pick(dice, stage.servers) : stage.servers.at(-1)!;
+  return corruptAndRestart(dice, stage, host);
+}
+
+export function corruptAndRestart(dice: Prng, stage: Stage, host: string): ScheduledFault[] {
   const at = stage.moment(dice);
   const name = pick(dice, ["/log.", "/log.", "/snapshot."]);
   const during = pick<When>(dice, [

@@ -1,0 +1,46 @@
+/** One seed of the damage campaign: a default scenario whose only data loss is detectable, and on a minority. */
+import { Prng } from "../../core/base/prng.ts";
+import { majorityOf } from "../../sim/checkers/checker.ts";
+import { corruptAndRestart } from "../../sim/faults/patterns.ts";
+import type { Fault, Scenario } from "../../sim/index.ts";
+import { drawScenario, runScenario } from "../../sim/index.ts";
+import { clientsOf, serversOf } from "../../sim/scenario.ts";
+
+const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseDisk", "oldDisk"];
+
+export function damageScenario(seed: number): Scenario {
+  // A reconfiguration or a lasting trouble could turn the damaged minority into a part of every quorum.
+  const { trouble: _trouble, probes: _probes, ...base } = drawScenario(seed, { config: { reconfigEnabled: false } });
+  const prng = new Prng(seed).fork("damage");
+  const servers = serversOf(base);
+  const voters = servers.slice(0, base.voters);
+  const intact = new Set(servers);
+  for (const left = [...servers]; left.length > 0;) {
+    const host = left.splice(prng.below(left.length), 1)[0]!;
+    intact.delete(host);
+    if (!majorityOf(voters, base.weights).isQuorum(intact)) intact.add(host);
+  }
+  // Near the clients' steps, so that repairs meet writes.
+  const busy = [base.calmAt >> 1, ...base.clients.flatMap(({ steps }) => steps.map(({ at }) => at))];
+  const moment = (): number => Math.min(base.calmAt - 600, 100 + busy[prng.below(busy.length)]!);
+  const stage = { servers, voters, clients: clientsOf(base), moment };
+  const damage = servers
+    .filter((host) => !intact.has(host))
+    .flatMap((host) => Array.from({ length: 1 + prng.below(3) }, () => corruptAndRestart(prng, stage, host)).flat());
+  // A failed fsync may drop what it was to write, which is damage too.
+  const others = base.faults.filter(
+    ({ fault }) =>
+      !DAMAGING.includes(fault.kind) &&
+      !(fault.kind === "diskError" && fault.verb === "sync" && intact.has(fault.host)),
+  );
+  return { ...base, name: `damage-${seed}`, faults: [...others, ...damage] };
+}
+
+export function work(seed: number): { repairs: number; failure: string | undefined } {
+  const { violation, marks } = runScenario(damageScenario(seed), { brief: true, budget: { givesUp: [] } });
+  const operator = (["too many damaged to repair", "log cut by its operator"] as const).find((mark) => marks.has(mark));
+  return {
+    repairs: marks.get("repaired from a leader") ?? 0,
+    failure: violation ? `${violation.invariant}: ${violation.what}` : operator,
+  };
+}
