@@ -121,6 +121,11 @@ export class Outbox implements Context {
     this.#reset();
   }
 
+  /** The open event has asked for nothing so far. */
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
   /** A name for a connection that the host accepted. */
   nextConn(): ConnId {
     return ++this.#lastConn as ConnId;

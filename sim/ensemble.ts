@@ -63,9 +63,11 @@ export class Ensemble {
   readonly names: readonly string[];
   readonly voters: readonly string[];
   readonly roles: Roles = new Roles();
+  /** The initial configuration. */
+  readonly members: string;
   /** What all servers have in common. */
-  readonly #config: ServerConfig;
-  readonly #ensemble: EnsembleConfig;
+  #config!: ServerConfig;
+  #ensemble!: EnsembleConfig;
   /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
   readonly #lostPower = new Set<string>();
 
@@ -74,12 +76,11 @@ export class Ensemble {
     const ids = Array.from({ length: servers + observers }, (_, index) => index + 1);
     this.names = ids.map(nameOf);
     this.voters = this.names.slice(0, servers);
-    const members = [
+    this.members = [
       ...ids.map((id) => memberLine(id, id <= servers)),
       ...weightLines(ids.slice(0, servers), options.weights),
     ].join("\n");
-    this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...options.config };
-    this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...options.ensemble, members };
+    this.configure(options);
     const powerLosses: FactListener = {
       hears: ["recovered"],
       ended: (host, power) => void (power && this.#lostPower.add(host)),
@@ -87,6 +88,12 @@ export class Ensemble {
     };
     this.world = new Simulator({ ...options, listeners: [this.roles, powerLosses, ...(options.listeners ?? [])] });
     for (const id of ids) this.#addServer(options, id, id <= servers);
+  }
+
+  /** Replaces the settings for all later starts. */
+  configure({ config, ensemble }: Pick<EnsembleOptions, "config" | "ensemble">): void {
+    this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...config };
+    this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble, members: this.members };
   }
 
   /** Where clients go, in order of id. */
@@ -164,15 +171,25 @@ export class Ensemble {
   }
 
   #addServer(options: EnsembleOptions, id: number, votes: boolean): void {
-    const ensemble: EnsembleConfig = { ...this.#ensemble, peerType: votes ? "participant" : "observer" };
     const name = nameOf(id);
-    const configFor = (alias: number): EnsembleConfig =>
-      this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, alias, ensemble) : ensemble;
-    const description = { ...this.#config.description, lostPower: () => this.#lostPower.has(name) };
+    const configFor = (alias: number): EnsembleConfig => {
+      const ensemble: EnsembleConfig = { ...this.#ensemble, peerType: votes ? "participant" : "observer" };
+      return this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, alias, ensemble) : ensemble;
+    };
+    const lostPower = (): boolean => this.#lostPower.has(name);
     this.world.addHost({
       name,
       boot: (seed, run, alias = id) =>
-        options.boot({ ...this.#config, description, serverId: alias, ensemble: configFor(alias) }, seed, run),
+        options.boot(
+          {
+            ...this.#config,
+            description: { lostPower, ...this.#config.description },
+            serverId: alias,
+            ensemble: configFor(alias),
+          },
+          seed,
+          run,
+        ),
       listens: [
         { address: clientAddressOf(name), port: "client" },
         { address: address(`${name}:${PORTS.quorum}`), port: "quorum" },

@@ -44,11 +44,20 @@ const TABLE = {
     "A server whose history is damaged does not vote, lead or serve until it is repaired.",
   ],
   R2: ["repair needs damage", "A server asks for a repair only if a fault has damaged its disk."],
+  R3: ["repair needs no operator", "A member with a damaged log or snapshot starts, unless autoRepair is off."],
   F1: ["needed files stay", "Autopurge keeps the newest snapshots and the logs that continue them."],
   F2: ["obsolete files are removed", "Autopurge removes all older snapshots and logs."],
   F3: ["snapshots are taken", "A server takes a snapshot at least every snapCount transactions."],
+  F4: [
+    "a new history replaces the old",
+    "After SNAP the received snapshot is the only snapshot, and no older log is left.",
+  ],
   E1: ["closed sessions leave nothing", "A closed session makes no more changes and leaves no ephemeral nodes."],
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
+  E3: [
+    "only moved sessions are refused",
+    "SESSIONMOVED refuses only a session whose client tried to resume it on another connection.",
+  ],
   C1: ["linearizable writes", "Writes take effect one at a time, each between its request and its reply."],
   C2: ["FIFO client order", "A client's requests are executed and answered in the order sent."],
   C3: ["monotonic reads", "A client never sees an older state than before, even on another server."],
@@ -65,7 +74,7 @@ const TABLE = {
   ],
   P1: [
     "probes get the specified reply",
-    "A healthy server accepts a valid handshake, login or request, and refuses an invalid one.",
+    "A healthy server accepts valid input, refuses invalid input, and keeps its configured limits.",
   ],
   W2: ["events precede data", "A client receives a watch event before any reply that shows the change."],
   W5: ["watches survive reconnects", "After a reconnect a client receives the events that its watches missed."],
@@ -82,6 +91,7 @@ const TABLE = {
   ],
   L4: ["fallbacks need a fault", "A server reports an unreadable file or message only if a fault explains it."],
   L5: ["roles are stable", "While no server or link fails, no server leaves its role."],
+  L6: ["no busy waiting", "A server that is woken at its deadline does something, or moves the deadline."],
   L2: ["no unexpected exit", "No server exits on its own, whatever it receives."],
 } as const;
 

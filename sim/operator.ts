@@ -14,11 +14,17 @@ import type { Fault } from "./faults/table.ts";
 import type { SimHost } from "./host/host.ts";
 import type { Exit } from "./host/types.ts";
 import type { Marks } from "./marks.ts";
+import type { Scenario } from "./scenario.ts";
 
 /** How a server names the place from which on a log cannot be read. */
 const DAMAGE = /^(\S+) is damaged at offset (\d+):/;
 const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
+
+/** Whether every member always has another voter to be repaired from. A reconfiguration may leave a single one. */
+export function canRepair({ voters, config, ensemble }: Scenario): boolean {
+  return voters > 1 && ensemble.autoRepair !== false && config.reconfigEnabled !== true;
+}
 
 export class Operator implements FactListener {
   readonly hears: readonly FactName[] = ["recovered"];
@@ -34,7 +40,13 @@ export class Operator implements FactListener {
   /** Whose disk has failed since they started: true when it was at more than to write a snapshot, which can wait. */
   readonly #failed: Map<string, boolean> = new Map();
 
-  constructor(budget: Budget, truth: DiskTruth, marks: Marks, blame: Blame) {
+  readonly #repairs: boolean;
+  /** Servers that have got past their start. */
+  readonly #started: Set<string> = new Set();
+
+  /** `repairs`: see {@link canRepair}. */
+  constructor(budget: Budget, truth: DiskTruth, marks: Marks, blame: Blame, repairs: boolean) {
+    this.#repairs = repairs;
     this.#budget = budget;
     this.#truth = truth;
     this.#marks = marks;
@@ -42,7 +54,9 @@ export class Operator implements FactListener {
   }
 
   fact(host: string, name: FactName): void {
-    if (name === "recovered") this.refusing.delete(host);
+    if (name !== "recovered") return;
+    this.refusing.delete(host);
+    this.#started.add(host);
   }
   struck(fault: Fault): void {
     if (fault.kind === "stop") this.#asked.add(fault.host);
@@ -54,20 +68,24 @@ export class Operator implements FactListener {
     this.#failed.set(host, !canWait || this.#failed.get(host) === true);
   }
 
-  onExit(host: SimHost, exit: Exit): void {
+  /** `isProbed`: a probe starts the servers, and judges their exit codes. */
+  onExit(host: SimHost, exit: Exit, isProbed: boolean): void {
+    const hadStarted = this.#started.delete(host.name);
     const wasAsked = this.#asked.delete(host.name);
     const failed = this.#failed.get(host.name);
     this.#failed.delete(host.name);
-    if (exit.kind === "crashed") return;
+    if (exit.kind === "crashed" || (isProbed && exit.kind === "halted")) return;
     const asked = exit.kind === "halted" && exit.code === 0 && wasAsked;
     if (asked) return host.startLater(RESTARTED_AFTER);
     if (!host.name.startsWith("server")) return this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // One that may have forgotten nothing is not made to: it has promised things.
     if (isDamaged && hasGivenUp(this.#budget, "memory", host.name)) return this.#startEmpty(host);
+    if (isDamaged && this.#repairs && !hadStarted && failed === undefined)
+      return this.#blame("R3", `${host.name} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
     if (isDamaged && this.#rotten.has(host.name)) {
-      this.refusing.add(host.name);
+      if (!this.#repairs) this.refusing.add(host.name);
       return host.startLater(RESTARTED_AFTER);
     }
     const cut = isDamaged && this.#cutTail(host, exit.reason);

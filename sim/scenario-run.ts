@@ -25,12 +25,12 @@ import type { Micros } from "./events.ts";
 import { MICROS_PER_MILLI } from "./events.ts";
 import type { FactListener, FactName } from "./facts.ts";
 import type { Budget } from "./faults/budget.ts";
-import { isOwed } from "./faults/budget.ts";
+import { hasGivenUp, isOwed } from "./faults/budget.ts";
 import { checkExpiry, Terms } from "./checkers/history/expiry.ts";
 import { checkHistory, rulesOf } from "./checkers/history/check-history.ts";
 import { checkReaping } from "./checkers/history/reaping.ts";
 import { CommitTimes, checkTimeliness } from "./checkers/history/timeliness.ts";
-import { Operator } from "./operator.ts";
+import { Operator, canRepair } from "./operator.ts";
 import type { Mark } from "./marks.ts";
 import { Marks } from "./marks.ts";
 import type { Scenario } from "./scenario.ts";
@@ -48,11 +48,14 @@ import { lastSteps } from "./workload/last-steps.ts";
 import { Fallbacks } from "./checkers/fallbacks.ts";
 import { Files } from "./checkers/files.ts";
 import { Waivers } from "./faults/waivers.ts";
-import { runProbes } from "./probes/run-probes.ts";
+import { Probes } from "./probes/run-probes.ts";
 import { epochQuorums } from "./checkers/epoch-quorums.ts";
 import { featureSettings, withQuorumAuth } from "./features.ts";
 import { SnapshotPace } from "./checkers/snapshot-pace.ts";
 import { withTripwires } from "./tripwires.ts";
+import { checkSpins } from "./checkers/spins.ts";
+import { checkMoves } from "./checkers/history/moves.ts";
+import type { ProbeStart } from "./probes/run-probes.ts";
 
 export interface Violation {
   /** Of invariants.ts. */
@@ -87,6 +90,8 @@ export interface Report {
   readonly marks: ReadonlyMap<Mark, number>;
   /** What the faults that took effect have waived. */
   readonly waived?: Budget;
+  /** The conformance probes that ran. */
+  readonly conformance?: readonly ProbeStart[];
 }
 
 /** However soon everybody has come round, a run goes on for so long. */
@@ -132,7 +137,7 @@ class ScenarioRun {
   readonly #waivers: Waivers;
   readonly #files: Files;
   readonly #snapshots: SnapshotPace;
-  readonly #audit: string[] = [];
+  readonly #probes: Probes;
   readonly #operator: Operator;
   readonly #voters: Voters;
   readonly #brief: boolean;
@@ -161,13 +166,14 @@ class ScenarioRun {
       () => voters.current,
       scenario.ensemble.initialCounter,
     );
-    this.#operator = new Operator(this.#waivers, this.#checkers.truth, this.#marks, blame);
+    this.#operator = new Operator(this.#waivers, this.#checkers.truth, this.#marks, blame, canRepair(scenario));
     const { truth } = this.#checkers;
+    this.#probes = new Probes(scenario, blame);
     this.#snapshots = new SnapshotPace(scenario.config, blame);
     this.#files = new Files(scenario.config, () => this.#ensemble.world, truth, blame);
     this.#ensemble = new Ensemble({
       ...scenario,
-      ...featureSettings(scenario, this.#audit),
+      ...featureSettings(scenario, this.#probes.audit),
       servers: scenario.voters,
       listeners: [
         this.#waivers,
@@ -184,7 +190,7 @@ class ScenarioRun {
         this.#operator,
         ...(options.listeners ?? []),
       ],
-      onExit: (host, exit) => this.#operator.onExit(host, exit),
+      onExit: (host, exit) => this.#operator.onExit(host, exit, this.#probes.provoked !== undefined),
       boot: (config, seed) =>
         withQuorumAuth(scenario, new Peer(config, seed, mutants === undefined ? {} : { mutants }), seed),
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
@@ -225,11 +231,15 @@ class ScenarioRun {
     this.#expect("L1", "servers do not converge", patience, () => this.#converged());
     // The last restarts may have exposed a corrupt file.
     if (isOwed(this.#waivers, "L1")) this.#judge();
+    if (!this.#over && !hasGivenUp(this.#waivers, "memory"))
+      this.#probes.runConformance(this.#ensemble, this.#checkers.truth);
+    checkSpins(this.#ensemble, (invariant, what) => this.#blame(invariant, what));
   }
 
   report(): Report {
     const { world } = this.#ensemble;
     for (const checker of this.#checkers.all) this.#premises.set(checker.name, checker.premises);
+    this.#premises.set("P1", this.#probes.count);
     this.#marks.heard(this.#history);
     return {
       hash: world.hash,
@@ -239,6 +249,7 @@ class ScenarioRun {
       premises: this.#premises,
       marks: this.#marks.seen,
       waived: { givesUp: this.#waivers.givesUp },
+      conformance: this.#probes.conformance,
     };
   }
 
@@ -254,7 +265,7 @@ class ScenarioRun {
     const { names, roles } = this.#ensemble;
     const before = names.map((name) => roles.of(name));
     const healthySince = this.#ensemble.world.now;
-    if (!this.#over) runProbes(this.#scenario, this.#ensemble, this.#audit, (id, what) => this.#blame(id, what));
+    if (!this.#over) this.#probes.runClients(this.#ensemble);
     this.#endSession();
     this.#files.checkPurged(healthySince);
     this.#snapshots.check();
@@ -461,6 +472,7 @@ class ScenarioRun {
     const late = checkTimeliness(calls, chain, this.#commits.of, staleFor(this.#scenario), blame);
     this.#premises.set("C8", late);
     this.#premises.set("end of a silent session", checkExpiry(txns, calls, this.#terms, paceOf(this.#scenario), blame));
+    checkMoves(txns, this.#history, this.#terms, blame);
     if (!compare) return;
     const since = this.#terms.leaders.get(this.#epochs.newest)?.since ?? Infinity;
     const { now } = this.#ensemble.world;
@@ -512,7 +524,7 @@ class ScenarioRun {
   }
 
   #blame(invariant: string, what: string, when: Micros = this.#ensemble.world.now): void {
-    if (this.#over || this.#waivers.excuses(invariant, what)) return;
+    if (this.#over || this.#probes.provoked?.includes(invariant) || this.#waivers.excuses(invariant, what)) return;
     this.#violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
     if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;
     this.#excused = this.#violation;

@@ -24,8 +24,9 @@ import { startClients } from "./workload/start-clients.ts";
 import { Fallbacks } from "./checkers/fallbacks.ts";
 import { Files } from "./checkers/files.ts";
 import { Waivers } from "./faults/waivers.ts";
-import { runProbes } from "./probes/run-probes.ts";
+import { Probes } from "./probes/run-probes.ts";
 import { featureSettings } from "./features.ts";
+import { checkSpins } from "./checkers/spins.ts";
 
 const SERVER = "server1";
 const PATIENCE: Millis = 10_000;
@@ -34,13 +35,14 @@ const EVENTS_MAX = 2_000_000;
 export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const { mutants, listeners = [] } = options;
   const waivers: Waivers = new Waivers(scenario, (host) => world.host(host).disk, options.budget);
-  const audit: string[] = [];
+
   let violation: Violation | undefined;
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
   const blame: Blame = (invariant, what) => {
     if (invariant === "L1" && operator.refusing.size > 0) return;
     if (!waivers.excuses(invariant, what)) violation ??= { invariant, what, at: now() };
   };
+  const probes: Probes = new Probes(scenario, blame);
   const log = new StandaloneLog(SERVER, blame);
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
   const truth: DiskTruth = new DiskTruth(
@@ -49,13 +51,13 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   );
   const files: Files = new Files(scenario.config, () => world, truth, blame);
   const marks = new Marks();
-  const operator: Operator = new Operator(waivers, truth, marks, blame);
+  const operator: Operator = new Operator(waivers, truth, marks, blame, false);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
-    ...featureSettings(scenario, audit),
+    ...featureSettings(scenario, probes.audit),
     servers: 1,
     listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, ...listeners],
-    onExit: (host, exit) => operator.onExit(host, exit),
+    onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
     boot: (config, seed) => new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants }),
     clockOf: () => scenario.clocks[0] ?? STEADY_CLOCK,
   });
@@ -111,10 +113,12 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
       const retriedAt = world.now;
       if (!serveAll() || refusedSince(retriedAt)) return blame("L1", "writes are refused although the disk has room");
     }
-    if (violation === undefined) runProbes(scenario, ensemble, audit, blame);
+    if (violation === undefined) probes.runClients(ensemble);
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
+    if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, truth);
+    checkSpins(ensemble, blame);
   };
 
   ensemble.start();
@@ -131,5 +135,6 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
     premises,
     marks: marks.seen,
     waived: { givesUp: waivers.givesUp },
+    conformance: probes.conformance,
   };
 }

@@ -14,6 +14,8 @@ import { votersIn } from "./voters.ts";
 
 const HEARS = ["committed", "established", "synced", "role", "adopted", "activated"] as const;
 
+export const TOO_FEW_COPIES = "was not durable on a quorum";
+
 interface Established {
   readonly host: string;
   readonly epoch: number;
@@ -178,7 +180,7 @@ export class Commits implements Checker {
 
   #kept(when: string): void {
     if (this.#newest === 0 || this.#electorate().isQuorum(this.#holders(this.#newest))) return;
-    this.#blame("D1", `${when}, committed transaction ${showZxid(this.#newest)} was not durable on a quorum`);
+    this.#blame("D1", `${when}, committed transaction ${showZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }
 
   #holders(zxid: number): Set<string> {

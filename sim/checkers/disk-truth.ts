@@ -151,7 +151,11 @@ export class DiskTruth implements Checker {
     return this.#server(host).mayBeDamaged;
   }
   struck(fault: Fault): void {
-    if (DAMAGING.includes(fault.kind) && "host" in fault) this.#server(fault.host).mayBeDamaged = true;
+    if (DAMAGING.includes(fault.kind) && "host" in fault) this.noteDamage(fault.host);
+  }
+
+  noteDamage(host: string): void {
+    this.#server(host).mayBeDamaged = true;
   }
   /** Does the log of `host` have `zxid`, durable or not? */
   logged(host: string, zxid: number): boolean {

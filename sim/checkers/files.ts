@@ -1,6 +1,6 @@
 /**
  * Autopurge removes only what the retained snapshots make obsolete (F1), and leaves nothing obsolete behind (F2). Removals
- * by TRUNC, SNAP and repair, which happen under a note, are checked by D1, D4 and D8.
+ * by TRUNC, SNAP and repair, which happen under a note, are checked by F4, D1, D4 and D8.
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -11,9 +11,11 @@ import type { FactListener, FactName } from "../facts.ts";
 import type { Simulator } from "../simulator.ts";
 import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
 const HISTORY_FILE = /\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const NOTE = "data/version-2/rewriting";
+const NOTE_TEMPORARY = `${NOTE}.tmp`;
 const PURGE_TAKES: Millis = 1000;
 
 /** Must listen before `truth` does, which forgets a removed file. */
@@ -28,6 +30,8 @@ export class Files implements FactListener {
   readonly #changedAt = new Map<string, Micros>();
   /** Servers that failed to read a file, and so may not count a snapshot. */
   readonly #unreadable = new Set<string>();
+  /** The last note that each running server wrote. */
+  readonly #notes = new Map<string, string>();
 
   constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, blame: Blame) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
@@ -41,9 +45,11 @@ export class Files implements FactListener {
     if (name === "role") this.#changedAt.set(host, this.#world().now);
   }
 
-  did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
+  did(host: string, { verb, name, bytes }: DiskRequest, outcome: DiskOutcome): void {
+    if (verb === "append" && name === NOTE_TEMPORARY) this.#notes.set(host, decodeUtf8(bytes!, 0, bytes!.length));
+    if (outcome.kind === "removed" && name === NOTE) this.#checkReplaced(host);
     if (verb === "rename") this.#changedAt.set(host, this.#world().now);
-    if (verb === "readAt" && outcome.kind === "failed") this.#unreadable.add(host);
+    if (verb === "readAt" && outcome.kind === "failed" && outcome.error !== "missing") this.#unreadable.add(host);
     const match = outcome.kind === "removed" ? HISTORY_FILE.exec(name) : null;
     if (match === null || this.#world().host(host).disk.file(NOTE) !== undefined) return;
     if (this.#truth.mayBeDamaged(host) || this.#unreadable.has(host)) return;
@@ -57,6 +63,17 @@ export class Files implements FactListener {
         : snapshots.length >= this.#retain && zxid < oldestKept;
     if (!isObsolete)
       this.#blame("F1", `${host} removed ${name}, which belongs to the ${this.#retain} newest snapshots`);
+  }
+
+  ended(host: string): void {
+    this.#notes.delete(host);
+  }
+
+  #checkReplaced(host: string): void {
+    if (!this.#notes.get(host)?.startsWith("keep ")) return;
+    const { snapshots, logs } = this.#list(host);
+    if (snapshots.length !== 1 || logs.length > 0)
+      this.#blame("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP`);
   }
 
   /** `healthySince`: no fault has affected a disk since then. */

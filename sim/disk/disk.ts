@@ -218,12 +218,17 @@ export class Disk implements Subject {
     const place = this.#place(name);
     return this.#directories.get(place.directory)?.names.get(place.name);
   }
-  /** Has been there all along. */
-  put(name: string, bytes: Uint8Array): void {
-    const file = this.#create(name);
-    file.append(bytes);
-    file.sync();
-    this.#directory(this.#place(name).directory).sync();
+  /** Durably sets a file's content, outside any process. Undefined removes the file. */
+  put(name: string, bytes: Uint8Array | undefined): void {
+    const place = this.#place(name);
+    const directory = this.#directory(place.directory);
+    directory.change({ kind: "unlink", name: place.name });
+    if (bytes !== undefined) {
+      const file = this.#create(name);
+      file.append(bytes);
+      file.sync();
+    }
+    directory.sync();
   }
   /** Of the files whose names contain `part`, the one with the highest number behind it. */
   newest(part: string): DiskFile | undefined {

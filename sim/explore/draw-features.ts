@@ -4,9 +4,10 @@ import type { ServerConfig } from "../../core/config.ts";
 import { isForgetful } from "../faults/budget.ts";
 import { pick } from "../faults/fault-kind.ts";
 import { FAST_NETWORK } from "../network/network.ts";
-import { allowsProbes, PROBE_NAMES } from "../probes/run-probes.ts";
+import { CLIENT_PROBE_NAMES, allowsProbes } from "../probes/run-probes.ts";
 import type { ClientPlan, Scenario } from "../scenario.ts";
 import type { Step } from "../workload/steps.ts";
+import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.ts";
 
 /** Invalid paths, and valid ones that look invalid or need several bytes per character. */
 const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/...", "/.x", "é", "木"];
@@ -41,7 +42,11 @@ export function withFeatures(base: Scenario): Scenario {
     ...(rarely(16) && { connectionTokens: 1 + prng.below(3) }),
     ...(rarely(6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
-  const probes = PROBE_NAMES.filter(() => rarely(3));
+  const fitting = CONFORMANCE_NAMES.filter((name) => conformanceFits(name, drawn));
+  const probes = [
+    ...CLIENT_PROBE_NAMES.filter(() => rarely(3)),
+    ...fitting.filter(() => prng.chance(2, fitting.length)),
+  ];
   return rarely(3) && isFast && allowsProbes(drawn) ? { ...drawn, probes } : drawn;
 }
 

@@ -1,6 +1,7 @@
 /**
  * The part of a schedule's budget that a run has used so far. A fault waives nothing until its damage can matter: a
- * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced.
+ * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced. Durability is
+ * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
  */
 import { budgetFor } from "../bounds.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
@@ -9,16 +10,25 @@ import type { FactListener, FactName } from "../facts.ts";
 import type { Scenario } from "../scenario.ts";
 import { serversOf } from "../scenario.ts";
 import type { Budget, GivenUp } from "./budget.ts";
-import { isOwed } from "./budget.ts";
+import { hasGivenUp, isOwed } from "./budget.ts";
 import type { Misdirect } from "./misdirect.ts";
 import type { Rot } from "./rot.ts";
 import type { Fault } from "./table.ts";
+import { TOO_FEW_COPIES } from "../checkers/commits.ts";
+import { DataLoss } from "./data-loss.ts";
 
 /** Invariants about one server's own disk. Their violations begin with that server's name. */
 const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 
+/** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
+function showsLostHistory(invariant: string, violation: string): boolean {
+  return (
+    ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && !violation.endsWith(TOO_FEW_COPIES))
+  );
+}
+
 export class Waivers implements Budget, FactListener {
-  readonly hears: readonly FactName[] = [];
+  readonly hears: readonly FactName[] = ["elected", "promised", "established", "recovered", "synced", "role"];
   readonly #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Budget | undefined;
@@ -27,6 +37,8 @@ export class Waivers implements Budget, FactListener {
   readonly #armed = new Set<Misdirect>();
   readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
   readonly #exposed = new Set<Fault>();
+  readonly #loss = new DataLoss();
+  #isHistoryLost = false;
 
   /** `fixed`: a caller's budget, which applies from the start instead. */
   constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Budget | undefined) {
@@ -36,20 +48,30 @@ export class Waivers implements Budget, FactListener {
   }
 
   get givesUp(): readonly GivenUp[] {
-    return (this.#fixed ?? budgetFor(this.#scenario, ({ fault }) => this.#tookEffect(fault))).givesUp;
+    if (this.#fixed !== undefined) return this.#fixed.givesUp;
+    const { givesUp } = budgetFor(this.#scenario, ({ fault }) => this.#tookEffect(fault));
+    // A server with an undetected gap misleads its own clients. A single voter has no other history to differ from.
+    const { voters, config } = this.#scenario;
+    const isAlone = voters === 1 || config.reconfigEnabled === true;
+    if (this.#isHistoryLost || isAlone || hasGivenUp({ givesUp }, "agreement")) return givesUp;
+    return givesUp.filter(({ what }) => what !== "durability");
   }
 
   /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
   excuses(invariant: string, violation: string): boolean {
     if (this.#fixed !== undefined) return !isOwed(this.#fixed, invariant);
     const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
+    this.#isHistoryLost ||=
+      showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));
     const isConcerned = (host: string): boolean =>
       PER_SERVER.has(invariant) ? violation.startsWith(`${host} `) : voters.includes(host);
     const givesUp = this.givesUp.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
     return !isOwed({ givesUp }, invariant);
   }
 
-  fact(): void {}
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    this.#loss.fact(host, name, Number(a), b);
+  }
 
   struck(fault: Fault): void {
     this.#struck.add(fault);
@@ -70,6 +92,8 @@ export class Waivers implements Budget, FactListener {
 
   ended(host: string): void {
     if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
+    const { wasReplaced, lostSyncedData } = this.#diskOf(host);
+    if (wasReplaced || lostSyncedData) this.#loss.lost(host);
   }
 
   #noteCorrupt(fault: Rot | Misdirect, file: DiskFile | undefined): void {
@@ -77,7 +101,11 @@ export class Waivers implements Budget, FactListener {
   }
 
   #expose(host: string, name: string): void {
-    for (const { fault, file } of this.#corrupt) if (file === this.#diskOf(host).file(name)) this.#exposed.add(fault);
+    for (const { fault, file } of this.#corrupt) {
+      if (file !== this.#diskOf(host).file(name)) continue;
+      this.#exposed.add(fault);
+      if (name.includes("Epoch")) this.#loss.lost(host);
+    }
   }
 
   #tookEffect(fault: Fault): boolean {

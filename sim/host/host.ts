@@ -29,6 +29,10 @@ interface Call {
 export class SimHost implements Subject, NetworkUser, DiskUser {
   readonly name: string;
   readonly clock: Clock;
+  identity: NetworkUser["identity"] = undefined;
+  /** The longest series of deadline events that neither moved the deadline nor had an effect. */
+  longestSpin = 0;
+  #spin = 0;
   readonly #world: HostWorld;
   readonly #parts: HostParts;
   readonly #facts: HostFacts;
@@ -226,6 +230,8 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     } catch (error) {
       return this.#threw(error);
     }
+    this.#spin = this.#outbox.isEmpty && actor.deadline() === due ? this.#spin + 1 : 0;
+    if (this.#spin > this.longestSpin) this.longestSpin = this.#spin;
     this.#end("deadline");
   }
 
@@ -237,13 +243,15 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#deliver("asked to stop", "onStopRequested", 0, "", (actor, cx) => actor.onStopRequested(cx));
   }
 
-  accepted(side: Side, port: Port, from: Address): ConnId {
+  accepted(side: Side, port: Port, from: Address, subject?: string): ConnId {
     const conn = this.#outbox.nextConn();
     // The handler may already send on it.
     side.conn = conn;
     this.#effects.adopt(side);
     const details = this.#wordy ? `conn ${conn} on ${port} from ${from}` : "";
-    this.#deliver("accepted", "onAccepted", conn, details, (actor, cx) => actor.onAccepted(cx, conn, port, from));
+    this.#deliver("accepted", "onAccepted", conn, details, (actor, cx) =>
+      actor.onAccepted(cx, conn, port, from, subject),
+    );
     return conn;
   }
 

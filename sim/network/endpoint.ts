@@ -16,13 +16,15 @@ export const NO_CONN: ConnId = 0 as ConnId;
 /** The host of one side of a connection, as the network sees it. */
 export interface NetworkUser {
   readonly name: string;
+  /** How its new connections appear to a listener: the source address, and the subject of a client certificate. */
+  readonly identity?: { readonly address: string; readonly subject?: string } | undefined;
   /** It has power: its kernel answers. */
   readonly reachable: boolean;
   /** The process is paused: its kernel receives bytes, but they are not read. */
   readonly paused: boolean;
   /** Holds an event until the process resumes. */
   defer(subject: Subject, kind: number, n: number): void;
-  accepted(side: Side, port: Port, from: Address): ConnId;
+  accepted(side: Side, port: Port, from: Address, subject?: string): ConnId;
   connected(side: Side): void;
   received(side: Side, bytes: Uint8Array): void;
   drained(side: Side): void;
@@ -221,7 +223,12 @@ export class Side implements Subject {
   #onAccepted(): void {
     if (!this.open) return;
     if (this.host.paused) return this.host.defer(this, Kind.accepted, 0);
-    this.conn = this.host.accepted(this, this.#network.portOf(this), addressOf(this.#other!));
+    this.conn = this.host.accepted(
+      this,
+      this.#network.portOf(this),
+      addressOf(this.#other!),
+      this.#other!.identity?.subject,
+    );
     this.#deliverSoon();
     this.pump();
   }
@@ -343,5 +350,5 @@ export class Side implements Subject {
 
 /** The connecting side has no simulated address, so its port is a placeholder. */
 function addressOf(host: NetworkUser): Address {
-  return `${host.name}:0` as Address;
+  return `${host.identity?.address ?? host.name}:0` as Address;
 }

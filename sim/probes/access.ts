@@ -7,10 +7,10 @@ import { writeAuthPacket } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { writeCreateRequest } from "../../core/protocol/requests.ts";
 import { pick } from "../faults/fault-kind.ts";
-import type { ProbeConnection } from "./connection.ts";
-import { expectEqual } from "./connection.ts";
 import { ENSEMBLE_NAME, SASL_USER, seededSasl, SUPER_USER } from "./credentials.ts";
 import type { ProbeContext } from "./probe.ts";
+import type { ProbeConnection } from "./connection.ts";
+import { expectEqual } from "./expect.ts";
 
 /** As `scheme:id`. None of them matches a probe's connection. */
 const VALID_IDS = [
@@ -58,11 +58,11 @@ export function acls({ connect, prng, path: prefix, config }: ProbeContext): voi
   client.closeSession();
 }
 
-function sendAuth(client: ProbeConnection, scheme: string, text: string): ProbeConnection {
+export function sendAuth(client: ProbeConnection, scheme: string, text: string): ProbeConnection {
   return client.sendRaw(OpCode.auth, (w) => writeAuthPacket(w, { type: 0, scheme, auth: encodeUtf8(text) }));
 }
 
-function saslLogin(client: ProbeConnection, seed: number, wrongPassword?: string): void {
+export function saslLogin(client: ProbeConnection, seed: number, wrongPassword?: string): void {
   const exchange = seededSasl(DigestService.client, seed, wrongPassword).initiate();
   let step = exchange.next();
   for (let round = 0; !step.done; round++) {

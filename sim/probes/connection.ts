@@ -1,5 +1,5 @@
 /** A blocking client connection for probes: each read runs the simulation until the server replies or closes. */
-import type { Actor, ConnId, Millis } from "../../core/actor.ts";
+import type { ConnId, Millis } from "../../core/actor.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -14,73 +14,30 @@ import {
   writeRequestHeader,
   Xids,
 } from "../../core/protocol/headers.ts";
-import { OpCode } from "../../core/protocol/op-codes.ts";
-import { clientAddressOf } from "../ensemble.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
-import type { SimHost } from "../host/host.ts";
-import type { Simulator } from "../simulator.ts";
+import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { typeOf, writeBody } from "../workload/encode.ts";
 import type { Request } from "../workload/steps.ts";
 import { tellAct } from "../workload/steps.ts";
+import { ProbeFailure, expectBytes, expectEqual } from "./expect.ts";
+import type { ProbeHost } from "./host.ts";
+import type { Field } from "./jute.ts";
+import { jute, restOf, showFields } from "./jute.ts";
 
-const REPLY_WITHIN: Millis = 1000;
-const EVENTS_MAX = 200_000;
+export const REPLY_WITHIN: Millis = 1000;
+/** Long enough for a message and its answer, if no disk is involved. */
+export const DELIVERY: Millis = 10;
 export const LONGEST_TIMEOUT: Millis = 0x7fff_ffff;
-
-/** Ends a probe: the server did not behave as specified. */
-export class ProbeFailure extends Error {}
-
-export function expectEqual<T>(what: string, found: T, expected: T): void {
-  if (found !== expected) throw new ProbeFailure(`${what}: got ${String(found)}, expected ${String(expected)}`);
-}
-
-/** The process that owns the probes' connections. */
-export class ProbeHost {
-  readonly process: SimHost;
-  readonly #world: Simulator;
-  readonly #connections = new Map<ConnId, ProbeConnection>();
-
-  constructor(world: Simulator) {
-    this.#world = world;
-    const actor: Actor = {
-      onConnected: (_cx, conn) => void (this.#connections.get(conn)!.state = "open"),
-      onReceived: (_cx, conn, bytes) => this.#connections.get(conn)!.input.raw(bytes, 0, bytes.length),
-      onClosed: (_cx, conn) => void (this.#connections.get(conn)!.state = "closed"),
-      onStarted() {},
-      onAccepted() {},
-      onDrained() {},
-      onDiskDone() {},
-      onDeadline() {},
-      onStopRequested() {},
-      deadline: () => Infinity,
-    };
-    this.process = world.addHost({ name: "probe", boot: () => actor });
-    this.process.start();
-    this.wait(1);
-  }
-
-  connect(server: string): ProbeConnection {
-    let connection!: ProbeConnection;
-    this.process.run((cx) => {
-      const conn = cx.connect(clientAddressOf(server));
-      this.#connections.set(conn, (connection = new ProbeConnection(this, conn)));
-    });
-    // The call above runs as a later event.
-    this.wait(REPLY_WITHIN, () => connection !== undefined && connection.state !== "connecting");
-    return connection;
-  }
-
-  wait(within: Millis, when: () => boolean = () => false): void {
-    const until = Math.ceil(this.#world.now / MICROS_PER_MILLI + within);
-    if (!when()) this.#world.run({ until, when, events: EVENTS_MAX });
-  }
-}
 
 export class ProbeConnection {
   state: "connecting" | "open" | "closed" = "connecting";
   readonly input: Writer = new Writer();
   /** Set by {@link handshake}. */
   session!: ConnectResponse;
+  bytesSent = 0;
+  /** The length of each frame read so far. */
+  readonly frameLengths: number[] = [];
+  /** Of the last reply. */
+  zxid = 0;
   readonly #host: ProbeHost;
   readonly #conn: ConnId;
   #consumed = 0;
@@ -92,8 +49,19 @@ export class ProbeConnection {
     this.#conn = conn;
   }
 
-  sendBytes(bytes: Uint8Array): void {
+  get unread(): number {
+    return this.input.length - this.#consumed;
+  }
+
+  close(): void {
+    this.#host.process.run((cx) => cx.close(this.#conn));
+    this.#host.wait(DELIVERY);
+  }
+
+  sendBytes(bytes: Uint8Array): this {
+    this.bytesSent += bytes.length;
     this.#host.process.run((cx) => cx.send(this.#conn, bytes));
+    return this;
   }
   sendFrame(write: (w: Writer) => void): void {
     const w = new Writer();
@@ -128,7 +96,7 @@ export class ProbeConnection {
     return this;
   }
   handshake(fields: Partial<ConnectRequest> = {}): this {
-    this.session = readConnectResponse(this.sendConnect(fields).#frame("a connect request"));
+    this.session = readConnectResponse(this.sendConnect(fields).frame("a connect request"));
     return this;
   }
   stopReading(lasts: Millis): void {
@@ -139,8 +107,9 @@ export class ProbeConnection {
 
   /** Returns the body of the next reply, which must be in order and have the code `expected`. */
   expectReply(what: string, expected: number = Code.OK): Reader {
-    const r = this.#frame(what);
-    const { xid, err } = readReplyHeader(r);
+    const r = this.frame(what);
+    const { xid, zxid, err } = readReplyHeader(r);
+    this.zxid = zxid;
     expectEqual(`${what}, xid`, xid, ++this.#answered);
     expectEqual(what, codeName(err), codeName(expected));
     return r;
@@ -152,11 +121,28 @@ export class ProbeConnection {
   expectClosed(after: string, within: Millis = REPLY_WITHIN): void {
     this.#host.wait(within, () => this.state === "closed");
     expectEqual(`the connection after ${after}`, this.state, "closed");
-    expectEqual(`bytes after ${after}`, this.input.length - this.#consumed, 0);
+    expectEqual(`bytes after ${after}`, this.unread, 0);
+  }
+
+  /** The connection must stay open, and nothing more may come. */
+  expectSilence(after: string, lasts: Millis = DELIVERY): void {
+    this.#host.wait(lasts);
+    expectEqual(`the connection after ${after}`, `${this.state}, ${this.unread} bytes`, "open, 0 bytes");
+  }
+
+  expectEvent(type: number, path: string): void {
+    const r = this.frame(`the event for ${path}`);
+    const { xid, err } = readReplyHeader(r);
+    expectBytes(`the event for ${path}`, jute(xid, err, restOf(r)), jute(-1, 0, type, 3, path));
+  }
+
+  /** Sends a request whose body is given field by field. Returns the reply's body. */
+  callRaw(type: number, body: Field, expected: number = Code.OK): Reader {
+    return this.sendRaw(type, (w) => w.raw(jute(body))).expectReply(`${opName(type)} ${showFields(body)}`, expected);
   }
   ping(): void {
     this.sendFrame((w) => writeRequestHeader(w, Xids.ping, OpCode.ping));
-    expectEqual("the xid of a ping's reply", readReplyHeader(this.#frame("a ping")).xid, Xids.ping);
+    expectEqual("the xid of a ping's reply", readReplyHeader(this.frame("a ping")).xid, Xids.ping);
   }
   closeSession(): void {
     this.call({ op: "closeSession" });
@@ -169,14 +155,15 @@ export class ProbeConnection {
     return decodeUtf8(this.input.bytes, 0, this.input.length);
   }
 
-  #frame(what: string): Reader {
-    const { input } = this;
-    const start = this.#consumed + 4;
-    const end = (): number =>
-      input.length < start ? Infinity : start + new Reader(input.bytes, start - 4, start).int();
-    this.#host.wait(REPLY_WITHIN, () => this.state === "closed" || end() <= input.length);
-    if (end() > input.length) throw new ProbeFailure(`${what}: no reply, and the connection is ${this.state}`);
-    this.#consumed = end();
-    return new Reader(input.bytes.slice(start, this.#consumed));
+  frame(what: string): Reader {
+    const length = this.read(what, 4).int();
+    this.frameLengths.push(length);
+    return this.read(what, length);
+  }
+
+  read(what: string, length: number): Reader {
+    this.#host.wait(REPLY_WITHIN, () => this.state === "closed" || length <= this.unread);
+    if (length > this.unread) throw new ProbeFailure(`${what}: no reply, and the connection is ${this.state}`);
+    return new Reader(this.input.bytes, this.#consumed, (this.#consumed += length));
   }
 }

@@ -1,7 +1,9 @@
 /** What a probe works with. */
 import type { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import type { ProbeConnection, ProbeHost } from "./connection.ts";
+import type { RoleSeen } from "../ensemble.ts";
+import type { ProbeConnection } from "./connection.ts";
+import type { ProbeHost } from "./host.ts";
 
 export interface ProbeContext {
   readonly host: ProbeHost;
@@ -17,4 +19,9 @@ export interface ProbeContext {
   readonly path: string;
   /** The audit events of all servers so far. */
   readonly audit: readonly string[];
+}
+
+/** As `srvr` prints it, for a server that serves. */
+export function modeOf({ code }: RoleSeen): string {
+  return ["standalone", "follower", "leader", "observer"][code]!;
 }

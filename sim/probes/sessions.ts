@@ -4,9 +4,9 @@ import { Code } from "../../core/protocol/codes.ts";
 import { readStat } from "../../core/protocol/data.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { pick } from "../faults/fault-kind.ts";
-import type { ProbeConnection } from "./connection.ts";
-import { expectEqual } from "./connection.ts";
 import type { ProbeContext } from "./probe.ts";
+import type { ProbeConnection } from "./connection.ts";
+import { expectEqual } from "./expect.ts";
 
 function expectExpired(what: string, connection: ProbeConnection): void {
   expectEqual(`the timeout granted for ${what}`, connection.session.timeOut, 0);

@@ -1,7 +1,7 @@
 /** Four-letter words must report the session, the watch and the settings that the probe knows of. */
 import { Code } from "../../core/protocol/codes.ts";
-import { ProbeFailure } from "./connection.ts";
 import type { ProbeContext } from "./probe.ts";
+import { ProbeFailure } from "./expect.ts";
 
 export function words({ connect, path, mode, config }: ProbeContext): void {
   const client = connect().handshake();

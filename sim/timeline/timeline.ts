@@ -21,6 +21,8 @@ import { ServerStates } from "./server-states.ts";
 import { Narrator } from "./narrator.ts";
 import { Subjects, tellVerdict } from "./verdict.ts";
 import { plural, seconds, sentence, wrap } from "./format.ts";
+import { isConformance } from "../probes/conformance/table.ts";
+import type { ProbeStart } from "../probes/run-probes.ts";
 
 export interface StoryOptions extends RunOptions {
   /** Leave nothing out. */
@@ -53,7 +55,7 @@ export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
     },
     listeners: [...(options.listeners ?? []), log],
   });
-  const { violation, events, lasted } = report;
+  const { violation, events, lasted, conformance = [] } = report;
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const missed = missedOf(scenario.faults, log);
   return {
@@ -61,7 +63,7 @@ export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
     ...tellStory(
       scenario,
       log,
-      { violation, end, missed },
+      { violation, end, missed, conformance },
       { ...options, ...(report.waived && { budget: report.waived }) },
     ),
   };
@@ -73,17 +75,18 @@ export interface Ending {
   readonly end: string;
   /** Faults that did not strike. */
   readonly missed?: readonly ScheduledFault[];
+  readonly conformance?: readonly ProbeStart[];
 }
 
 /** What happened, given by a log of it. */
 export function tellStory(
   scenario: Scenario,
   log: EventLog,
-  { violation, end, missed = [] }: Ending,
+  { violation, end, missed = [], conformance = [] }: Ending,
   options: Pick<StoryOptions, "full" | "toldMax" | "mutants" | "budget">,
 ): Omit<Story, "report"> {
   const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = budgetFor(scenario) } = options;
-  const isTrial = full || violation !== undefined ? undefined : trialOf(scenario);
+  const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isTrial?.(event) !== true);
   const operations = new Operations(log.history, log.truth.payloads);
   const subjects = violation === undefined ? undefined : new Subjects(violation, operations);
@@ -101,7 +104,12 @@ export function tellStory(
     lines: full ? all : abridge(all, standingsAt),
     verdict:
       subjects === undefined
-        ? [`All invariants held: ${end}.`, ...tellMissed(missed), ...tellGivenUp(budget)]
+        ? [
+            `All invariants held: ${end}.`,
+            ...tellProbes(scenario, conformance),
+            ...tellMissed(missed),
+            ...tellGivenUp(budget),
+          ]
         : tellVerdict(violation!, subjects, events, log, servers),
     standingsAt,
   };
@@ -127,8 +135,8 @@ function tellOpening(scenario: Scenario, mutants: ReadonlySet<MutantName> | unde
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 
-/** Matches the events of the pause checks that follow healing. They are omitted when they pass. */
-function trialOf({ calmAt }: Scenario): (event: RunEvent) => boolean {
+/** Matches the events of the pause checks that follow healing, and of conformance probes. They are omitted when they pass. */
+function trialOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
   let began = false;
   let over = false;
   return (event) => {
@@ -138,7 +146,7 @@ function trialOf({ calmAt }: Scenario): (event: RunEvent) => boolean {
       over ||= kind === "crash";
       if (kind === "pause") return true;
     }
-    return began && !over;
+    return (began && !over) || event.at >= probedSince;
   };
 }
 
@@ -155,6 +163,15 @@ function untilTold(events: readonly RunEvent[], { invariant, at }: Violation): r
 export function missedOf(faults: readonly ScheduledFault[], log: EventLog): ScheduledFault[] {
   const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.fault : undefined)));
   return faults.filter(({ fault }) => !struck.has(fault));
+}
+
+function tellProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): string[] {
+  const passed = ran.map(({ name }) => name);
+  const skipped = probes.filter((name) => isConformance(name) && !passed.includes(name));
+  return [
+    ...(passed.length > 0 ? [`Conformance probes that passed: ${passed.join(", ")}.`] : []),
+    ...(skipped.length > 0 ? [`Conformance probes that do not apply to this run: ${skipped.join(", ")}.`] : []),
+  ];
 }
 
 function tellMissed(missed: readonly ScheduledFault[]): string[] {

@@ -134,6 +134,8 @@ export class SimClient implements Actor {
   }
 
   onConnected(cx: Context): void {
+    const { resumed, now } = this.#options.history;
+    if (!resumed.has(this.#session)) resumed.set(this.#session, now);
     writeConnectRequest(this.#begin(), {
       protocolVersion: 0,
       lastZxidSeen: Math.max(this.#lastZxid, this.#toldZxid) as Zxid,

@@ -79,6 +79,8 @@ export class ClientHistory {
   readonly calls: Call[] = [];
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
+  /** When a client first tried to resume each session, successfully or not. */
+  readonly resumed: Map<bigint, Micros> = new Map();
   /** The newest zxid of an answered write, per epoch, so that a superseded leader's syncs can be judged. */
   readonly #known: Map<number, number> = new Map();
   readonly #now: () => Micros;

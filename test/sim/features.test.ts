@@ -54,3 +54,22 @@ test("an observer's lost disk excuses that observer only", () => {
   expect(waivers.excuses("D4", "server1 recovered less")).toBe(false);
   expect(waivers.excuses("Q1", "server1 committed alone")).toBe(false);
 });
+
+test.each([
+  ["rejoins under the same leader", [], false],
+  ["elects a server that has every commit", [at(500, { kind: "crash", host: "server3", seed: 0, down: 400 })], false],
+  [
+    "elects a server that lacks a commit",
+    [
+      at(100, { kind: "crash", host: "server2", seed: 0, down: 410 }),
+      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
+    ],
+    true,
+  ],
+])("the durability waiver when a voter loses its disk and %s", (_, others, isWaived) => {
+  const faults = [...others, at(500, { kind: "loseDisk", host, down: 10 })];
+  const clients = [{ steps: [{ at: 300, op: "create" as const, path: "/a" }] }];
+  const { waived, violation } = runScenario(scenario({ faults, clients, calmAt: 1000 }), { brief });
+  expect(violation).toBeUndefined();
+  expect(waived!.givesUp.map(({ what }) => what)).toEqual(isWaived ? ["memory", "durability"] : ["memory"]);
+});

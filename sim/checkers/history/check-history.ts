@@ -18,7 +18,7 @@ import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
 import { checkSyncs } from "./syncs.ts";
 import type { Count } from "./txns.ts";
-import { isRefused, PREMISES } from "./txns.ts";
+import { PREMISES, isRefused } from "./txns.ts";
 import { Writes } from "./writes.ts";
 
 export interface Checked {

@@ -1,0 +1,221 @@
+/** Acts as all other voters towards server1, and checks each rule of the election where it is decided. */
+import type { Millis } from "../../../core/actor.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
+import type { EnsembleConfig } from "../../../core/config.ts";
+import { LONG_MIN, PeerState } from "../../../core/protocol/election-messages.ts";
+import { nameOf } from "../../ensemble.ts";
+import { pick } from "../../faults/fault-kind.ts";
+import type { ProbeConnection } from "../connection.ts";
+import { DELIVERY } from "../connection.ts";
+import { expectBytes, expectEqual } from "../expect.ts";
+import type { Field } from "../jute.ts";
+import { jute, restOf, showFields, sized } from "../jute.ts";
+import type { Ballot } from "./peer-wire.ts";
+import { MALFORMED_PACKETS, ballot, configText, expectVote, greet, listenAs, sendVote } from "./peer-wire.ts";
+import type { Testbed } from "./testbed.ts";
+import { INIT_TIME, TICK } from "./testbed.ts";
+
+/** No timer fires unless a case sets it. */
+const PATIENT = { finalizeWait: 4000, minNotificationInterval: 4000, maxNotificationInterval: 4000 };
+const FINALIZE_WAIT: Millis = 150;
+
+export function probeAsVoter(bed: Testbed): void {
+  bed.server = nameOf(1);
+  for (const rule of bed.sample([ordering, deciding, joining, repeating, greetings, failedLeader, abstaining], 4))
+    rule(bed);
+}
+
+/** `voters` are the connections of the ids from 2 on. `best` votes for the last of them. */
+function begin(
+  bed: Testbed,
+  settings: Partial<EnsembleConfig> = {},
+): { own: Ballot; best: Ballot; voters: ProbeConnection[]; quorum: number } {
+  const own = { leader: 1, round: 1, ...bed.startAlone({ ...PATIENT, ...settings }) };
+  const size = bed.ensemble.voters.length;
+  listenAs(bed, size, "quorum");
+  const voters = Array.from({ length: size - 1 }, (_, i) => greet(bed, i + 2));
+  for (const voter of voters) expectVote(bed, voter, "its first vote", own);
+  return { own, best: { ...own, leader: size }, voters, quorum: (size >> 1) + 1 };
+}
+
+const follows = (bed: Testbed) => (): boolean => bed.host.accepted.length > 0;
+const order = (a: Ballot, b: Ballot): number => a.epoch - b.epoch || a.zxid - b.zxid || a.leader - b.leader;
+
+function expectUndecided(bed: Testbed, after: string): void {
+  bed.host.wait(2 * FINALIZE_WAIT);
+  expectEqual(`whether it follows after ${after}`, follows(bed)(), false);
+}
+
+/** Random votes against a model of Fast Leader Election. */
+function ordering(bed: Testbed): void {
+  const { prng } = bed;
+  const { own, voters } = begin(bed);
+  const speaker = voters[0]!;
+  let proposal = own;
+  let isReminded = false;
+  const near = (value: number): number => value + prng.below(3) - 1;
+  for (let i = 0; i < 30; i++) {
+    const zxid = prng.chance(1, 8) ? -1 : near(own.zxid);
+    const isOldest = zxid > 0 && prng.chance(1, 6);
+    const vote = {
+      leader: pick(prng, [1, 2, 2, 3, 3, 99]),
+      zxid,
+      epoch: isOldest ? epochOf(zxid as Zxid) : near(own.epoch),
+      round: near(proposal.round),
+    };
+    const tempting = { ...vote, round: proposal.round + 1 };
+    const malformed = [
+      jute(ballot(tempting)).subarray(0, pick(prng, [27, 29, 36])),
+      [ballot(tempting), 2, null],
+      [ballot(tempting), 2, 9],
+      ...[{ state: 4 }, { state: -1 }, { zxid: -2 }, { epoch: -2 }, { round: 2 ** 50 }].map((field) => [
+        ballot({ ...tempting, ...field } as Ballot),
+        1,
+      ]),
+    ];
+    speaker.sendBytes(sized(pick<Field>(prng, malformed)));
+    speaker.sendBytes(
+      sized(
+        isOldest
+          ? jute(ballot(vote)).subarray(0, 28)
+          : [ballot(vote), pick<Field>(prng, [1, 2, [2, ""], [2, "unreadable"], [2, configText(bed)]])],
+      ),
+    );
+    const counts = vote.leader !== 99 && zxid !== -1;
+    let told: ProbeConnection[] = [];
+    if (vote.round < proposal.round) told = [speaker];
+    else if (counts && (vote.round > proposal.round || order(vote, proposal) > 0)) {
+      proposal = order(vote, own) > 0 ? vote : { ...own, round: vote.round };
+      [told, isReminded] = [voters, false];
+    } else if (counts && order(vote, proposal) < 0 && !isReminded) [told, isReminded] = [[speaker], true];
+    for (const voter of told) expectVote(bed, voter, `its vote after ${JSON.stringify(vote)}`, proposal);
+    speaker.expectSilence(`the vote ${JSON.stringify(vote)}`);
+  }
+}
+
+/** A quorum decides after finalizeWait, and at once if no voter is left that could know better. */
+function deciding(bed: Testbed): void {
+  const { best, voters, quorum } = begin(bed, { finalizeWait: FINALIZE_WAIT });
+  const asker = greet(bed, 99);
+  sendVote(bed, asker, best);
+  expectVote(bed, asker, "its answer to a server without a vote", { ...best, leader: 1 });
+  sendVote(bed, asker, best);
+  for (const voter of voters.slice(0, quorum - 2)) sendVote(bed, voter, best);
+  expectUndecided(bed, "the votes of a minority");
+  const rest = pick(bed.prng, ["silent", "agreeing"]);
+  sendVote(bed, voters[quorum - 2]!, best);
+  for (const voter of voters.slice(quorum - 1)) if (rest === "agreeing") sendVote(bed, voter, best);
+  const wait = rest === "agreeing" ? 0 : FINALIZE_WAIT;
+  bed.expectWithin(`its decision, with the other voters ${rest}`, wait, wait, follows(bed));
+  const settled = { ...best, state: PeerState.following };
+  expectVote(bed, asker, "its decision, for a server that had asked", settled);
+  const late = greet(bed, 2);
+  expectVote(bed, late, "its decision, on a new connection", settled);
+  bed.expectWithin("the end of the replaced connection", 0, 0, () => voters[0]!.state === "closed");
+  for (const peer of [late, asker]) {
+    sendVote(bed, peer, settled);
+    peer.expectSilence("the vote of a follower");
+    sendVote(bed, peer, { ...best, leader: 2, round: 9 });
+    expectVote(bed, peer, "its answer while it follows", settled);
+  }
+}
+
+/** A leader that lacks a txn of this server is followed only on its own word and a quorum's. */
+function joining(bed: Testbed): void {
+  const { best, voters, quorum } = begin(bed);
+  const behind = { ...best, epoch: best.epoch - 1, round: pick(bed.prng, [1, 7]) };
+  const claim = (): void => sendVote(bed, voters.at(-1)!, { ...behind, state: PeerState.leading });
+  const support = (): void =>
+    voters
+      .slice(0, quorum - 1)
+      .forEach((voter, i) => sendVote(bed, voter, { ...behind, zxid: i, state: PeerState.following }));
+  const [first, second] = bed.sample([claim, support], 2);
+  sendVote(bed, voters.at(-1)!, { ...behind, state: PeerState.following });
+  first!();
+  expectUndecided(bed, first === claim ? "a leader's word alone" : "its followers' word alone");
+  second!();
+  bed.expectWithin("its decision to join", 0, 0, follows(bed));
+}
+
+function repeating(bed: Testbed): void {
+  const { own, voters } = begin(bed, { minNotificationInterval: 100, maxNotificationInterval: 500 });
+  for (const interval of [200, 400, 500, 500]) {
+    expectVote(bed, voters[0]!, "its repeated vote", own);
+    bed.expectWithin("the next repetition", interval, interval, () => voters[0]!.unread > 0);
+  }
+  // A link that stays silent for five seconds may be half-open.
+  bed.expectWithin("the end of a silent link", 3000, 4000, () => voters[0]!.state === "closed");
+}
+
+function greetings(bed: Testbed): void {
+  const { own } = begin(bed);
+  const open = (greeting: Field): ProbeConnection => bed.host.connect(bed.server, "election").sendBytes(jute(greeting));
+  const ANONYMOUS = 2n ** 63n - 1n;
+  for (const wrong of [
+    -5n,
+    2n ** 60n,
+    1n,
+    [-65_536n, -1n, "h:1"],
+    [-65_536n, 9n, 0],
+    [-65_536n, 9n, 2049],
+    [99n, 0],
+    [99n, -1],
+    [99n, 2 ** 19 + 1],
+  ])
+    open(wrong).expectClosed(`the greeting ${showFields(wrong)}`, DELIVERY);
+  for (const valid of [98n, ANONYMOUS, [-65_535n, 97n, "h:1|g:1"], [-65_536n, ANONYMOUS, "h"]])
+    expectVote(bed, open([valid, sized(ballot(own), 1)]), `its answer after the greeting ${showFields(valid)}`, own);
+  // The higher id connects: a lower one is called back, at the first of its addresses that works.
+  listenAs(bed, 0, "election");
+  open([-65_535n, 0n, "0.0.0.0:1|h:1|server0:3888"]).expectClosed("the greeting of a lower id", DELIVERY);
+  bed.expectWithin("its call back", 0, 0, follows(bed));
+  const greeting = jute(-65_536n, 1n, "server1:3888");
+  expectBytes("its greeting", restOf(bed.host.accepted[0]!.read("its greeting", greeting.length)), greeting);
+  const mute = open(-65_536n);
+  const early = bed.host.connect(bed.server, "quorum");
+  bed.expectWithin("the end of a learner's early connection", 1000, 1000, () => early.state === "closed");
+  bed.expectWithin("the end of an unfinished greeting", 2000, 2000, () => mute.state === "closed");
+}
+
+/** After two failures to follow a leader, a server prefers another one. */
+function failedLeader(bed: Testbed): void {
+  const { own, best, voters } = begin(bed);
+  for (const round of [1, 2]) {
+    for (const voter of voters) sendVote(bed, voter, { ...best, round });
+    expectVote(bed, voters[0]!, "its vote for the best candidate", { ...best, round });
+    bed.expectWithin("its decision", 0, 0, follows(bed));
+    bed.host.accepted.pop()!.sendBytes(MALFORMED_PACKETS[0]!);
+    const pause = round === 1 ? 0 : 20;
+    bed.expectWithin("the next round", pause, pause, () => voters[0]!.unread > 0);
+    expectVote(bed, voters[0]!, "its vote in the next round", { ...own, round: round + 1 });
+  }
+  sendVote(bed, voters.at(-1)!, { ...best, round: 3 });
+  voters[0]!.expectSilence("a third vote for that leader");
+  sendVote(bed, voters[0]!, { ...best, leader: 2, round: 3 });
+  expectVote(bed, voters[0]!, "its vote for the second best", { ...best, leader: 2, round: 3 });
+}
+
+/** After two failures to lead, a server abstains until all others have looked for a leader twice. */
+function abstaining(bed: Testbed): void {
+  const { own, voters } = begin(bed, { finalizeWait: FINALIZE_WAIT / 3, maxTimeToWaitForEpoch: TICK });
+  const [first, last] = [voters[0]!, voters.at(-1)!];
+  const voteAll = (round: number): void => voters.forEach((voter) => sendVote(bed, voter, { ...own, round }));
+  voteAll(1);
+  bed.expectWithin("the end of a leader without followers", INIT_TIME, INIT_TIME, () => first.unread > 0);
+  expectVote(bed, first, "its vote in the next round", { ...own, round: 2 });
+  voteAll(2);
+  for (const wait of [TICK / 2, TICK]) {
+    first.expectSilence("its election", wait);
+    sendVote(bed, last, { ...own, round: 3 });
+  }
+  expectVote(bed, first, "its abstention", { leader: LONG_MIN, zxid: LONG_MIN, epoch: LONG_MIN, round: 2 });
+  bed.host.connect(bed.server, "quorum").expectClosed("a learner's connection while it abstains", DELIVERY);
+  for (const seekers of [[last], [last], voters]) {
+    for (const voter of seekers) sendVote(bed, voter, { ...own, round: 3 });
+    first.expectSilence("a vote while it abstains", FINALIZE_WAIT);
+  }
+  voteAll(3);
+  bed.expectWithin("its return", 100, 100, () => first.unread > 0);
+  expectVote(bed, first, "its vote on its return", { ...own, round: 3 });
+}

@@ -1,0 +1,202 @@
+/** Damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md states. */
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { REPAIR_STARTED } from "../../../core/server/repair.ts";
+import { REWRITE_NOTE } from "../../../core/storage/files.ts";
+import { TORN_TAIL_CUT } from "../../../core/storage/torn-tail.ts";
+import { pick } from "../../faults/fault-kind.ts";
+import { expectBytes, expectEqual } from "../expect.ts";
+import { jute } from "../jute.ts";
+import type { Testbed } from "./testbed.ts";
+import { SETTLING } from "./testbed.ts";
+import type { ProbeConnection } from "../connection.ts";
+
+/** `tolerated`: it starts from its own files. `refused`: it exits, and leaves them as they are. */
+type Outcome = "tolerated" | "repaired" | "refused";
+
+interface Victim {
+  readonly bed: Testbed;
+  /** The newest log, and where each of its six entries begins. */
+  readonly log: string;
+  readonly bytes: Uint8Array;
+  readonly entry: (index: number) => number;
+  readonly epoch: number;
+}
+
+/** New contents by name. Undefined removes a file. */
+type Changes = Record<string, Uint8Array | string | undefined>;
+type Case = readonly [name: string, outcome: Outcome, change: (victim: Victim) => Changes, warning?: string];
+
+const ACCEPTED = "data/version-2/acceptedEpoch";
+const CURRENT = "data/version-2/currentEpoch";
+const POWER = "after a power loss";
+
+const flipped = ({ prng }: Testbed, bytes: Uint8Array, from: number, to: number): Uint8Array => {
+  const at = from + prng.below(to - from);
+  return bytes.with(at, bytes[at]! ^ (1 << prng.below(8)));
+};
+const inLog =
+  (change: (victim: Victim) => Uint8Array) =>
+  (victim: Victim): Changes => ({ [victim.log]: change(victim) });
+const flipIn = (index: number, from: number, to: number) =>
+  inLog(({ bed, bytes, entry }) => flipped(bed, bytes, entry(index) + from, entry(index) + to));
+const zeroedEntry = inLog(({ bytes, entry }) => bytes.fill(0, entry(2), entry(3)));
+const zeroedSector = inLog(({ bytes }) => bytes.fill(0, 512, 1024));
+const inSnapshots =
+  (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined) =>
+  ({ bed }: Victim): Changes =>
+    Object.fromEntries(bed.files("snapshot").map(({ name }) => [name, change(bed.read(name), bed)]));
+const logAfter = (log: string, txns: number): string =>
+  log.replace(/\w+$/, (zxid) => (Number.parseInt(zxid, 16) + txns).toString(16));
+
+const CASES: readonly Case[] = [
+  ["a flipped bit in the magic number", "repaired", flipIn(0, -16, -12)],
+  ["a flipped bit in a checksum", "repaired", flipIn(2, 0, 8)],
+  ["a flipped bit in a length", "repaired", flipIn(2, 8, 12)],
+  ["a flipped bit in an end byte", "repaired", flipIn(3, -1, 0)],
+  ["a flipped bit in the last length", "repaired", flipIn(5, 8, 12)],
+  ["a flipped bit in the last end byte", "repaired", flipIn(6, -1, 0)],
+  [`a flipped bit in the last entry ${POWER}`, "repaired", flipIn(5, 0, 40)],
+  ["a zeroed header", "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 16))],
+  ["a zeroed entry", "repaired", zeroedEntry],
+  ["a zeroed sector", "repaired", zeroedSector],
+  [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, TORN_TAIL_CUT],
+  [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, TORN_TAIL_CUT],
+  [`a zeroed first sector ${POWER}`, "tolerated", inLog(({ bytes }) => bytes.fill(0, 0, 512)), TORN_TAIL_CUT],
+  [
+    "a missing log",
+    "repaired",
+    ({ log, bytes, entry }) => ({
+      [log]: bytes.slice(0, entry(2)),
+      [logAfter(log, 4)]: jute(bytes.slice(0, 16), bytes.slice(entry(4))),
+    }),
+  ],
+  [
+    "a partial last entry",
+    "tolerated",
+    inLog(({ bed, bytes, entry }) => bytes.slice(0, entry(5) + bed.prng.below(60))),
+  ],
+  ["a copy of a log", "tolerated", ({ log, bytes }) => ({ [`${log}.copy`]: bytes }), "repeats transactions"],
+  ["an empty log", "tolerated", (victim) => ({ [logAfter(victim.log, 6)]: "" }), "removing an empty"],
+  [
+    "a partial header",
+    "tolerated",
+    (victim) => ({ [logAfter(victim.log, 6)]: jute(victim.bytes.slice(0, victim.bed.prng.below(16)), 0n) }),
+    "without a complete entry",
+  ],
+  ["an unfinished snapshot", "tolerated", () => ({ "data/version-2/snapshot.1.tmp": "ZKSN" })],
+  [
+    "a flipped bit in every snapshot",
+    "repaired",
+    inSnapshots((bytes, bed) =>
+      bytes[0] === 0x5a ? flipped(bed, bytes, 0, bytes.length - 60) : flipped(bed, bytes, 0, 2),
+    ),
+  ],
+  ["cut snapshots", "repaired", inSnapshots((bytes, { prng }) => bytes.slice(0, prng.below(bytes.length >> 1)))],
+  ["no snapshot", "refused", inSnapshots(() => undefined)],
+  ["an unknown note", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
+  ["no epoch files", "tolerated", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined })],
+  ["epochs with line ends", "tolerated", ({ epoch }) => ({ [ACCEPTED]: `${epoch}\r\n`, [CURRENT]: `${epoch}\n` })],
+  ["an unusable currentEpoch", "tolerated", ({ bed }) => ({ [CURRENT]: pick(bed.prng, ["", "x", "-1"]) })],
+  ["an unknown currentEpoch", "refused", ({ epoch }) => ({ [CURRENT]: "x", [ACCEPTED]: `${epoch + 1}` })],
+  [
+    "an unusable acceptedEpoch",
+    "refused",
+    ({ bed, epoch }) => ({
+      [ACCEPTED]: pick(bed.prng, ["", `${epoch}x`, ` ${epoch}`, "2000000", `${epoch}`.padEnd(300, "\n")]),
+    }),
+  ],
+  ["a currentEpoch that was never accepted", "refused", ({ epoch }) => ({ [CURRENT]: `${epoch + 1}` })],
+  ["epochs behind the log", "refused", ({ epoch }) => ({ [ACCEPTED]: `${epoch - 1}`, [CURRENT]: `${epoch - 1}` })],
+];
+
+export function probeDamage(bed: Testbed): void {
+  bed.server = pick(bed.prng, bed.followers);
+  bed.truth.noteDamage(bed.server);
+  const writer = bed.session(bed.leader);
+  const childrenAt = (client: ProbeConnection): number => client.call({ op: "getAllChildrenNumber", path: "/" }).int();
+  for (const [name, outcome, change, warning] of bed.sample(CASES, 8)) {
+    // A start takes a snapshot and begins a log.
+    bed.host.wait(SETTLING);
+    bed.stop(bed.server);
+    bed.ensemble.start(bed.server);
+    bed.awaitServing();
+    for (let i = 0; i < 6; i++) writer.call({ op: "create", path: "/n", mode: "persistentSequential", data: 150 });
+    bed.host.wait(SETTLING);
+    bed.stop(bed.server);
+    if (name.endsWith(POWER)) bed.ensemble.crash(bed.server, "everything");
+    const log = bed.files("log").at(-1)!.name;
+    const bytes = bed.read(log);
+    const undo = apply(
+      bed,
+      change({
+        bed,
+        log,
+        bytes,
+        entry: (i) => 16 + (i * (bytes.length - 16)) / 6,
+        epoch: epochOf(writer.zxid as Zxid),
+      }),
+    );
+    const damaged = [...bed.files("snapshot"), ...bed.files("log")].map(
+      (file) => [file.name, bed.read(file.name)] as const,
+    );
+    if (outcome !== "tolerated") expectRefusal(bed, name, outcome === "refused");
+    if (outcome === "refused") apply(bed, undo);
+    bed.ensemble.start(bed.server);
+    bed.awaitServing();
+    const repairs = Number(outcome === "repaired");
+    expectEqual(`repairs after ${name}`, bed.warnings.filter((text) => text === REPAIR_STARTED).length, repairs);
+    bed.expectMetrics({ repairs_started: repairs, repairs_finished: repairs });
+    if (warning !== undefined) bed.expectWarning(warning);
+    const reader = bed.session();
+    expectEqual(`the nodes after ${name}`, childrenAt(reader), childrenAt(writer));
+    reader.closeSession();
+    const aside = bed.disk.names().filter((file) => file.includes("/damaged-"));
+    for (const [file, content] of repairs > 0 ? damaged : [])
+      expectBytes(
+        `the kept ${file}`,
+        bed.read(aside.findLast((kept) => kept.replace(/damaged-\d+-/, "") === file) ?? `a copy of ${file}`),
+        content,
+      );
+    if (warning === TORN_TAIL_CUT)
+      expectEqual(
+        "whether the cut tail is kept",
+        aside.some((kept) => kept.includes("-from-")),
+        true,
+      );
+    expectEqual(
+      `unfinished files after ${name}`,
+      bed.disk
+        .names()
+        .filter((file) => /snapshot.1.tmp$|rewriting$/.test(file))
+        .join(),
+      "",
+    );
+    for (const file of [...aside, `${log}.copy`]) bed.disk.put(file, undefined);
+  }
+}
+
+function expectRefusal(bed: Testbed, name: string, autoRepair: boolean): void {
+  const server = bed.ensemble.host(bed.server);
+  bed.configure({}, { autoRepair });
+  server.start();
+  bed.expectWithin(
+    `exit code 3 after ${name}`,
+    0,
+    1000,
+    () => server.exit?.kind === "halted" && server.exit.code === 3,
+  );
+  bed.configure();
+}
+
+/** Returns the changes that undo these. */
+function apply(bed: Testbed, changes: Changes): Changes {
+  const undo: Changes = {};
+  for (const [name, content] of Object.entries(changes)) {
+    undo[name] = bed.disk.file(name) && bed.read(name);
+    bed.disk.put(name, typeof content === "string" ? encodeUtf8(content) : content);
+  }
+  bed.truth.reread(bed.server, true);
+  return undo;
+}

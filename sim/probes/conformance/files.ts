@@ -1,0 +1,108 @@
+/** When a server syncs, rolls its log and takes snapshots, and the formats that Apache's server relies on. */
+import { Reader } from "../../../core/jute/reader.ts";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { pick } from "../../faults/fault-kind.ts";
+import { expectBetween, expectBytes, expectEqual } from "../expect.ts";
+import { jute } from "../jute.ts";
+import type { Testbed } from "./testbed.ts";
+import { SETTLING } from "./testbed.ts";
+
+export function probeFiles(bed: Testbed): void {
+  for (const part of bed.sample([rolling, snapshots, groupCommit], 2)) part(bed);
+}
+
+/** Writes one txn at a time. Returns the zxid of the first, which opens the session. */
+function writeSlowly(bed: Testbed, txns: number, data: number): number {
+  const client = bed.session();
+  for (let i = 0; i < txns; i++) {
+    bed.host.wait(SETTLING);
+    client.call({ op: "setData", path: "/", data });
+  }
+  bed.host.wait(SETTLING);
+  return client.zxid - txns;
+}
+
+function rolling(bed: Testbed): void {
+  const preAllocSize = pick(bed.prng, [0, 5000, 65_536]);
+  bed.restart({ preAllocSize, txnLogSizeLimit: 2000 });
+  const verbs: string[] = [];
+  bed.ensemble.world.hear({
+    hears: [],
+    fact() {},
+    did: (host, { verb }) => void (host === bed.server && verbs.push(verb)),
+  });
+  const first = writeSlowly(bed, 8, 500);
+  const logs = bed.files("log").filter(({ zxid }) => zxid >= first);
+  expectEqual("the txns that begin a log", logs.map(({ zxid }) => zxid - first).join(), "0,5");
+  expectEqual("fsyncs of the log", verbs.filter((verb) => verb === "sync").length, 9);
+  expectEqual("fsyncs of its directory", verbs.filter((verb) => verb === "syncDirectory").length, 2);
+  for (const { name } of logs) {
+    const bytes = bed.read(name);
+    expectBytes("a log's header", bytes.subarray(0, 16), jute(encodeUtf8("ZKLG"), 2, 0n));
+    expectEqual("an entry's checksum", new Reader(bytes, 16).int64(), plainAdler(new Reader(bytes, 24).buffer()!));
+    // A log grows when less than 4 KiB of it is left.
+    expectEqual(
+      "a log's size",
+      bed.disk.file(name)!.size,
+      preAllocSize === 0 ? bytes.length : 16 + Math.max(preAllocSize, 10_000),
+    );
+  }
+  bed.expectWarning("slow", false);
+}
+
+function snapshots(bed: Testbed): void {
+  const serializeLastProcessedZxid = bed.prng.chance(1, 2);
+  bed.restart({ serializeLastProcessedZxid, ...(bed.prng.chance(1, 2) ? { snapCount: 8 } : { snapSizeLimit: 4096 }) });
+  const first = writeSlowly(bed, 20, 400);
+  const taken = bed.files("snapshot").filter(({ zxid }) => zxid >= first);
+  expectBetween("snapshots in 20 txns", taken.length, 2, 4);
+  expectBetween(
+    "logs in 20 txns",
+    bed.files("log").filter(({ zxid }) => zxid >= first).length,
+    taken.length,
+    taken.length + 1,
+  );
+  bed.restart({ serializeLastProcessedZxid });
+  const { name, zxid } = bed.files("snapshot").at(-1)!;
+  expectEqual("the zxid of the snapshot at a start", zxid, first + 20);
+  const [bytes, compression = "none"] = [bed.read(name), name.split(".")[2]];
+  expectEqual("a snapshot's compression", compression, bed.baseline.snapshotCompression);
+  const header = {
+    none: jute(encodeUtf8("ZKSN"), 2, -1n),
+    gz: Uint8Array.of(0x1f, 0x8b),
+    snappy: jute(0x82534e41, 0x50505900, 1, 1),
+  }[compression]!;
+  expectBytes("a snapshot's header", bytes.subarray(0, header.length), header);
+  if (compression !== "none") return;
+  // Each section ends in the checksum of all before it. These are the lengths of the sections after the nodes, last first.
+  let end = bytes.length;
+  for (const length of [
+    ...(bed.baseline.digestEnabled === true ? (serializeLastProcessedZxid ? [8, 20] : [20]) : []),
+    0,
+  ]) {
+    expectBytes("a snapshot's seal", bytes.subarray(end - 13, end), jute(plainAdler(bytes.subarray(0, end - 13)), "/"));
+    end -= 13 + length;
+  }
+  expectBytes("the end of the nodes", bytes.subarray(end - 5, end), jute("/"));
+}
+
+/** A batch is synced when it is full, or after flushDelay. */
+function groupCommit(bed: Testbed): void {
+  bed.restart({ flushDelay: 2 * SETTLING, maxBatchSize: 3 });
+  const client = bed.session();
+  for (const [writes, delay] of [
+    [2, 2 * SETTLING],
+    [3, 0],
+  ] as const) {
+    bed.host.wait(SETTLING);
+    for (let i = 0; i < writes; i++) client.send({ op: "setData", path: "/" });
+    bed.expectWithin(`the reply to the first of ${writes} writes`, delay, delay + SETTLING, () => client.unread > 0);
+    for (let i = 0; i < writes; i++) client.expectReply("a write");
+  }
+}
+
+function plainAdler(bytes: Uint8Array): bigint {
+  let [a, b] = [1, 0];
+  for (const byte of bytes) b = (b + (a = (a + byte) % 65_521)) % 65_521;
+  return BigInt(b * 65_536 + a);
+}

@@ -1,0 +1,68 @@
+/** Sessions that move between servers, and local sessions, which cannot until they are upgraded. */
+import { Code } from "../../../core/protocol/codes.ts";
+import { readStat } from "../../../core/protocol/data.ts";
+import { pick, pickOther } from "../../faults/fault-kind.ts";
+import type { ProbeConnection } from "../connection.ts";
+import { expectEqual } from "../expect.ts";
+import type { Testbed } from "./testbed.ts";
+import { TICK } from "./testbed.ts";
+
+const WRITE = { op: "setData", path: "/" } as const;
+
+export function probeHandover(bed: Testbed): void {
+  const other = pickOther(bed.prng, bed.ensemble.names, bed.server);
+  const resume = ({ session: { sessionId, passwd } }: ProbeConnection, at: string): ProbeConnection =>
+    bed.connect(at).handshake({ sessionId, passwd });
+  const expectResumes = (client: ProbeConnection, at: string, isValid: boolean): void =>
+    expectEqual(`whether ${at} resumes the session`, resume(client, at).session.timeOut > 0, isValid);
+
+  bed.word("srst", bed.leader);
+  let client = bed.session();
+  const { version } = readStat(client.call(WRITE));
+  const moved = resume(client, other);
+  client.send(bed.prng.chance(1, 2) ? WRITE : { op: "multi", ops: [WRITE] }).expectClosed("a write of a moved session");
+  moved.call({ ...WRITE, version });
+  moved.closeSession();
+  bed.expectMetrics({ revalidate_count: Number(other !== bed.leader) }, bed.leader);
+
+  const upgrades = bed.prng.chance(1, 2);
+  bed.restart({}, { localSessionsEnabled: true, localSessionsUpgradingEnabled: upgrades });
+  client = bed.session();
+  client.call(WRITE);
+  client.call({ op: "create", path: "/p" });
+  client.call({ op: "multi", ops: [WRITE, { op: "create", path: "/q" }] });
+  bed.expectMetrics({ local_sessions: 1, global_sessions: 0 });
+  expectEqual(
+    "whether dump has the local session",
+    bed.word("dump").startsWith("SessionTracker dump:\nLocal Session Sets (1)/(1):\n1 expire"),
+    true,
+  );
+  expectResumes(client, other, false);
+  client = resume(client, bed.server);
+  const create = {
+    op: "create",
+    path: "/e",
+    mode: pick(bed.prng, ["ephemeral", "ephemeralSequential"] as const),
+    stat: bed.prng.chance(1, 2),
+  } as const;
+  client.call(
+    bed.prng.chance(1, 2) ? create : { op: "multi", ops: [WRITE, create] },
+    upgrades ? Code.OK : Code.EPHEMERALONLOCALSESSION,
+  );
+  bed.expectMetrics({
+    local_sessions: Number(!upgrades),
+    global_sessions: Number(upgrades),
+    ephemerals_count: Number(upgrades),
+  });
+  expectResumes(client, other, upgrades);
+  resume(client, bed.server).closeSession();
+  client = bed.connect().handshake({ timeOut: 2 * TICK });
+  bed.expectWithin("the expiry of a local session", 2 * TICK, 3 * TICK, () => client.state === "closed");
+  bed.host.wait(TICK);
+  expectResumes(client, bed.server, false);
+  bed.expectMetrics({ local_sessions: 0, global_sessions: 0, stale_sessions_expired: 1 });
+
+  bed.restart({}, { leaderServes: false });
+  bed.connect(bed.leader).sendConnect({}).expectClosed("a connect request with leaderServes=no");
+  bed.session(bed.followers[0]).call(WRITE);
+}

@@ -1,0 +1,56 @@
+/** A partitioned server: when it gives up its role, what it answers without one, and who leads next. */
+import { Code } from "../../../core/protocol/codes.ts";
+import { expectEqual } from "../expect.ts";
+import type { Testbed } from "./testbed.ts";
+import { SETTLING, SYNC_TIME, TICK } from "./testbed.ts";
+
+export function probeIsolation(bed: Testbed): void {
+  const { ensemble, server } = bed;
+  const readOnlyModeEnabled = bed.prng.chance(2, 3);
+  bed.restart({ readOnlyModeEnabled });
+  const client = bed.session();
+  const { sessionId, passwd } = client.session;
+  const others = ensemble.names.filter((name) => name !== server);
+  // Of equal histories the highest id wins.
+  const successor = server === bed.leader ? bed.followers.at(-1) : bed.leader;
+  bed.host.wait(SETTLING);
+  ensemble.isolate(server);
+  // Pings come twice a tick, and a leader counts its followers once a tick.
+  bed.expectWithin(
+    "the end of the role",
+    SYNC_TIME - TICK / 2,
+    SYNC_TIME + (server === bed.leader ? 2 * TICK : 0),
+    () => client.state === "closed",
+  );
+  const since = bed.host.now;
+  for (const [word, text] of Object.entries({ ruok: "imok", isro: "null", gtmk: "306", envi: "Environment:\n" }))
+    expectEqual(word, bed.word(word), text);
+  for (const word of ["srvr", "conf"])
+    expectEqual(word, bed.word(word), "This ZooKeeper instance is not currently serving requests\n");
+  bed.expectWithin("the others' election", 0, 3 * SETTLING, () => ensemble.united(others));
+  expectEqual("the leader", bed.leader, successor);
+  bed.host.wait(since + 2000 - SETTLING - bed.host.now);
+  bed.connect().sendConnect({ readOnly: true }).expectClosed("a connect request during an election");
+  bed.host.wait(2 * SETTLING);
+  expectEqual("isro", bed.word("isro"), readOnlyModeEnabled ? "ro" : "null");
+  bed.connect().sendConnect({}).expectClosed("a connect request of a writer");
+  bed.expectMetrics({ learners: others.length - 1 }, bed.leader);
+  if (!readOnlyModeEnabled) return ensemble.heal();
+
+  bed.expectMetrics({ server_state: "read-only", peer_state: "looking" });
+  expectEqual(
+    "the second line of srvr",
+    bed.word("srvr").split("\n")[1],
+    "READ-ONLY mode; serving only read-only clients",
+  );
+  const readers = [{}, { sessionId, passwd }].map((fields) => bed.connect().handshake({ readOnly: true, ...fields }));
+  for (const reader of readers) {
+    expectEqual("the read-only flag", reader.session.readOnly, true);
+    reader.call({ op: "getData", path: "/" });
+    for (const op of ["setData", "sync"] as const) reader.call({ op, path: "/" }, Code.NOTREADONLY);
+  }
+  ensemble.heal();
+  bed.awaitServing();
+  for (const reader of readers) reader.expectClosed("the end of read-only mode");
+  expectEqual("isro", bed.word("isro"), "rw");
+}

@@ -1,0 +1,121 @@
+/** Each configurable limit, from both sides: the last request that passes, and the first that does not. */
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { EventType } from "../../../core/protocol/headers.ts";
+import type { Request } from "../../workload/steps.ts";
+import { DELIVERY } from "../connection.ts";
+import { expectEqual } from "../expect.ts";
+import type { Testbed } from "./testbed.ts";
+
+export function probeLimits(bed: Testbed): void {
+  for (const limit of bed.sample([connections, requestSizes, throttle, outstanding, tokens, reaping], 3)) limit(bed);
+}
+
+/** A request of exactly `size` bytes. */
+const writeOf = (size: number): Request => ({ op: "setData", path: "/", data: size - 21 });
+const READ: Request = { op: "exists", path: "/" };
+
+function connections(bed: Testbed): void {
+  bed.restart({ maxClientCnxns: 2, maxCnxns: 3, sessionlessCnxnTimeout: 500, fourLetterWords: ["mntr"] });
+  for (const word of ["ruok", "isro", "stmk"])
+    expectEqual(word, bed.word(word), `${word} is not executed because it is not in the whitelist.\n`);
+  expectEqual("whether srvr is answered", bed.word("srvr").includes("Mode"), true);
+  const [first, second] = [bed.session(), bed.session()];
+  bed.connect().expectClosed("maxClientCnxns", DELIVERY);
+  first.close();
+  bed.session();
+  bed.connect().expectClosed("maxClientCnxns", DELIVERY);
+  bed.host.process.identity = { address: "10.0.0.1" };
+  const idle = bed.connect();
+  bed.connect().expectClosed("maxCnxns", DELIVERY);
+  bed.expectWithin("the end of a connection without a session", 500, 1000, () => idle.state === "closed");
+  second.closeSession();
+  bed.expectMetrics({ connection_rejected: 3, sessionless_connections_expired: 1, connection_drop_count: 1 });
+  expectEqual("warnings about refused clients", bed.warnings.filter((text) => text.includes("too many")).length, 1);
+  bed.host.process.identity = undefined;
+}
+
+function requestSizes(bed: Testbed): void {
+  bed.restart({ juteMaxBuffer: 500, largeRequestThreshold: 100, largeRequestMaxBytes: 700, flushDelay: 50 });
+  const [client, other] = [bed.session(), bed.session()];
+  for (let i = 0; i < 2; i++) {
+    const sizes = [100, 500, 200, 100];
+    for (const size of sizes) client.send(writeOf(size));
+    for (const size of sizes) client.expectReply(`a request of ${size} bytes`);
+  }
+  other.send(writeOf(501)).expectClosed("a request above jute.maxbuffer");
+  client.send(writeOf(500)).send(writeOf(201)).expectClosed("requests above largeRequestMaxBytes");
+  bed.expectMetrics({ large_requests_rejected: 1 });
+}
+
+function throttle(bed: Testbed): void {
+  bed.restart({ requestThrottleLimit: 1, throttledOpWaitTime: 20, flushDelay: 50 });
+  const [client, impatient] = [bed.session(), bed.session()];
+  client.send(writeOf(30)).send(READ).send({ op: "closeSession" });
+  bed.host.wait(DELIVERY);
+  impatient.send(READ).close();
+  for (const code of [Code.OK, Code.THROTTLEDOP, Code.OK]) client.expectReply("a throttled request", code);
+  bed.expectMetrics({ throttled_ops: 1, stale_requests_dropped: 1, outstanding_requests: 0 });
+}
+
+/** A connection is held one request above the limit. What a client sent before it hung up is still executed. */
+function outstanding(bed: Testbed): void {
+  bed.restart({ globalOutstandingLimit: 2, flushDelay: 50 });
+  const client = bed.session();
+  const requests = [writeOf(30), READ, READ, READ, writeOf(3000), READ];
+  for (const request of requests) client.send(request);
+  bed.host.wait(DELIVERY);
+  bed.expectMetrics({ outstanding_requests: 3 });
+  for (const _ of requests) client.expectReply("a request above globalOutstandingLimit");
+  for (const request of [writeOf(30), READ, READ, READ]) client.send(request);
+  client.send({ op: "create", path: "/last" }).close();
+  bed.session().call({ op: "delete", path: "/last" });
+  bed.expectMetrics({ outstanding_requests: 0 });
+}
+
+function tokens(bed: Testbed): void {
+  const weightEnabled = bed.prng.chance(1, 2);
+  const connectionThrottle = {
+    ...DEFAULT_SERVER_CONFIG.connectionThrottle,
+    tokens: 3,
+    fillTime: 4000,
+    weightEnabled,
+    globalSessionWeight: 6,
+    renewSessionWeight: 3,
+  };
+  bed.restart({ connectionThrottle });
+  const { sessionId, passwd } = bed.session().session;
+  const renewals = weightEnabled ? 4 : 2;
+  for (let i = 0; i < renewals; i++) bed.connect().handshake({ sessionId, passwd });
+  bed.connect().sendConnect({ sessionId, passwd }).expectClosed("the last connection token");
+  bed.host.wait(4000);
+  bed.session();
+  bed.connect().sendConnect({}).expectClosed("the refilled connection token");
+  bed.expectMetrics({
+    connection_rejected: 2,
+    connection_revalidate_count: renewals,
+    max_connection_token_deficit: weightEnabled ? 18 : 3,
+    connection_drop_probability: "0.0",
+  });
+}
+
+/** Expired nodes go at the next check, one in each 200 ms. */
+function reaping(bed: Testbed): void {
+  bed.restart({ containerCheckInterval: 100, containerMaxPerMinute: 300, containerMaxNeverUsedInterval: 500 });
+  const client = bed.session();
+  client.call({
+    op: "multi",
+    ops: [
+      { op: "create", path: "/unused", mode: "container" },
+      { op: "create", path: "/ttl", mode: "persistentWithTtl", ttl: 500 },
+    ],
+  });
+  client.call({ op: "addWatch", path: "/" });
+  for (const [least, most] of [
+    [450, 650],
+    [150, 250],
+  ] as const) {
+    bed.expectWithin("the removal of an expired node", least, most, () => client.unread > 0);
+    client.expectEvent(EventType.nodeChildrenChanged, "/");
+  }
+}

@@ -1,0 +1,80 @@
+/** The messages of the election port and the quorum port, for probes that act as a server. */
+import { Reader } from "../../../core/jute/reader.ts";
+import { PeerState } from "../../../core/protocol/election-messages.ts";
+import { PacketType, packetName } from "../../../core/protocol/quorum-packets.ts";
+import { PORTS, nameOf } from "../../ensemble.ts";
+import { address } from "../../simulator.ts";
+import type { ProbeConnection } from "../connection.ts";
+import { DELIVERY } from "../connection.ts";
+import { expectBytes, expectEqual } from "../expect.ts";
+import type { Field } from "../jute.ts";
+import { jute, restOf, sized } from "../jute.ts";
+import type { Candidate, Testbed } from "./testbed.ts";
+
+export interface Ballot extends Candidate {
+  readonly leader: number;
+  readonly round: number;
+  readonly state?: PeerState;
+}
+
+/** A notification without its frame, version and configuration. */
+export function ballot({ state = PeerState.looking, leader, zxid, round, epoch }: Ballot): Field {
+  return [state, [leader, zxid, round, epoch].map(BigInt)];
+}
+
+export function configText(bed: Testbed): string {
+  return `${bed.ensemble.members}\nversion=0`;
+}
+
+export function sendVote(bed: Testbed, voter: ProbeConnection, vote: Ballot): void {
+  voter.sendBytes(sized(ballot(vote), 2, configText(bed)));
+}
+
+export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, vote: Ballot): void {
+  expectBytes(what, restOf(voter.frame(what)), jute(ballot(vote), 2, configText(bed)));
+}
+
+export function greet(bed: Testbed, id: number): ProbeConnection {
+  return bed.host
+    .connect(bed.server, "election")
+    .sendBytes(jute(-65_536n, BigInt(id), `${nameOf(id)}:${PORTS.election}`));
+}
+
+/** Takes over the port of a stopped server. Connections arrive in `bed.host.accepted`. */
+export function listenAs(bed: Testbed, id: number, port: "election" | "quorum"): void {
+  bed.host.wait(DELIVERY);
+  bed.host.accepted.length = 0;
+  bed.ensemble.world.network.listen(address(`${nameOf(id)}:${PORTS[port]}`), bed.host.process, port);
+}
+
+export function packet(type: number, zxid: number, data?: Field): Uint8Array {
+  return jute(type, BigInt(zxid), data === undefined ? null : sized(data), null);
+}
+
+/** Skips pings, unless `expected` is one. */
+export function expectPacket(peer: ProbeConnection, expected: Uint8Array): void {
+  const wanted = new Reader(expected).int();
+  const name = packetName(wanted);
+  let type = peer.read(name, 4).int();
+  for (let pings = 0; type === PacketType.ping && type !== wanted && pings < 20; pings++) {
+    peer.read(name, 16);
+    type = peer.read(name, 4).int();
+  }
+  expectEqual("the next packet", packetName(type), name);
+  expectBytes(name, restOf(peer.read(name, expected.length - 4)), expected.subarray(4));
+}
+
+/** Bytes that are no packet. */
+export const MALFORMED_PACKETS: readonly Uint8Array[] = [
+  [0n, -2, null],
+  [0n, 2 ** 30],
+  [-2n, 0, null],
+  [2n ** 53n, 0, null],
+  [0n, 0, -2],
+  [0n, 0, 2 ** 30],
+  [0n, 0, 1, -2, 0],
+  [0n, 0, 1, 2 ** 30],
+].map((rest) => jute(PacketType.ping, rest));
+
+/** After its FOLLOWERINFO: this learner may be sent a TRUNC. */
+export const VIVARIUM_MARK: Field = 0x56495641;

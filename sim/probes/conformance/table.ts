@@ -1,0 +1,85 @@
+/**
+ * Conformance probes. Each has the servers to itself, with an empty tree and settings of its own, so it can predict exact
+ * counts, times and packets.
+ */
+import { FAST_NETWORK } from "../../network/network.ts";
+import type { Scenario } from "../../scenario.ts";
+import { probeAsLeader } from "./as-leader.ts";
+import { probeAsLearner } from "./as-learner.ts";
+import { probeAsVoter } from "./as-voter.ts";
+import { probeBulk } from "./bulk.ts";
+import { probeDamage } from "./damage.ts";
+import { probeFiles } from "./files.ts";
+import { probeHandover } from "./handover.ts";
+import { probeIdentities } from "./identities.ts";
+import { probeIsolation } from "./isolation.ts";
+import { probeLimits } from "./limits.ts";
+import { probeMetrics } from "./metrics.ts";
+import { probeQuotas } from "./quotas.ts";
+import { probeReconfig } from "./reconfig.ts";
+import { probeReports } from "./reports.ts";
+import { probeRequests } from "./requests.ts";
+import type { Testbed } from "./testbed.ts";
+
+export const CONFORMANCE_NAMES = [
+  "requests",
+  "identities",
+  "limits",
+  "handover",
+  "quotas",
+  "bulk",
+  "metrics",
+  "reports",
+  "files",
+  "damage",
+  "isolation",
+  "reconfig",
+  "voter",
+  "leader",
+  "learner",
+] as const;
+export type ConformanceName = (typeof CONFORMANCE_NAMES)[number];
+
+interface Conformance {
+  readonly run: (bed: Testbed) => void;
+  /** Absent: any scenario with a fixed membership. */
+  readonly fits?: (scenario: Scenario) => boolean;
+  /** Invariants that presume intact files and correct peers, which this probe does not provide. */
+  readonly provokes?: readonly string[];
+}
+
+const isFixed = ({ config }: Scenario): boolean => config.reconfigEnabled !== true;
+const survivesOne = (scenario: Scenario): boolean =>
+  isFixed(scenario) && scenario.voters >= 3 && scenario.weights === undefined;
+const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && scenario.quorumSasl !== true;
+
+export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
+  requests: { run: probeRequests },
+  identities: { run: probeIdentities },
+  limits: { run: probeLimits },
+  handover: { run: probeHandover, fits: survivesOne },
+  quotas: { run: probeQuotas },
+  bulk: { run: probeBulk },
+  metrics: { run: probeMetrics },
+  reports: { run: probeReports },
+  files: { run: probeFiles },
+  damage: { run: probeDamage, fits: survivesOne, provokes: ["D4"] },
+  isolation: { run: probeIsolation, fits: survivesOne },
+  reconfig: { run: probeReconfig, fits: (scenario) => !isFixed(scenario) && scenario.voters >= 3 },
+  voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
+  leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4", "A3"] },
+  learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
+};
+
+export function isConformance(name: string): name is ConformanceName {
+  return name in CONFORMANCE;
+}
+
+export function conformanceFits(name: ConformanceName, scenario: Scenario): boolean {
+  // Their time limits leave no room for a slow network or a slow disk.
+  const { network, disk } = scenario;
+  const slowest = Math.max(...disk.append, ...disk.sync, ...disk.read, ...disk.names, ...disk.notify);
+  return (
+    network.latency[1] <= FAST_NETWORK.latency[1] && slowest <= 8000 && (CONFORMANCE[name].fits ?? isFixed)(scenario)
+  );
+}

@@ -1,0 +1,242 @@
+/** A scenario's servers under a probe's control: restarts with other settings, and what an operator can observe. */
+import type { Millis } from "../../../core/actor.ts";
+import type { SessionId } from "../../../core/base/ids.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { readStringVector } from "../../../core/protocol/data.ts";
+import { sessionPassword } from "../../../core/session/password.ts";
+import type { DiskTruth } from "../../checkers/disk-truth.ts";
+import type { Disk } from "../../disk/disk.ts";
+import type { Ensemble } from "../../ensemble.ts";
+import { pick } from "../../faults/fault-kind.ts";
+import { featureSettings } from "../../features.ts";
+import type { Scenario } from "../../scenario.ts";
+import type { ProbeConnection } from "../connection.ts";
+import { DELIVERY } from "../connection.ts";
+import { SUPER_USER } from "../credentials.ts";
+import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
+import type { ProbeHost } from "../host.ts";
+import { modeOf } from "../probe.ts";
+import { TROUBLE_TAKES } from "../../troubles.ts";
+
+export const TICK: Millis = 200;
+export const SYNC_TIME: Millis = 3 * TICK;
+export const INIT_TIME: Millis = 7 * TICK;
+/** For the disk writes of a few txns, or of a small snapshot. */
+export const SETTLING: Millis = 100;
+const START_WITHIN: Millis = 10_000;
+
+export interface Candidate {
+  readonly zxid: number;
+  readonly epoch: number;
+}
+
+export class Testbed {
+  readonly ensemble: Ensemble;
+  readonly host: ProbeHost;
+  readonly truth: DiskTruth;
+  readonly audit: string[];
+  /** What every restart keeps: the probes' logins, and the settings that the data on disk depends on. */
+  readonly baseline: Partial<ServerConfig> & Pick<ServerConfig, "auth">;
+  prng!: Prng;
+  /** The server under test. */
+  server = "";
+  /** Its warnings and errors since it was started. */
+  warnings: string[] = [];
+  readonly #recovered = new Map<string, number>();
+  readonly #isStandalone: boolean;
+
+  constructor(scenario: Scenario, ensemble: Ensemble, host: ProbeHost, truth: DiskTruth, audit: string[]) {
+    this.ensemble = ensemble;
+    this.host = host;
+    this.truth = truth;
+    this.audit = audit;
+    this.#isStandalone = scenario.standalone === true;
+    const {
+      sizes,
+      auth,
+      audit: auditing,
+      fourLetterWords,
+      digestEnabled,
+      reconfigEnabled,
+      snapshotCompression,
+    } = { ...DEFAULT_SERVER_CONFIG, ...featureSettings(scenario, audit).config };
+    this.baseline = {
+      auth,
+      audit: auditing,
+      fourLetterWords,
+      digestEnabled,
+      reconfigEnabled,
+      snapshotCompression,
+      extendedTypesEnabled: true,
+      tickTime: TICK,
+      minSessionTimeout: 2 * TICK,
+      maxSessionTimeout: 50 * TICK,
+      ...(sizes && { sizes }),
+    };
+    ensemble.world.hear({
+      hears: ["recovered"],
+      fact: (name, _fact, zxid) => void this.#recovered.set(name, Number(zxid)),
+      ended: (name) => void this.#recovered.delete(name),
+      log: (name, level, message) => {
+        if (name === this.server && (level === "warn" || level === "error")) this.warnings.push(message);
+      },
+    });
+    for (const { name } of ensemble.world.hosts()) if (name.startsWith("client")) ensemble.crash(name);
+  }
+
+  get leader(): string {
+    return this.ensemble.leader() ?? this.server;
+  }
+
+  get followers(): string[] {
+    return this.ensemble.voters.filter((name) => name !== this.leader);
+  }
+
+  get mode(): string {
+    return modeOf(this.ensemble.roles.of(this.server));
+  }
+
+  get disk(): Disk {
+    return this.ensemble.host(this.server).disk;
+  }
+
+  /** Leaves no node and no session of an earlier client. */
+  reset(probe: string): void {
+    this.prng = this.ensemble.world.fork(`probe ${probe}`);
+    this.server = pick(this.prng, this.ensemble.names);
+    this.host.process.identity = undefined;
+    this.restart();
+    const [sessions = ""] = this.word("dump", this.leader).split("ephemeral nodes");
+    for (const id of sessions.match(/0x\w+/g) ?? []) {
+      const sessionId = BigInt(id) as SessionId;
+      const client = this.connect().handshake({ sessionId, passwd: sessionPassword(sessionId) });
+      if (client.session.timeOut > 0) client.closeSession();
+    }
+    const admin = this.admin();
+    const below = (parent: string): string[] =>
+      readStringVector(admin.call({ op: "getChildren", path: parent || "/" }))!.flatMap((name) => [
+        ...below(`${parent}/${name}`),
+        `${parent}/${name}`,
+      ]);
+    const paths = below("").filter((path) => !/^\/zookeeper(\/quota|\/config)?$/.test(path));
+    admin.call({
+      op: "multi",
+      ops: [{ op: "setData", path: "/" }, ...paths.map((path) => ({ op: "delete" as const, path }))],
+    });
+    admin.call({ op: "setACL", path: "/", acl: "open" });
+    admin.closeSession();
+    this.host.wait(SETTLING);
+  }
+
+  configure(config: Partial<ServerConfig> = {}, ensemble: Partial<EnsembleConfig> = {}): void {
+    this.ensemble.configure({
+      config: { ...this.baseline, ...config },
+      ensemble: { initLimit: INIT_TIME / TICK, syncLimit: SYNC_TIME / TICK, ...ensemble },
+    });
+  }
+
+  /** Stops all servers, and starts them with these settings. */
+  restart(config: Partial<ServerConfig> = {}, ensemble: Partial<EnsembleConfig> = {}): void {
+    this.stop(...this.ensemble.names);
+    this.configure(config, ensemble);
+    this.ensemble.start();
+    this.awaitServing();
+  }
+
+  stop(...names: string[]): void {
+    const running = names.map((name) => this.ensemble.host(name)).filter((one) => one.running);
+    for (const one of running) one.requestStop();
+    // A disk may still be busy with what it was asked for while it was slow.
+    this.expectWithin("a stop on request", 0, 3 * TROUBLE_TAKES, () =>
+      running.every(({ exit }) => exit?.kind === "halted" && exit.code === 0),
+    );
+    this.warnings = [];
+  }
+
+  /** Starts the server under test alone. Returns what it stands for election with. */
+  startAlone(ensemble: Partial<EnsembleConfig>): Candidate {
+    this.stop(...this.ensemble.names);
+    this.configure({}, ensemble);
+    this.ensemble.start(this.server);
+    this.expectWithin("recovery", 0, START_WITHIN, () => this.#recovered.has(this.server));
+    return { zxid: this.#recovered.get(this.server)!, epoch: this.truth.epochOf(this.server, "currentEpoch") };
+  }
+
+  awaitServing(names: readonly string[] = this.ensemble.names): void {
+    const serves = (): boolean => (this.#isStandalone ? this.#recovered.size > 0 : this.ensemble.united(names));
+    for (let waited = 0; waited < START_WITHIN && !serves(); waited += DELIVERY) this.host.wait(DELIVERY);
+    this.host.wait(SETTLING);
+    expectEqual("whether all servers serve", serves(), true);
+  }
+
+  /** `happened` must become true between `least` and `most` ms from now. */
+  expectWithin(what: string, least: Millis, most: Millis, happened: () => boolean): void {
+    const since = this.host.now;
+    this.host.wait(most + 2 * DELIVERY, happened);
+    if (!happened()) throw new ProbeFailure(`${what}: not within ${most} ms`);
+    expectBetween(`ms until ${what}`, Math.round(this.host.now - since), least - DELIVERY, Infinity);
+  }
+
+  connect(server: string = this.server): ProbeConnection {
+    return this.host.connect(server);
+  }
+
+  session(server: string = this.server): ProbeConnection {
+    return this.connect(server).handshake();
+  }
+
+  admin(server: string = this.server): ProbeConnection {
+    const client = this.session(server);
+    client.call({ op: "addAuth", user: SUPER_USER });
+    return client;
+  }
+
+  word(word: string, server: string = this.server): string {
+    return this.connect(server).word(word);
+  }
+
+  /** `mntr`, without the prefix of its keys. */
+  metrics(server: string = this.server): Map<string, string> {
+    return new Map(
+      Array.from(this.word("mntr", server).matchAll(/^zk_(.*)\t(.*)$/gm), ([, key, value]) => [key!, value!]),
+    );
+  }
+
+  expectMetrics(expected: Readonly<Record<string, number | string>>, server: string = this.server): void {
+    const found = this.metrics(server);
+    for (const [key, value] of Object.entries(expected))
+      expectEqual(`zk_${key} of ${server}`, found.get(key), String(value));
+  }
+
+  expectWarning(part: string, isExpected: boolean = true): void {
+    expectEqual(
+      `whether it warns "${part}"`,
+      this.warnings.some((message) => message.includes(part)),
+      isExpected,
+    );
+  }
+
+  /** Its snapshots or logs, oldest first. */
+  files(kind: "snapshot" | "log"): { readonly name: string; readonly zxid: number }[] {
+    return this.disk
+      .names()
+      .filter((name) => name.includes(`/${kind}.`))
+      .map((name) => ({ name, zxid: Number.parseInt(name.split(".")[1]!, 16) }))
+      .sort((a, b) => a.zxid - b.zxid);
+  }
+
+  /** Without a log's padding. */
+  read(name: string): Uint8Array {
+    const file = this.disk.file(name);
+    if (file === undefined) throw new ProbeFailure(`${name} is missing`);
+    return file.read(0, file.filled);
+  }
+
+  /** `count` of `items`, in random order. */
+  sample<T>(items: readonly T[], count: number): T[] {
+    const left = [...items];
+    return Array.from({ length: Math.min(count, left.length) }, () => left.splice(this.prng.below(left.length), 1)[0]!);
+  }
+}
