@@ -9,6 +9,9 @@ import { decodeUtf8 } from "./utf8.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
+/** Makes a bigint with one allocation instead of four. */
+const INT64 = new DataView(new ArrayBuffer(8));
+
 export class Reader {
   /** Set by the first read that did not fit; never cleared except by {@link reset}. */
   failed = false;
@@ -82,9 +85,9 @@ export class Reader {
   }
 
   int64(): bigint {
-    const high = this.int();
-    const low = this.int();
-    return (BigInt(high) << 32n) | BigInt(low >>> 0);
+    INT64.setInt32(0, this.int());
+    INT64.setInt32(4, this.int());
+    return INT64.getBigInt64(0);
   }
 
   sessionId(): SessionId {

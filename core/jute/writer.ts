@@ -7,6 +7,9 @@ import { encodeUtf8Into, utf8Length } from "./utf8.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
+/** Splits a bigint without allocating others. */
+const INT64 = new DataView(new ArrayBuffer(8));
+
 export class Writer {
   bytes: Uint8Array;
   /** Bytes written so far: the record is `bytes[0..length)`. */
@@ -68,8 +71,9 @@ export class Writer {
     const at = this.grow(8);
     // Nearly every ephemeralOwner is 0, and bigint arithmetic is slow.
     if (value === 0n) return void this.bytes.fill(0, at, at + 8);
-    this.patchInt(at, Number(BigInt.asIntN(32, value >> 32n)));
-    this.patchInt(at + 4, Number(BigInt.asIntN(32, value)));
+    INT64.setBigInt64(0, value);
+    this.patchInt(at, INT64.getInt32(0));
+    this.patchInt(at + 4, INT64.getInt32(4));
   }
 
   string(value: string | null): void {

@@ -61,13 +61,22 @@ const NAMESPACE_LENGTH_MAX = 128;
 export class NamespaceSummaries {
   readonly all: Map<string, Summary> = new Map();
 
+  /** The last path asked for, up to its second slash. Comparing is cheaper than hashing a new name. */
+  #lastPrefix = "";
+  #last: Summary | undefined;
+
   /** Undefined for the root, and beyond the limits. */
   of(path: string): Summary | undefined {
+    if (this.#last !== undefined && path.startsWith(this.#lastPrefix)) return this.#last;
     const end = path.indexOf("/", 1);
     const name = end < 0 ? path.slice(1) : path.slice(1, end);
     let summary = this.all.get(name);
     if (summary === undefined && name !== "" && name.length <= NAMESPACE_LENGTH_MAX && this.all.size < NAMESPACES_MAX)
       this.all.set(name, (summary = new Summary()));
+    if (end > 0) {
+      this.#lastPrefix = path.slice(0, end + 1);
+      this.#last = summary;
+    }
     return summary;
   }
 
