@@ -40,7 +40,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
   const blame: Blame = (invariant, what) => {
     if (invariant === "L1" && operator.refusing.size > 0) return;
-    if (!waivers.excuses(invariant, what)) violation ??= { invariant, what, at: now() };
+    if (!probes.provoked?.includes(invariant) && !waivers.excuses(invariant, what))
+      violation ??= { invariant, what, at: now() };
   };
   const probes: Probes = new Probes(scenario, blame);
   const log = new StandaloneLog(SERVER, blame);

@@ -30,6 +30,10 @@ export class DamageIsNoEnd implements Checker {
   }
 
   fact(host: string, _name: "recovered", a: number | bigint): void {
+    // What a killed process wrote may be in the page cache only, and the server is about to vote with it.
+    const [truth, zxid] = [this.#truth, Number(a)];
+    if (truth.logged(host, zxid) && !truth.holds(host, zxid) && !truth.mayBeDamaged(host))
+      this.#blame("D2", `${host} starts from ${showZxid(zxid)} before it is durable`);
     const log = this.#truth.newestLogOf(host);
     if (log === undefined) return;
     this.premises++;

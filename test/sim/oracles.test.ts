@@ -24,6 +24,8 @@ import { runScenario, scenario } from "../../sim/index.ts";
 import type { ConformanceName } from "../../sim/probes/conformance/table.ts";
 import { CONFORMANCE_NAMES } from "../../sim/probes/conformance/table.ts";
 import { storyOf } from "../../sim/timeline/timeline.ts";
+import { ClientAuth } from "../../core/server/clients/auth.ts";
+import { Discovery } from "../../core/zab/leader/discovery.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -47,6 +49,10 @@ const neverRepairs = around(Repair, "recover", (_, __, io) =>
 const PROBE_BUGS: Record<ConformanceName, () => unknown> = {
   requests: returning(PrepareStage, "check", Code.NONODE),
   identities: returning(AuthProviders, "matches", true),
+  sasl: around(ClientAuth, "onSasl", (onSasl, _, cx, link, ...args) =>
+    onSasl(cx, Object.assign(link, { sasl: undefined }), ...args),
+  ),
+  followers: around(Discovery, "promise", (promise, _, id, epoch, zxid) => promise(id, epoch, Math.max(0, zxid))),
   limits: misconfigured({ maxCnxns: 0, throttledOpWaitTime: 0, globalOutstandingLimit: 9, largeRequestThreshold: -1 }),
   handover: returning(LocalSessions, "earliest", Infinity),
   quotas: returning(QuotaLog, "note"),

@@ -34,7 +34,7 @@ function lead(bed: Testbed, phase: number): void {
   const { zxid, epoch } = bed.startAlone({ leaderConnectRetryDelay: 50 });
   const begin = packZxid(epoch, 0);
   listenAs(bed, 2, "quorum");
-  sendVote(bed, greet(bed, 2), { leader: 2, zxid, epoch, round: 5, state: PeerState.leading });
+  sendVote(bed, greet(bed, 2), { leader: 2, zxid, epoch: epoch + prng.below(2), round: 5, state: PeerState.leading });
   bed.expectWithin("its connection to the leader", 0, 0, () => host.accepted.length > 0);
   // A leader may not listen yet, so a learner tries ten times.
   const refusals = pick(prng, [0, 0, 0, 1, 9, 10]);

@@ -22,7 +22,10 @@ const FINALIZE_WAIT: Millis = 150;
 
 export function probeAsVoter(bed: Testbed): void {
   bed.server = nameOf(1);
-  for (const rule of bed.sample([ordering, deciding, joining, repeating, greetings, failedLeader, abstaining], 4))
+  for (const rule of bed.sample(
+    [ordering, deciding, joining, hearsay, repeating, greetings, failedLeader, abstaining],
+    4,
+  ))
     rule(bed);
 }
 
@@ -136,6 +139,21 @@ function joining(bed: Testbed): void {
   expectUndecided(bed, first === claim ? "a leader's word alone" : "its followers' word alone");
   second!();
   bed.expectWithin("its decision to join", 0, 0, follows(bed));
+}
+
+/** A leader that cannot be asked is followed on another server's word, but only after a long search. */
+function hearsay(bed: Testbed): void {
+  const own = bed.startAlone({ finalizeWait: 0 });
+  listenAs(bed, 3, "quorum");
+  const follower = greet(bed, 2);
+  const vote = { leader: 3, round: 1, state: PeerState.following, ...own };
+  bed.host.wait(INIT_TIME + 800);
+  sendVote(bed, follower, vote);
+  expectUndecided(bed, "one follower's word");
+  const early = bed.host.connect(bed.server, "quorum");
+  sendVote(bed, follower, vote);
+  bed.expectWithin("its decision after a long search", 0, 0, follows(bed));
+  early.expectClosed("its decision to follow", DELIVERY);
 }
 
 function repeating(bed: Testbed): void {

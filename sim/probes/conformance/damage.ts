@@ -94,6 +94,13 @@ const CASES: readonly Case[] = [
     ),
   ],
   ["cut snapshots", "repaired", inSnapshots((bytes, { prng }) => bytes.slice(0, prng.below(bytes.length >> 1)))],
+  [
+    "a flipped bit in the last seal of every snapshot",
+    "repaired",
+    inSnapshots((bytes, bed) =>
+      bytes[0] === 0x5a ? flipped(bed, bytes, bytes.length - 13, bytes.length) : bytes.slice(1),
+    ),
+  ],
   ["no snapshot", "refused", inSnapshots(() => undefined)],
   ["an unknown note", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
   ["no epoch files", "tolerated", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined })],
@@ -116,7 +123,7 @@ export function probeDamage(bed: Testbed): void {
   bed.truth.noteDamage(bed.server);
   const writer = bed.session(bed.leader);
   const childrenAt = (client: ProbeConnection): number => client.call({ op: "getAllChildrenNumber", path: "/" }).int();
-  for (const [name, outcome, change, warning] of bed.sample(CASES, 8)) {
+  for (const [name, outcome, change, warning] of bed.sample(CASES, 10)) {
     // A start takes a snapshot and begins a log.
     bed.host.wait(SETTLING);
     bed.stop(bed.server);

@@ -6,9 +6,37 @@ import { expectBetween, expectBytes, expectEqual } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
+import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
+import { Code } from "../../../core/protocol/codes.ts";
 
 export function probeFiles(bed: Testbed): void {
   for (const part of bed.sample([rolling, snapshots, groupCommit], 2)) part(bed);
+  fullDisk(bed);
+}
+
+/** A member exits. A standalone server refuses writes, serves reads, and takes writes again once there is room. */
+function fullDisk(bed: Testbed): void {
+  bed.restart();
+  const [writer, reader, isStandalone] = [bed.session(), bed.session(), bed.mode === "standalone"];
+  const create = { op: "create", path: "/full" } as const;
+  bed.host.wait(SETTLING);
+  const free = bed.disk.fill(bed.prng.below(40));
+  writer.send(create);
+  bed.expectWithin("the end of a connection whose write was lost", 0, SETTLING, () => writer.state === "closed");
+  if (!isStandalone) {
+    free();
+    const { exit } = bed.ensemble.host(bed.server);
+    return expectEqual("the exit code on a full disk", exit?.kind === "halted" && exit.code, 1);
+  }
+  reader.call(create, Code.NOTREADONLY);
+  const late = bed.session();
+  late.call({ op: "exists", path: "/full" }, Code.NONODE);
+  bed.host.wait(SETTLING);
+  free();
+  reader.call(create, Code.NOTREADONLY);
+  bed.host.wait(DISK_RETRY_INTERVAL);
+  late.call({ ...create, mode: "ephemeral" });
+  bed.expectMetrics({ disk_full_count: 1, local_sessions: 0, outstanding_requests: 0 });
 }
 
 /** Writes one txn at a time. Returns the zxid of the first, which opens the session. */

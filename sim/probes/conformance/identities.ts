@@ -52,7 +52,14 @@ const INVALID_RANGES = [
   "::1g",
 ];
 
+/** Of `super:test`. */
+const DIGESTS = [
+  ["SHA-256", "wjySwxg860UATFtciuZ1lpzrCHrPeov6SPu/ZD56uig="],
+  ["SHA-512", "cMAGk13FCMtJkaVQImGEKhjqoGELCiVjYdIhiD8stB1FnIpdGeFvKwAHh5mf4tUYmBR2ZY9181dZTXEHMlkVhg=="],
+] as const;
+
 export function probeIdentities(bed: Testbed): void {
+  const [digestAlgorithm, digest] = pick(bed.prng, DIGESTS);
   const { auth } = bed.baseline;
   const { process } = bed.host;
   let client: ProbeConnection;
@@ -105,10 +112,20 @@ export function probeIdentities(bed: Testbed): void {
   bed.expectMetrics({ auth_failed_count: 2, ensemble_auth_skip: 1, ensemble_auth_success: 1, ensemble_auth_fail: 1 });
 
   bed.restart({
-    auth: { ...auth, x509SuperUser: SUBJECT, saslSuperUsers: [SASL_USER], enforcedSchemes: ["sasl", "x509"] },
+    auth: {
+      ...auth,
+      digestAlgorithm,
+      x509SuperUser: SUBJECT,
+      saslSuperUsers: [SASL_USER],
+      enforcedSchemes: ["sasl", "x509"],
+    },
   });
   bed.session().call({ op: "create", path: "/secret", acl: "alice" });
   bed.session().call({ op: "getData", path: "/secret" });
+  process.identity = { address: "10.0.0.1", subject: "CN=other" };
+  sendAuth((client = bed.session()), "digest", "super:test").expectReply("a digest login");
+  check("digest", `super:${digest}`, "admits");
+  check("x509", SUBJECT, "denies");
   process.identity = undefined;
   client = bed.session();
   client.call({ op: "getData", path: "/" }, Code.SESSIONCLOSEDREQUIRESASLAUTH);

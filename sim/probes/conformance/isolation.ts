@@ -5,6 +5,29 @@ import type { Testbed } from "./testbed.ts";
 import { SETTLING, SYNC_TIME, TICK } from "./testbed.ts";
 
 export function probeIsolation(bed: Testbed): void {
+  if (bed.prng.chance(1, 3)) truncation(bed);
+  else withoutQuorum(bed);
+}
+
+/** What a leader has logged alone is cut off when it rejoins, with no need for a snapshot. */
+function truncation(bed: Testbed): void {
+  const { ensemble } = bed;
+  bed.server = bed.leader;
+  const client = bed.session();
+  client.call({ op: "create", path: "/committed" });
+  bed.host.wait(SETTLING);
+  ensemble.isolate(bed.server);
+  client.send({ op: "create", path: "/lost" }).expectClosed("a write without a quorum", 2 * SYNC_TIME);
+  bed.awaitServing(ensemble.names.filter((name) => name !== bed.server));
+  bed.word("srst", bed.leader);
+  ensemble.heal();
+  bed.awaitServing();
+  // Without digests a snapshot does not say where it ends, so none can be kept.
+  if (bed.baseline.digestEnabled === true) bed.expectMetrics({ snap_count: 0, diff_count: 1 }, bed.leader);
+  expectEqual("the nodes after TRUNC", bed.session().call({ op: "getAllChildrenNumber", path: "/" }).int(), 4);
+}
+
+function withoutQuorum(bed: Testbed): void {
   const { ensemble, server } = bed;
   const readOnlyModeEnabled = bed.prng.chance(2, 3);
   bed.restart({ readOnlyModeEnabled });

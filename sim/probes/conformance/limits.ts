@@ -6,9 +6,11 @@ import type { Request } from "../../workload/steps.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
+import { TICK } from "./testbed.ts";
 
 export function probeLimits(bed: Testbed): void {
-  for (const limit of bed.sample([connections, requestSizes, throttle, outstanding, tokens, reaping], 3)) limit(bed);
+  for (const limit of bed.sample([connections, requestSizes, throttle, outstanding, tokens, earlyDrops, reaping], 3))
+    limit(bed);
 }
 
 /** A request of exactly `size` bytes. */
@@ -99,6 +101,31 @@ function tokens(bed: Testbed): void {
   });
 }
 
+/** An empty bucket raises the drop probability, and a full one lowers it, once in each freeze time. */
+function earlyDrops(bed: Testbed): void {
+  const connectionThrottle = {
+    ...DEFAULT_SERVER_CONFIG.connectionThrottle,
+    tokens: 1,
+    fillTime: 4000,
+    freezeTime: 200,
+    dropIncrease: 0.75,
+    dropDecrease: 0.5,
+  };
+  bed.restart({ connectionThrottle });
+  bed.session();
+  for (const [wait, probability] of [
+    [300, "0.75"],
+    [0, "0.75"],
+    [300, "1.0"],
+    [4000, "0.5"],
+  ] as const) {
+    bed.host.wait(wait);
+    bed.connect().sendConnect({});
+    bed.host.wait(DELIVERY);
+    bed.expectMetrics({ connection_drop_probability: probability });
+  }
+}
+
 /** Expired nodes go at the next check, one in each 200 ms. */
 function reaping(bed: Testbed): void {
   bed.restart({ containerCheckInterval: 100, containerMaxPerMinute: 300, containerMaxNeverUsedInterval: 500 });
@@ -106,6 +133,8 @@ function reaping(bed: Testbed): void {
   client.call({
     op: "multi",
     ops: [
+      { op: "create", path: "/used", mode: "container" },
+      { op: "create", path: "/used/child" },
       { op: "create", path: "/unused", mode: "container" },
       { op: "create", path: "/ttl", mode: "persistentWithTtl", ttl: 500 },
     ],
@@ -118,4 +147,8 @@ function reaping(bed: Testbed): void {
     bed.expectWithin("the removal of an expired node", least, most, () => client.unread > 0);
     client.expectEvent(EventType.nodeChildrenChanged, "/");
   }
+  const before = client.zxid;
+  bed.host.wait(TICK);
+  client.call({ op: "exists", path: "/used" });
+  expectEqual("txns for two expired nodes", client.zxid - before, 2);
 }

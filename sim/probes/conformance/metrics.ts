@@ -10,13 +10,21 @@ import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
 import { jute, sized } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
+import { pick } from "../../faults/fault-kind.ts";
 
 /** The least and the most, or the exact value. */
 type Expected = number | readonly [number, number];
 
 export function probeMetrics(bed: Testbed): void {
   const began = bed.host.now;
-  bed.restart();
+  const description = {
+    ...DEFAULT_SERVER_CONFIG.description,
+    fileDescriptors: () => [3, 4] as const,
+    failedHandshakes: () => 5,
+    pendingHandshakes: () => 6,
+  };
+  // Above 64 ms the histograms are approximate.
+  bed.restart({ description, flushDelay: pick(bed.prng, [0, 66]) });
   const { mode, ensemble } = bed;
   const [leads, learns] = [mode === "leader", mode === "follower" || mode === "observer"];
   const elapsed = (): Expected => [0, bed.host.now - began + DELIVERY];
@@ -80,6 +88,10 @@ export function probeMetrics(bed: Testbed): void {
     min_client_response_size: Math.min(...replies),
     max_client_response_size: Math.max(...replies),
     num_alive_connections: 2,
+    open_file_descriptor_count: 3,
+    max_file_descriptor_count: 4,
+    unsuccessful_handshake: 5,
+    outstanding_tls_handshake: 6,
     connection_request_count: 1,
     global_sessions: 1,
     znode_count: 7,
@@ -95,9 +107,9 @@ export function probeMetrics(bed: Testbed): void {
     ],
   });
   expectSummary("connection_token_deficit", 1, 0);
-  expectSummary("updatelatency", txns, [0, SETTLING]);
+  expectSummary("updatelatency", txns, [0, 2 * SETTLING]);
   expectSummary("readlatency", reads, [0, DELIVERY]);
-  expectSummary("fsynctime", txns, [0, SETTLING]);
+  expectSummary("fsynctime", txns, [0, 2 * SETTLING]);
   for (const name of ["batch", "queue"]) expectSummary(`sync_processor_${name}_size`, txns, 1);
   for (const kind of ["created", "deleted", "changed", "children"]) expectSummary(`node_${kind}_watch_count`, 1, 1);
   expectSummary("m_write_per_namespace", 5, [2, data + 4]);
@@ -107,7 +119,11 @@ export function probeMetrics(bed: Testbed): void {
   const wallOf = (name: string): number => ensemble.host(name).clock.wall(ensemble.world.now);
   const skew = wallOf(bed.server) - wallOf(bed.leader);
   for (const name of ["propagation", "proposal_ack_creation", ...(learns ? ["proposal", "commit_propagation"] : [])])
-    expectSummary(`${name}_latency`, [skew > 2 || !learns ? txns : 0, txns], [Math.max(0, skew - 2), skew + SETTLING]);
+    expectSummary(
+      `${name}_latency`,
+      [skew > 2 || !learns ? txns : 0, txns],
+      [Math.max(0, skew - 2), skew + 2 * SETTLING],
+    );
   if (learns) expect({ learner_proposal_received_count: txns, learner_commit_received_count: txns });
   else
     expect({
@@ -132,7 +148,7 @@ export function probeMetrics(bed: Testbed): void {
       min_proposal_size: Math.min(...sizes),
       max_proposal_size: Math.max(...sizes),
     });
-    expectSummary("quorum_ack_latency", txns, [0, SETTLING]);
+    expectSummary("quorum_ack_latency", txns, [0, 2 * SETTLING]);
   }
   for (const key of unchecked) {
     if (!/^[a-z].*[^_]$/.test(key)) throw new ProbeFailure(`mntr has the key zk_${key}`);
@@ -145,7 +161,7 @@ function runWorkload(bed: Testbed, data: number): { client: ProbeConnection; eve
   const client = bed.session();
   const events: number[] = [];
   const write = (request: Request, event?: readonly [type: number, path: string], code?: number): void => {
-    bed.host.wait(SETTLING / 2);
+    bed.host.wait(SETTLING);
     client.send(request);
     if (event !== undefined) {
       events.push(client.frameLengths.length);

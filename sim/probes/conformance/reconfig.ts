@@ -9,6 +9,7 @@ import type { Field } from "../jute.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
+import { DELIVERY } from "../connection.ts";
 
 const line = (rest: string): string => `server.99=${rest}`;
 const INVALID_MEMBERS = [
@@ -135,10 +136,18 @@ export function probeReconfig(bed: Testbed): void {
   expectBytes("the backup of the static file", bed.read("conf/zoo.cfg.bak"), original);
 
   // A leader that loses its vote names its successor, so there is no election.
-  bed.restart({ flushDelay: 20 });
+  bed.restart({ flushDelay: SETTLING });
   const { leader } = bed;
   client = bed.admin(leader);
-  client.send({ op: "reconfig", leaving: "99" }).send({ op: "reconfig", leaving: "99" }).expectReply("a reconfig");
+  client.send({ op: "reconfig", leaving: "99" }).send({ op: "reconfig", leaving: "99" });
+  bed.host.wait(SETTLING - 2 * DELIVERY);
+  for (const name of ensemble.voters)
+    expectEqual(
+      `whether ${name} has stored the proposal`,
+      ensemble.host(name).disk.names().includes("conf/zoo.cfg.dynamic.next"),
+      true,
+    );
+  client.expectReply("a reconfig");
   client.expectReply("a second reconfig", Code.RECONFIGINPROGRESS);
   bed.word("srst", leader);
   client.call({ op: "reconfig", joining: memberLine(names.indexOf(leader) + 1, false) });

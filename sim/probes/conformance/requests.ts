@@ -121,6 +121,7 @@ export function probeRequests(bed: Testbed): void {
   expectBody(OpCode.getAllChildrenNumber, "", 5);
   for (const prefix of [null, "", "  /  ", "/a"]) expectBody(OpCode.getEphemerals, prefix, [1, "/a"]);
   for (const prefix of ["a", "/ a", "a/"]) expectBody(OpCode.getEphemerals, prefix, 0);
+  expectBody(OpCode.getChildren, ["/a", false], 0);
   expectBody(OpCode.multi, END, END);
   expectBody(OpCode.multi, [part(OpCode.check, "a", 0), END], [-1, false, BADARGUMENTS, BADARGUMENTS, END]);
   expectBody(

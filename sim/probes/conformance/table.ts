@@ -20,10 +20,13 @@ import { probeReconfig } from "./reconfig.ts";
 import { probeReports } from "./reports.ts";
 import { probeRequests } from "./requests.ts";
 import type { Testbed } from "./testbed.ts";
+import { probeAsFollowers } from "./as-followers.ts";
+import { probeSasl } from "./sasl.ts";
 
 export const CONFORMANCE_NAMES = [
   "requests",
   "identities",
+  "sasl",
   "limits",
   "handover",
   "quotas",
@@ -37,6 +40,7 @@ export const CONFORMANCE_NAMES = [
   "voter",
   "leader",
   "learner",
+  "followers",
 ] as const;
 export type ConformanceName = (typeof CONFORMANCE_NAMES)[number];
 
@@ -56,6 +60,7 @@ const admitsPeers = (scenario: Scenario): boolean => survivesOne(scenario) && sc
 export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   requests: { run: probeRequests },
   identities: { run: probeIdentities },
+  sasl: { run: probeSasl, provokes: ["L4"] },
   limits: { run: probeLimits },
   handover: { run: probeHandover, fits: survivesOne },
   quotas: { run: probeQuotas },
@@ -68,6 +73,7 @@ export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   reconfig: { run: probeReconfig, fits: (scenario) => !isFixed(scenario) && scenario.voters >= 3 },
   voter: { run: probeAsVoter, fits: admitsPeers, provokes: ["L4"] },
   leader: { run: probeAsLeader, fits: admitsPeers, provokes: ["L4", "A3"] },
+  followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["Q1", "Q2", "D1"] },
   learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
 };
 

@@ -39,6 +39,7 @@ export class Testbed {
   readonly audit: string[];
   /** What every restart keeps: the probes' logins, and the settings that the data on disk depends on. */
   readonly baseline: Partial<ServerConfig> & Pick<ServerConfig, "auth">;
+  readonly hasQuorumSasl: boolean;
   prng!: Prng;
   /** The server under test. */
   server = "";
@@ -52,6 +53,7 @@ export class Testbed {
     this.host = host;
     this.truth = truth;
     this.audit = audit;
+    this.hasQuorumSasl = scenario.quorumSasl === true && scenario.standalone !== true;
     this.#isStandalone = scenario.standalone === true;
     const {
       sizes,

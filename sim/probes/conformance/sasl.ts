@@ -1,0 +1,90 @@
+/** DIGEST-MD5 as RFC 2831 computes it, for clients, and the refusal of servers that do not authenticate. */
+import { md5 } from "@noble/hashes/legacy.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { PacketType } from "../../../core/protocol/quorum-packets.ts";
+import type { ProbeConnection } from "../connection.ts";
+import { DELIVERY } from "../connection.ts";
+import { SASL_USER } from "../credentials.ts";
+import { expectEqual, expectText } from "../expect.ts";
+import type { Field } from "../jute.ts";
+import { jute, sized } from "../jute.ts";
+import { ballot, packet } from "./peer-wire.ts";
+import type { Testbed } from "./testbed.ts";
+import { SYNC_TIME } from "./testbed.ts";
+
+const MISTAKES = [
+  { username: "nobody" },
+  { realm: "other" },
+  { nonce: "0" },
+  { nc: "00000002" },
+  { qop: "auth-conf" },
+  { "digest-uri": "zookeeper/other" },
+];
+const hex = (...parts: Uint8Array[]): string => bytesToHex(md5(jute(parts)));
+
+export function probeSasl(bed: Testbed): void {
+  login(bed, {}, "", true);
+  for (const mistake of MISTAKES) login(bed, mistake, "", false);
+  for (const suffix of ["0", ",qop=auth", ",a", ',a="b', `,a=${"b".repeat(4096)}`]) login(bed, {}, suffix, false);
+  bed.session().callRaw(OpCode.sasl, "not empty", Code.AUTHFAILED);
+  if (!bed.hasQuorumSasl) return;
+  bed.server = bed.leader;
+  const open = (port: "quorum" | "election", bytes: Field): ProbeConnection =>
+    bed.host.connect(bed.server, port).sendBytes(jute(bytes));
+  open("quorum", packet(PacketType.observerInfo, 0, [77n, 0x10000, 0n])).expectClosed(
+    "a learner without a login",
+    DELIVERY,
+  );
+  open("election", [99n, sized(ballot({ leader: 99, zxid: 0, epoch: 0, round: 1 }), 1)]).expectClosed(
+    "a voter without a login",
+    DELIVERY,
+  );
+  open("election", -5n).expectClosed("a malformed greeting", DELIVERY);
+  const silent = Array.from({ length: 65 }, () => open("quorum", 0));
+  silent[0]!.expectClosed("64 more unauthenticated connections", DELIVERY);
+  silent[1]!.expectSilence("63 more unauthenticated connections");
+  bed.expectWithin(
+    "the end of an unfinished login",
+    SYNC_TIME - 2 * DELIVERY,
+    SYNC_TIME,
+    () => silent[64]!.state === "closed",
+  );
+}
+
+/** The proof is right for the fields as sent, so only the mistake can make the login fail. */
+function login(bed: Testbed, mistake: object, suffix: string, isValid: boolean): void {
+  const client = bed.session();
+  const challenge = client.callRaw(OpCode.sasl, "").string() ?? "";
+  expectText("the challenge", challenge, 'realm="zk-sasl-md5",nonce="#",qop="auth",charset=utf-8,algorithm=md5-sess');
+  const fields = {
+    username: SASL_USER,
+    realm: "zk-sasl-md5",
+    nonce: challenge.split('"')[3]!,
+    cnonce: 'a,"b',
+    nc: "00000001",
+    qop: "auth",
+    "digest-uri": "zookeeper/zk-sasl-md5",
+    ...mistake,
+  };
+  const { username, realm, nonce, cnonce } = fields;
+  const secret = hex(
+    md5(encodeUtf8(`${username}:${realm}:${username === SASL_USER ? "secret" : ""}`)),
+    encodeUtf8(`:${nonce}:${cnonce}`),
+  );
+  const proof = (method: string): string =>
+    hex(
+      encodeUtf8(`${secret}:${nonce}:00000001:${cnonce}:auth:${hex(encodeUtf8(`${method}:${fields["digest-uri"]}`))}`),
+    );
+  const text = Object.entries(fields)
+    .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
+    .join(", ");
+  const reply = client.callRaw(
+    OpCode.sasl,
+    `${text},response=${proof("AUTHENTICATE")}${suffix}`,
+    isValid ? Code.OK : Code.AUTHFAILED,
+  );
+  expectEqual("the server's proof", reply.string(), isValid ? `rspauth=${proof("")}` : null);
+}
