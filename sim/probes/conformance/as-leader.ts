@@ -26,10 +26,12 @@ const T = PacketType;
 
 export function probeAsLeader(bed: Testbed): void {
   bed.server = nameOf(1);
-  for (let i = 0; i < 12; i++) lead(bed, bed.prng.below(5));
+  // The one mistake whose acceptance would break Zab is made in every run.
+  lead(bed, 0, (epoch) => packet(T.leaderInfo, packZxid(epoch - 1, 0), 0x10000));
+  for (let i = 0; i < 11; i++) lead(bed, bed.prng.below(5));
 }
 
-function lead(bed: Testbed, phase: number): void {
+function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Array): void {
   const { prng, host } = bed;
   const { zxid, epoch } = bed.startAlone({ leaderConnectRetryDelay: 50 });
   const begin = packZxid(epoch, 0);
@@ -37,7 +39,7 @@ function lead(bed: Testbed, phase: number): void {
   sendVote(bed, greet(bed, 2), { leader: 2, zxid, epoch: epoch + prng.below(2), round: 5, state: PeerState.leading });
   bed.expectWithin("its connection to the leader", 0, 0, () => host.accepted.length > 0);
   // A leader may not listen yet, so a learner tries ten times.
-  const refusals = pick(prng, [0, 0, 0, 1, 9, 10]);
+  const refusals = chosen ? 0 : pick(prng, [0, 0, 0, 1, 9, 10]);
   for (let i = 1; i <= refusals; i++) {
     host.accepted.pop()!.close();
     if (i < 10) bed.expectWithin("its next attempt", 50 - DELIVERY, 50, () => host.accepted.length > 0);
@@ -63,7 +65,7 @@ function lead(bed: Testbed, phase: number): void {
     if (phase === 4) expectPacket(learner, packet(T.ping, zxid, []));
   }
   learner.expectSilence(`the valid packets of phase ${phase}`);
-  if (prng.chance(1, 6)) {
+  if (chosen === undefined && prng.chance(1, 6)) {
     const limit = phase < 3 ? INIT_TIME : SYNC_TIME;
     return bed.expectWithin(
       `it leaves a silent leader in phase ${phase}`,
@@ -87,12 +89,7 @@ function lead(bed: Testbed, phase: number): void {
     ...steps.filter((_, i) => i !== Math.min(phase, 3)).map(([sent]) => sent),
     ...(phase < 4 ? [sync, revalidate] : [packet(T.revalidate, -1, 1n)]),
     ...(phase === 0
-      ? [
-          packet(T.leaderInfo, begin, 1),
-          packet(T.leaderInfo, begin),
-          packet(T.leaderInfo, packZxid(epoch - 1, 0), 0x10000),
-          packet(T.ack, begin, 0x10000),
-        ]
+      ? [packet(T.leaderInfo, begin, 1), packet(T.leaderInfo, begin), packet(T.ack, begin, 0x10000)]
       : []),
     ...(phase >= 2
       ? [
@@ -106,7 +103,7 @@ function lead(bed: Testbed, phase: number): void {
         ]
       : []),
   ];
-  const mistake = pick(prng, wrong);
+  const mistake = chosen?.(epoch) ?? pick(prng, wrong);
   learner.sendBytes(mistake).expectClosed(`the packet ${showFields(mistake)} in phase ${phase}`, DELIVERY);
   bed.expectWarning("leaving the role");
 }

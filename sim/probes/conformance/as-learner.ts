@@ -90,7 +90,10 @@ export function probeAsLearner(bed: Testbed): void {
     learner.sendBytes(packet(T.ack, 0));
     expectTxn(write(), observes);
     expectPacket(learner.sendBytes(jute(packet(T.ack, begin), packet(T.ack, client.zxid))), packet(T.upToDate, -1));
-    bed.expectMetrics({ synced_non_voting_followers: Number(!observes) });
+    bed.expectMetrics({
+      synced_non_voting_followers: Number(!observes),
+      synced_observers: bed.ensemble.names.length - bed.ensemble.voters.length + Number(observes),
+    });
     expectPacket(learner.sendBytes(packet(T.revalidate, -1, [1n, 1000])), packet(T.revalidate, -1, [1n, false]));
     expectPacket(learner.sendBytes(packet(T.request, -1, [1n, 1, OpCode.sync])), packet(T.sync, 0));
     misbehave(bed, learner, observes, write);

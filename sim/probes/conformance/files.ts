@@ -8,10 +8,33 @@ import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+import { readStat } from "../../../core/protocol/data.ts";
+import { bytesOf } from "../../workload/encode.ts";
 
 export function probeFiles(bed: Testbed): void {
   for (const part of bed.sample([rolling, snapshots, groupCommit], 2)) part(bed);
+  if (bed.baseline.digestEnabled === true) digests(bed);
   fullDisk(bed);
+}
+
+/** The digest in a txn is the sum of each node's CRC-32, which Apache's members compare with their own. */
+function digests(bed: Testbed): void {
+  const client = bed.session();
+  client.call({ op: "create", path: "/d" });
+  const [before, after] = [bed.prng.below(40), 500 + bed.prng.below(40)].map((data) => {
+    const { czxid, mzxid, pzxid, ctime, mtime, version } = readStat(client.call({ op: "setData", path: "/d", data }));
+    const node = jute(
+      encodeUtf8("/d"),
+      bytesOf(data),
+      [czxid, mzxid, pzxid, ctime, mtime].map(BigInt),
+      version,
+      0,
+      0,
+      0n,
+    );
+    return new Reader(bed.truth.payloads.get(mzxid)!.subarray(-8)).int64() - plainCrc(node);
+  });
+  expectEqual("the digest of the other nodes", after, before);
 }
 
 /** A member exits. A standalone server refuses writes, serves reads, and takes writes again once there is room. */
@@ -133,4 +156,13 @@ function plainAdler(bytes: Uint8Array): bigint {
   let [a, b] = [1, 0];
   for (const byte of bytes) b = (b + (a = (a + byte) % 65_521)) % 65_521;
   return BigInt(b * 65_536 + a);
+}
+
+function plainCrc(bytes: Uint8Array): bigint {
+  let crc = -1;
+  for (const byte of bytes) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
+  }
+  return BigInt(~crc >>> 0);
 }

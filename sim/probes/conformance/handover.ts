@@ -55,7 +55,8 @@ export function probeHandover(bed: Testbed): void {
     ephemerals_count: Number(upgrades),
   });
   expectResumes(client, other, upgrades);
-  resume(client, bed.server).closeSession();
+  client = resume(client, bed.server).send(WRITE).send({ op: "closeSession" });
+  for (const what of ["a write", "a closeSession behind a write"]) client.expectReply(what);
   client = bed.connect().handshake({ timeOut: 2 * TICK });
   bed.expectWithin("the expiry of a local session", 2 * TICK, 3 * TICK, () => client.state === "closed");
   bed.host.wait(TICK);

@@ -8,6 +8,8 @@ import { expectEqual, expectText } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 
 const path = "/r";
 /** Each request, its name in `cons`, and its audit event. */
@@ -92,6 +94,8 @@ export function probeReports(bed: Testbed): void {
     "MULT",
     `lcxid=0x${(OPERATIONS.length + 1).toString(16)},lzxid=0x${client.zxid.toString(16)},lresp=#,llat=${latency},minlat=${latency},avglat=${latency},maxlat=${latency}`,
   );
+  client.callRaw(OpCode.setACL, [path, 1, 31, "auth", "user:password", -1], Code.INVALIDACL);
+  expectEqual("the audit log", audited(), `${who}setAcl znode=/r acl=auth::cdrwa result=failure`);
   expectWord("envi", "Environment:\na=1\nb=2\n");
   expectWord("wchs", "1 connections watching 2 paths\nTotal watches:2\n");
   expectWord("wchc", `${session}\n\t/\n\t/r\n\n`);
