@@ -154,6 +154,31 @@ function expectSettings(bed: Testbed): void {
   );
 }
 
+/** Counts months, where the server uses a formula. */
 function javaDate(wall: Millis): string {
-  return new Date(wall).toUTCString().replace(/(\w+), (\d+) (\w+) (\d+) (\S+) GMT/, "$1 $3 $2 $5 UTC $4");
+  let day = Math.floor(wall / 86_400_000);
+  const weekday = "Thu Fri Sat Sun Mon Tue Wed".split(" ")[day % 7]!;
+  const two = (value: number): string => String(Math.floor(value)).padStart(2, "0");
+  const time = [(wall / 3_600_000) % 24, (wall / 60_000) % 60, (wall / 1000) % 60].map(two).join(":");
+  for (let year = 1970; ; year++) {
+    const Feb = year % (year % 100 === 0 ? 400 : 4) === 0 ? 29 : 28;
+    const months = {
+      Jan: 31,
+      Feb,
+      Mar: 31,
+      Apr: 30,
+      May: 31,
+      Jun: 30,
+      Jul: 31,
+      Aug: 31,
+      Sep: 30,
+      Oct: 31,
+      Nov: 30,
+      Dec: 31,
+    };
+    for (const [month, days] of Object.entries(months)) {
+      if (day < days) return `${weekday} ${month} ${two(day + 1)} ${time} UTC ${year}`;
+      day -= days;
+    }
+  }
 }

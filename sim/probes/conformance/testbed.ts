@@ -19,6 +19,8 @@ import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
 import type { ProbeHost } from "../host.ts";
 import { modeOf } from "../probe.ts";
 import { TROUBLE_TAKES } from "../../troubles.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { sized } from "../jute.ts";
 
 export const TICK: Millis = 200;
 export const SYNC_TIME: Millis = 3 * TICK;
@@ -114,7 +116,8 @@ export class Testbed {
     for (const id of sessions.match(/0x\w+/g) ?? []) {
       const sessionId = BigInt(id) as SessionId;
       const client = this.connect().handshake({ sessionId, passwd: sessionPassword(sessionId) });
-      if (client.session.timeOut > 0) client.closeSession();
+      // With an xid that its client has not used, or a timeline would take this for one of that client's requests.
+      if (client.session.timeOut > 0) client.sendBytes(sized(2 ** 30, OpCode.closeSession)).frame("closeSession");
     }
     const admin = this.admin();
     const below = (parent: string): string[] =>

@@ -316,7 +316,7 @@ describe("time", () => {
     expect(bench.left).toBe(undefined);
     bench.diskHeld = true;
     for (let i = 41; i <= 60; i++) write(i);
-    expect(bench.left).toBe("its send queue is fulls own disk");
+    expect(bench.left).toBe("the leader's own disk is too far behind");
   });
 
   test("what one learner is sent alone comes after what it shares with others, in one event too", () => {
