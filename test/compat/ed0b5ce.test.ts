@@ -1,0 +1,76 @@
+/** What users stored with commit ed0b5ce opens whole. That commit wrote fixtures/ed0b5ce; never regenerate it. */
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
+import { readFailure } from "../../sim/failure-file.ts";
+import { writeScenario } from "../../sim/index.ts";
+import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
+import { COMMAND } from "../support/project.ts";
+
+const fixture = (name: string) => path.join(import.meta.dirname, "fixtures/ed0b5ce", name);
+const read = (name: string) => fs.readFileSync(fixture(name), "utf8");
+const vivarium = (...args: string[]) => spawnSync(process.execPath, [COMMAND, ...args], { encoding: "utf8" });
+
+const BEFORE = ["before0", "before1", "before2"];
+const ALL = ["after0", "after1", "after2", ...BEFORE];
+
+async function nodesOf(site: Site) {
+  const zk = await site.connect();
+  await zk.sync("/");
+  const names = (await zk.getChildren("/")).filter((name) => name !== "zookeeper").sort();
+  await zk.close();
+  return names;
+}
+
+async function threeMembers() {
+  const sites = await threeSites(["dataLogDir=./log"]);
+  for (const site of sites) fs.cpSync(fixture("member"), site.root, { recursive: true });
+  return sites;
+}
+
+test("two members' directories form an ensemble with every node", async () => {
+  const sites = (await threeMembers()).slice(1);
+  await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+  for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
+});
+
+test.each(["repair-requested", "repair-receiving"])("the note %s leads to a finished repair", async (note) => {
+  const sites = await threeMembers();
+  sites[2]!.write("data/version-2/rewriting", read(note));
+  await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+  expect(await nodesOf(sites[2]!)).toEqual(ALL);
+  expect(sites[2]!.log).toContain("repaired from the leader");
+});
+
+test("a backup can be restored", async () => {
+  const site = await new Site(...ADMIN).start();
+  const body = fs.readFileSync(fixture("backup"));
+  const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
+  expect(response.status).toBe(200);
+  expect(await nodesOf(site)).toEqual(BEFORE);
+});
+
+test("a failure file keeps every field, and still violates its invariant", () => {
+  const file = "failed-campaign/commit-without-quorum-seed-1.json";
+  const { version: _version, failure: stored, ...fields } = JSON.parse(read(file));
+  const { scenario, failure } = readFailure(read(file));
+  expect(failure).toEqual(stored);
+  expect(JSON.parse(writeScenario(scenario))).toMatchObject(fields);
+  const { status, stdout } = vivarium("replay", fixture(file));
+  expect(stdout).toContain("Q1");
+  expect(status).toBe(1);
+});
+
+test("a campaign report keeps every field through a merge", () => {
+  const out = new Site().path("merged");
+  expect(vivarium("explore", "merge", fixture("failed-campaign"), "--out", out).status).toBe(1);
+  const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
+  expect(merged).toMatchObject(JSON.parse(read("failed-campaign/report.json")));
+});
+
+test("a chaos schedule keeps every field", () => {
+  const schedule = readSchedule(fixture("chaos-schedule.json"), {});
+  expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
+});
