@@ -22,6 +22,24 @@ spec:
   ports:
     - { name: client, port: 2181 }
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: zookeeper
+spec:
+  podSelector:
+    matchLabels: { app: zookeeper }
+  policyTypes: [Ingress]
+  # No rule admits the AdminServer (8080). The kubelet's probes and `kubectl port-forward` need none.
+  ingress:
+    # The quorum and election ports do not authenticate their peers.
+    - from:
+        - podSelector:
+            matchLabels: { app: zookeeper }
+      ports: [{ port: 2888 }, { port: 3888 }]
+    # Clients and Prometheus, from anywhere. Add a `from` to narrow that.
+    - ports: [{ port: 2181 }, { port: 7000 }]
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -75,7 +93,7 @@ spec:
             - { name: ZOO_SYNC_LIMIT, value: "5" }
             - { name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1" }
             - name: ZOO_CFG_EXTRA
-              # Enable snapshot and restore after setting an ACL on /.
+              # Any client can claim an open /. Enable snapshot and restore only after restricting its ACL.
               value: |
                 quorumListenOnAllIPs=true
                 admin.snapshot.enabled=false

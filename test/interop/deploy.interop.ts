@@ -1,5 +1,5 @@
 /** deploy/: a real kube-apiserver accepts the manifests, and their containers' commands run as local processes. */
-import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -70,7 +70,14 @@ async function applyManifests() {
 }
 
 test("the manifests are valid, the pods' commands form an ensemble, and the probes follow its quorum", async () => {
-  const { StatefulSet, Job } = await applyManifests();
+  const { StatefulSet, Job, NetworkPolicy } = await applyManifests();
+  const members = { matchLabels: StatefulSet.spec.template.metadata.labels };
+  const tcp = (...ports: number[]) => ports.map((port) => ({ port, protocol: "TCP" }));
+  expect(NetworkPolicy.spec).toEqual({
+    podSelector: members,
+    policyTypes: ["Ingress"],
+    ingress: [{ from: [{ podSelector: members }], ports: tcp(2888, 3888) }, { ports: tcp(2181, 7000) }],
+  });
   const { command, env, livenessProbe, readinessProbe } = StatefulSet.spec.template.spec.containers[0];
   const variables = Object.fromEntries(env.map(({ name, value }: Record<string, string>) => [name, value]));
   for (let i = 0; i < 3; i++) {
@@ -79,8 +86,10 @@ test("the manifests are valid, the pods' commands form an ensemble, and the prob
       `127.0.0.1:${await freePort()}:${await freePort()};127.0.0.1:${await freePort()}`,
     );
   }
+  const adminPorts: number[] = [];
   const pod = async (ordinal: number) => {
     const [root, admin] = [temporaryDirectory("pod"), await freePort()];
+    adminPorts.push(admin);
     const loopback = `quorumListenOnAllIPs=false admin.serverAddress=127.0.0.1 admin.serverPort=${admin} metricsProvider.httpHost=127.0.0.1 metricsProvider.httpPort=0`;
     start(
       command.map((word: string) => word.replace("/opt/vivarium", `"${repositoryPath()}"`)),
@@ -104,6 +113,11 @@ test("the manifests are valid, the pods' commands form an ensemble, and the prob
   await eventually(async () => expect(await first()).toEqual([200, 503]));
   for (const probes of [first, await pod(1), await pod(2)])
     await eventually(async () => expect(await probes()).toEqual([200, 200]));
+  for (const [name, method] of Object.entries({ snapshot: "GET", restore: "POST" })) {
+    const url = `http://127.0.0.1:${adminPorts[0]}/commands/${name}`;
+    const response = await fetch(url, { method, headers: { authorization: "ip" } });
+    expect(await response.json()).toEqual({ command: name, error: `admin.${name}.enabled is false` });
+  }
 
   const shard = start(Job.spec.template.spec.containers[0].command, {
     SEEDS: "16",
@@ -136,4 +150,22 @@ test("systemd accepts the unit", async () => {
   expect(
     await run("systemd-analyze", ["verify", "--recursive-errors=no", repositoryPath("deploy/vivarium.service")]),
   ).toEqual({ code: 0, output: "" });
+});
+
+test("the unit hides the data from other users, and does not restart a server that cannot start", async () => {
+  const unit = readFileSync(repositoryPath("deploy/vivarium.service"), "utf8");
+  const setting = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(unit)![1]!;
+  const [root, port] = [temporaryDirectory("unit"), await freePort()];
+  const serve = (config: string) => {
+    writeFileSync(`${root}/zoo.cfg`, `dataDir=${root}/data\nclientPortAddress=127.0.0.1\n${config}\n`);
+    return start(["sh", "-c", `umask ${setting("UMask")} && exec vivarium serve "$0"`, `${root}/zoo.cfg`]);
+  };
+  serve(`clientPort=${port}`);
+  await eventually(async () => expect(await fourLetterWord(port, "srvr")).toContain("standalone"));
+  await eventually(() => expect(readdirSync(`${root}/data/version-2`)).toContain("snapshot.0"));
+  const names = ["", ...readdirSync(`${root}/data`, { recursive: true, encoding: "utf8" })];
+  expect(names.filter((name) => statSync(join(root, "data", name)).mode & 0o077)).toEqual([]);
+  expect(setting("StateDirectoryMode")).toBe("0700");
+  const [invalid, inUse] = [await serve("clientPort=x").ended, await serve("clientPort=0").ended];
+  expect(setting("RestartPreventExitStatus")).toBe(`${invalid} ${inUse}`);
 });
