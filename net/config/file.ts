@@ -4,6 +4,7 @@ import type { AuthConfig, EnsembleConfig, ServerConfig } from "../../core/config
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { CATCH_UP_QUEUE_BYTES } from "../../core/limits.ts";
 import type { QuorumAuth } from "../../core/server/quorum-auth/authenticated-peer.ts";
+import { reportUnmetAdminKeys } from "./admin-findings.ts";
 import { applyProperty, findRow, mergeProperties, redact } from "./apply.ts";
 import { Findings } from "./findings.ts";
 import { ADMIN_DEFAULTS, METRICS_DEFAULTS } from "./monitoring-keys.ts";
@@ -145,6 +146,7 @@ function configure(
     },
   };
   settleMonitoring(draft, source, env, findings);
+  reportUnmetAdminKeys(draft, [...written.keys()], where, findings);
   const members = findings.attempt(() => ({ membership: readMembership(draft, source, path.resolve(draft.dataDir!)) }));
   const membership = members?.membership;
   const inEnsemble = members === undefined || membership?.ensemble !== undefined;
