@@ -64,6 +64,15 @@ export class AclCache {
     return [...this.#byId.values()].map((entry) => [entry.id, entry.acl]);
   }
 
+  /** May be consumed while the cache changes: it then also yields the lists that were added meanwhile. */
+  *lists(): IterableIterator<readonly Acl[]> {
+    for (const { acl } of this.#byId.values()) yield acl;
+  }
+
+  usesOf(acl: readonly Acl[]): number {
+    return this.#byKey.get(keyOf(acl))?.uses ?? 0;
+  }
+
   /** Registers a snapshot's entry, so far without uses. False if the id is none that anybody gives. */
   load(id: number, acl: readonly Acl[]): boolean {
     if (!Number.isInteger(id) || id < 1) return false;

@@ -224,6 +224,14 @@ export class DataTree implements CursorSource {
   aclEntries(): [number, readonly Acl[]][] {
     return this.#state.acls.entries();
   }
+  /** The same ACLs, and those that come into use before the iteration ends. */
+  acls(): IterableIterator<readonly Acl[]> {
+    return this.#state.acls.lists();
+  }
+  /** How many nodes have this ACL, not counting those with id -1. */
+  aclUses(acl: readonly Acl[]): number {
+    return this.#state.acls.usesOf(acl);
+  }
 
   // ---- the whole
 
