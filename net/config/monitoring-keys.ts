@@ -1,13 +1,16 @@
 /** The keys of the AdminServer, the Prometheus endpoint and the audit log. */
+import net from "node:net";
 import { ignored, only, optional, row } from "./rows.ts";
 import type { KeyRow, TlsSettings } from "./rows.ts";
-import { flag, integer, listenHost, milliseconds, oneOf, tcpPort, text } from "./values.ts";
+import { flag, integer, list, listenHost, milliseconds, oneOf, tcpPort, text } from "./values.ts";
 import type { ValueKind } from "./values.ts";
 
 export interface AdminSettings {
   /** Undefined: every interface. */
   readonly host?: string;
   readonly tcpPort: number;
+  /** As {@link canonicalHost} returns them. */
+  readonly allowedHosts: readonly string[];
   readonly commandUrl: string;
   readonly idleTimeout: number;
   readonly forceHttps: boolean;
@@ -28,6 +31,7 @@ export interface MetricsSettings {
 
 export const ADMIN_DEFAULTS: AdminSettings = {
   tcpPort: 8080,
+  allowedHosts: [],
   commandUrl: "/commands",
   idleTimeout: 30_000,
   forceHttps: false,
@@ -40,7 +44,7 @@ export const ADMIN_DEFAULTS: AdminSettings = {
 };
 export const METRICS_DEFAULTS: MetricsSettings = { tcpPort: 7000, processMetrics: true };
 
-function admin<K extends Exclude<keyof AdminSettings, "tls">>(
+function admin<K extends Exclude<keyof AdminSettings, "tls" | "allowedHosts">>(
   key: string,
   field: K,
   kind: ValueKind<AdminSettings[K]>,
@@ -60,6 +64,21 @@ const urlPath: ValueKind<string> = {
   example: "/commands",
   parse: (value) => (/^(\/[\w.~/-]*)?$/.test(value) ? value.replace(/\/$/, "") : undefined),
 };
+const hostNames: ValueKind<readonly string[]> = {
+  name: "a comma-separated list of host names without ports",
+  example: "zk.example.com",
+  parse(value) {
+    const names = list("").parse(value)!.map(canonicalHost);
+    return names.every((name) => name !== undefined) ? names : undefined;
+  },
+};
+
+/** A name or address as a browser writes it, without brackets or a final dot. Undefined if `host` is neither. */
+export function canonicalHost(host: string): string | undefined {
+  const written = net.isIPv6(host) ? `[${host}]` : host;
+  if (!/^(\[[\da-f:.]+\]|[\p{L}\p{N}_.-]+)$/iu.test(written)) return undefined;
+  return URL.parse(`http://${written}`)?.hostname.replace(/^\[|\]$|\.$/g, "");
+}
 
 export const MONITORING: readonly KeyRow[] = [
   row(
@@ -71,6 +90,13 @@ export const MONITORING: readonly KeyRow[] = [
   ),
   admin("serverPort", "tcpPort", tcpPort, "port of the AdminServer"),
   admin("serverAddress", "host", listenHost, "its bind address"),
+  row(
+    "admin.allowedHosts",
+    hostNames,
+    "none",
+    "names of reverse proxies, accepted in Host and Origin (not in Apache)",
+    (d, v) => (d.admin.allowedHosts = v),
+  ),
   admin("commandURL", "commandUrl", urlPath, "prefix of its commands"),
   admin("idleTimeout", "idleTimeout", milliseconds(30_000, 1), "idle HTTP connections are closed"),
   admin("forceHttps", "forceHttps", flag, "HTTPS only, with the ssl.quorum stores"),

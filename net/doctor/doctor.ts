@@ -13,6 +13,7 @@ import type { Environment } from "../config/system-properties.ts";
 import { checkServerId, readServerId } from "../data-directory.ts";
 import { bindAddress } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
+import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
 import { dataFiles, findStrayFiles } from "../stray-files.ts";
 import { tlsContext } from "../tls/context.ts";
@@ -65,7 +66,9 @@ function checkData(config: ServeConfig, findings: Findings): void {
       `${config.where("dataLogDir")}: ${logs} holds no log; if the logs are elsewhere, writes since the last snapshot would be missing`,
     );
   }
-  dryRunRecovery(config, findings);
+  const tree = dryRunRecovery(config, findings);
+  const openRoot = tree && openRootWarning(config, tree);
+  if (openRoot !== undefined) findings.add("warning", openRoot);
 }
 
 function isWritableDirectory(directory: string): boolean {

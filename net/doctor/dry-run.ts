@@ -4,11 +4,13 @@ import { NO_FACTS } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { REPAIR_STARTED } from "../../core/server/repair.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { ServeConfig } from "../config/file.ts";
 import type { Findings } from "../config/findings.ts";
 import { runReadOnly, startConfig } from "../data/read-only-host.ts";
 
-export function dryRunRecovery(config: ServeConfig, findings: Findings): void {
+/** Returns the recovered tree, if there is one. */
+export function dryRunRecovery(config: ServeConfig, findings: Findings): DataTree | undefined {
   const where = config.where("dataDir");
   let finished = false;
   const fail = (reason: string): void => {
@@ -36,4 +38,5 @@ export function dryRunRecovery(config: ServeConfig, findings: Findings): void {
   const server = startConfig(config);
   const actor = config.ensemble === undefined ? new StandaloneServer(server, 0) : new Peer(server, 0);
   runReadOnly(config, actor, { facts, halt: (_code, reason) => fail(reason), isFinished: () => finished });
+  return (actor instanceof Peer ? actor.database : actor.state)?.tree;
 }

@@ -1,16 +1,23 @@
 /** Routes the requests of the AdminServer. Java: JettyAdminServer. */
+import { AuthProviders } from "../../core/auth/providers.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import type { Instance } from "../instance.ts";
+import { auditCommand } from "./audit.ts";
 import { backupCommands } from "./backup-commands.ts";
+import { identifyCaller } from "./caller.ts";
 import { CommandError, toJson } from "./command.ts";
 import type { Fields } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
+import { crossOriginCheck } from "./cross-origin.ts";
 import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
 import { STATUS_COMMAND, statusPage } from "./status-page.ts";
 
-export function adminHandler(instance: Instance, settings: AdminSettings): Handler {
+/** `address` is the IP address that the port is bound to; undefined for every interface. */
+export function adminHandler(instance: Instance, settings: AdminSettings, address: string | undefined): Handler {
   const { commandUrl } = settings;
+  const auth = new AuthProviders(instance.config.server.auth);
+  const checkOrigin = crossOriginCheck(settings, address);
   const commands = [...COMMANDS, STATUS_COMMAND, ...backupCommands(settings)];
   const index = commands
     .map(({ names: [name] }) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
@@ -20,28 +27,36 @@ export function adminHandler(instance: Instance, settings: AdminSettings): Handl
     const status = instance.monitor.status();
     if ("encrypted" in request.socket)
       response.setHeader("Strict-Transport-Security", "max-age=86400; includeSubDomains");
+    const name = `${pathname}/`.startsWith(`${commandUrl}/`) ? pathname.slice(commandUrl.length + 1) : undefined;
+    const command = commands.find(({ names }) => name !== undefined && names.includes(name));
+    const refusal = checkOrigin(request, command?.privileged ?? false);
+    if (refusal !== undefined && command === undefined) return reply(response, 403, `${refusal}\n`);
     // Not in Apache: a status code for readiness probes, which cannot read JSON.
     if (pathname === "/ready")
       return status.state ? reply(response, 200, `${status.mode}\n`) : reply(response, 503, "not serving\n");
     if (pathname === "/" && commandUrl !== "")
       return reply(response, 200, await statusPage(commandUrl), "text/html; charset=utf-8");
-    if (!`${pathname}/`.startsWith(`${commandUrl}/`)) return reply(response, 404, `Not found; see ${commandUrl}\n`);
-    const name = pathname.slice(commandUrl.length + 1);
+    if (name === undefined) return reply(response, 404, `Not found; see ${commandUrl}\n`);
     if (name === "") return reply(response, 200, index, "text/html; charset=utf-8");
     const send = (code: number, fields: Fields): void => reply(response, code, toJson(fields), "application/json");
+    if (command === undefined) return send(200, { command: name, error: `Unknown command: ${name}` });
+    const call = { ...status, instance, caller: identifyCaller(auth, request), request, response, query };
+    let result: "success" | "failure" = "failure";
     try {
-      const command = commands.find(({ names }) => names.includes(name));
-      if (command === undefined) throw new CommandError(200, `Unknown command: ${name}`);
+      if (refusal !== undefined) throw new CommandError(403, refusal);
       const { method = "GET" } = command;
       if (method !== (request.method === "HEAD" ? "GET" : request.method)) {
         response.setHeader("Allow", method);
         throw new CommandError(405, `This command takes ${method}`);
       }
-      const fields = await command.run({ ...status, instance, request, response, query });
+      const fields = await command.run(call);
+      result = "success";
       if (!response.headersSent) send(200, { ...fields, command: command.names[0], error: fields["error"] ?? null });
     } catch (error) {
       if (!(error instanceof CommandError) || response.headersSent) throw error;
       send(error.status, { command: name, error: error.message });
+    } finally {
+      if (command.audited) auditCommand(call, command.names[0]!, result);
     }
   };
 }

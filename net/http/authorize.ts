@@ -1,56 +1,130 @@
-/** Checks the `Authorization` header of a snapshot or restore: all permissions on `/`. Java: Commands.handleAuthorization. */
-import { TLSSocket } from "node:tls";
+/**
+ * Who may take a snapshot or restore one. As in Apache, the caller needs all permissions on `/` (Java:
+ * Commands.handleAuthorization). An open `/` proves nothing, so then the ACLs of the other nodes count too.
+ * Every function throws {@link CommandError}.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { checkAcl, NOBODY } from "../../core/auth/acl.ts";
 import { isLoopback } from "../../core/auth/ip-addresses.ts";
 import { SUPER_SCHEME } from "../../core/auth/providers.ts";
-import { Perms } from "../../core/protocol/data.ts";
-import type { Id } from "../../core/protocol/data.ts";
+import { Perms, READ_ACL_UNSAFE } from "../../core/protocol/data.ts";
+import type { Acl, Id } from "../../core/protocol/data.ts";
+import { NO_NODE } from "../../core/tree/data-tree.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
+import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import { addressOf } from "../host/tcp.ts";
-import { subjectName } from "../tls/subject-name.ts";
-import { CommandError } from "./command.ts";
+import { CommandError, NOT_SERVING } from "./command.ts";
 import type { ServingCall } from "./command.ts";
 
 const ALL = [Perms.READ, Perms.WRITE, Perms.CREATE, Perms.DELETE, Perms.ADMIN];
+const ACL_ENTRIES_PER_TURN = 2000;
 
-/** Throws {@link CommandError}. */
-export function authorize(call: ServingCall): void {
-  const { auth, tree, config } = call.state;
-  const header = call.request.headers.authorization;
-  if (header === undefined) throw new CommandError(401, "Auth info is missing for the command");
-  const ids = authenticate(call, header);
+/** The check of `/` alone. */
+export function authorize(call: ServingCall, tree: DataTree = call.state.tree): void {
+  if (call.request.headers.authorization === undefined)
+    throw new CommandError(401, "Auth info is missing for the command");
+  const ids = call.caller.authenticated;
   if (ids.length === 0) throw new CommandError(401, "Not authenticated");
-  const acl = tree.acl(tree.find("/"));
-  const hasAll = (who: readonly Id[]): boolean => ALL.every((perm) => checkAcl(auth, acl, perm, who, config.skipAcl));
-  if (!hasAll(ids)) throw new CommandError(403, "Not authorized");
+  if (!hasAll(call, rootAcl(tree), ids)) throw new CommandError(403, "Not authorized");
   // With an open root any made-up password passes. That must not be a way around a protected client port.
   const verified = ids.some(({ scheme }) => scheme === SUPER_SCHEME || scheme === "x509");
-  if (hasAll(NOBODY) && !verified && !clientPortIsOpenTo(call)) {
-    throw new CommandError(
-      403,
-      "Not authorized: / is open to world:anyone but the client port is restricted; use the super user",
-    );
+  if (hasAll(call, rootAcl(tree), NOBODY) && !verified && !clientPortIsOpenTo(call))
+    throw refusal("the client port is restricted");
+}
+
+/** Whether the caller may download `tree`: the server's tree before the copy, and then the copy. */
+export async function authorizeDownload(call: ServingCall, tree: DataTree): Promise<void> {
+  authorize(call, tree);
+  if (!nodeAclsApply(call, tree)) return;
+  const { ids } = call.caller;
+  const isOthersHash = ({ scheme, id }: Acl): boolean =>
+    scheme === "digest" && !ids.some((own) => own.scheme === scheme && own.id === id);
+  await forEachAcl(tree, (acl) => {
+    if (!has(call, acl, Perms.READ, ids)) throw refusal("the ACL of another node denies the caller READ");
+    // getACL hides password hashes from those without ADMIN.
+    if (!has(call, acl, Perms.ADMIN, ids) && acl.some(isOthersHash))
+      throw refusal("the ACL of another node holds a password hash and denies the caller ADMIN");
+  });
+}
+
+/**
+ * Whether the caller may replace the server's tree, and replace it with `upload` if that is given. The result holds
+ * for the tree as it is when the promise resolves.
+ */
+export async function authorizeRestore(call: ServingCall, upload?: DataTree): Promise<void> {
+  // `call.state` is out of date if there was an election during the upload.
+  const { state } = call.instance.monitor.status();
+  if (state === undefined) throw new CommandError(503, NOT_SERVING);
+  const { tree } = state;
+  authorize(call, tree);
+  if (!nodeAclsApply(call, tree)) return;
+  const { ids } = call.caller;
+  const denied = refusal("the ACL of another node does not give the caller all permissions");
+  await forEachAcl(tree, (acl) => {
+    if (!isReadOnly(acl) && !hasAll(call, acl, ids)) throw denied;
+  });
+  if (call.instance.monitor.status().state !== state) throw new CommandError(503, NOT_SERVING);
+  authorize(call, tree);
+  // Only /zookeeper/config may be read-only, as it is in every new tree. A restore keeps its data.
+  const config = tree.find(CONFIG_PATH);
+  const readOnlyNodes = tree.aclUses(READ_ACL_UNSAFE);
+  if (readOnlyNodes > (config !== NO_NODE && hasBuiltInConfig(tree) ? 1 : 0)) throw denied;
+  // Its ACL decides who may reconfigure the ensemble.
+  if (readOnlyNodes > 0 && upload !== undefined && !hasBuiltInConfig(upload))
+    throw refusal(`the upload would change the read-only node ${CONFIG_PATH}`);
+}
+
+/** Also visits the ACLs that come into use while it runs. */
+async function forEachAcl(tree: DataTree, visit: (acl: readonly Acl[]) => void): Promise<void> {
+  let entries = 0;
+  for (const acl of tree.acls()) {
+    visit(acl);
+    entries += acl.length;
+    if (entries < ACL_ENTRIES_PER_TURN) continue;
+    entries = 0;
+    await nextTurn();
   }
 }
 
-function authenticate({ state: { auth }, request: { socket } }: ServingCall, header: string): readonly Id[] {
-  const [scheme = "", secret, extra] = header.split(" ");
-  const remote = addressOf(socket);
-  if (extra !== undefined || remote === undefined) return [];
-  if (scheme === "x509") {
-    const subject =
-      socket instanceof TLSSocket && socket.authorized ? subjectName(socket.getPeerCertificate().raw) : undefined;
-    return subject === undefined ? [] : auth.x509Ids(subject);
-  }
-  // Node decodes headers as Latin-1, so this gives back the bytes that were sent.
-  const result = auth.authenticate(scheme, secret === undefined ? null : Buffer.from(secret, "latin1"), remote, []);
-  return result.kind === "ok" ? result.add : [];
+/** A server creates the node if it is missing. */
+function hasBuiltInConfig(tree: DataTree): boolean {
+  const node = tree.find(CONFIG_PATH);
+  return node === NO_NODE || (isReadOnly(tree.acl(node)) && tree.childCount(node) === 0 && tree.owner(node) === 0n);
+}
+
+function isReadOnly(acl: readonly Acl[]): boolean {
+  return isDeepStrictEqual(acl, READ_ACL_UNSAFE);
+}
+
+function nodeAclsApply(call: ServingCall, tree: DataTree): boolean {
+  if (call.config.skipAcl || call.caller.ids.some(({ scheme }) => scheme === SUPER_SCHEME)) return false;
+  return hasAll(call, rootAcl(tree), NOBODY);
+}
+
+function rootAcl(tree: DataTree): readonly Acl[] {
+  return tree.acl(tree.find("/"));
+}
+
+function has({ state, config }: ServingCall, acl: readonly Acl[], perm: number, ids: readonly Id[]): boolean {
+  return checkAcl(state.auth, acl, perm, ids, config.skipAcl);
+}
+
+function hasAll(call: ServingCall, acl: readonly Acl[], ids: readonly Id[]): boolean {
+  return ALL.every((perm) => has(call, acl, perm, ids));
+}
+
+/** Names no path, because the caller may not be allowed to list it. */
+function refusal(cause: string): CommandError {
+  return new CommandError(403, `Not authorized: / is open to world:anyone but ${cause}; use the super user`);
 }
 
 function clientPortIsOpenTo({ instance, request: { socket } }: ServingCall): boolean {
   const { clientPort, clientPortAddress = "::", server } = instance.config;
   if (clientPort === undefined || server.auth.enforcedSchemes.length > 0) return false;
+  const remote = addressOf(socket);
   return (
     ["::", "0.0.0.0", socket.localAddress?.replace("::ffff:", "")].includes(clientPortAddress) ||
-    isLoopback(addressOf(socket)!)
+    (remote !== undefined && isLoopback(remote))
   );
 }

@@ -6,8 +6,9 @@ import { decodeImage, encodeImage, takeImage } from "../backup/image.ts";
 import { restore } from "../backup/restore.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
-import { authorize } from "./authorize.ts";
-import { always, CommandError } from "./command.ts";
+import { auditCommand } from "./audit.ts";
+import { authorize, authorizeDownload, authorizeRestore } from "./authorize.ts";
+import { always, CommandError, NOT_SERVING } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
 
 const POLL_MS = 20;
@@ -20,10 +21,13 @@ export function backupCommands(settings: AdminSettings): Command[] {
     (name: "snapshot" | "restore", run: (call: ServingCall) => Promise<Fields>) =>
     async ({ state, ...rest }: Call): Promise<Fields> => {
       // Apache answers 200, and a backup script then saves the error as its snapshot.
-      if (state === undefined) throw new CommandError(503, "This ZooKeeper instance is not currently serving requests");
+      if (state === undefined) throw new CommandError(503, NOT_SERVING);
       const call = { ...rest, state };
       authorize(call);
       if (!settings[name]) throw new CommandError(503, `admin.${name}.enabled is false`);
+      // Refuses before the copy or the upload. ACLs can change during either, so both are checked again afterwards.
+      if (name === "restore") await authorizeRestore(call);
+      else if (isStreaming(call)) await authorizeDownload(call, state.tree);
       if (busy || (name === "restore" && monotonicNow() < nextRestoreAt)) {
         call.stats.count(`${name}_rate_limited_count`);
         throw new CommandError(
@@ -45,16 +49,21 @@ export function backupCommands(settings: AdminSettings): Command[] {
     };
   const snapshot = guarded("snapshot", (call) => {
     call.request.socket.setTimeout(0);
-    return (call.query.get("streaming") ?? "true").toLowerCase() === "true"
-      ? streamSnapshot(call, settings)
-      : writeSnapshot(call);
+    return isStreaming(call) ? streamSnapshot(call, settings) : writeSnapshot(call);
   });
   const restoreOnce = guarded("restore", async (call) => {
     const fields = await restoreUpload(call, settings);
     nextRestoreAt = monotonicNow() + settings.restoreInterval;
     return fields;
   });
-  return [always("snapshot snap", snapshot), { ...always("restore rest", restoreOnce), method: "POST" }];
+  return [
+    { ...always("snapshot snap", snapshot), privileged: true, audited: true },
+    { ...always("restore rest", restoreOnce), privileged: true, audited: true, method: "POST" },
+  ];
+}
+
+function isStreaming({ query }: Call): boolean {
+  return (query.get("streaming") ?? "true").toLowerCase() === "true";
 }
 
 function stillServes({ instance, state }: ServingCall): boolean {
@@ -63,6 +72,7 @@ function stillServes({ instance, state }: ServingCall): boolean {
 
 async function streamSnapshot(call: ServingCall, { idleTimeout }: AdminSettings): Promise<Fields> {
   const image = await takeImage(call.state, () => stillServes(call));
+  await authorizeDownload(call, image.tree);
   // Encoded twice, so that the size is known without buffering the file.
   let size = 0;
   for await (const { length } of encodeImage(image, call.config)) size += length;
@@ -97,10 +107,8 @@ async function writeSnapshot(call: ServingCall): Promise<Fields> {
   return {};
 }
 
-async function restoreUpload(
-  { instance, request, response, config, view, mode }: ServingCall,
-  { restoreMaxBytes }: AdminSettings,
-): Promise<Fields> {
+async function restoreUpload(call: ServingCall, { restoreMaxBytes }: AdminSettings): Promise<Fields> {
+  const { instance, request, response, config, view, mode } = call;
   if (mode === "read-only" || (view !== undefined && !view.current.isVoter(view.myId))) {
     throw new CommandError(
       409,
@@ -124,6 +132,9 @@ async function restoreUpload(
     throw new CommandError(400, `The upload is not a valid uncompressed snapshot: ${image}`);
   const zxid = image.tree.lastProcessedZxid;
   request.socket.setTimeout(0);
+  await authorizeRestore(call, image.tree);
+  // A restore can take effect although the process dies before it logs the result.
+  auditCommand(call, "restore", "invoked");
   await restore(instance, image);
   instance.monitor.status().stats.observe("restore_time", monotonicNow() - startedAt);
   return { last_zxid: zxid };

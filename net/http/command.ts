@@ -3,11 +3,15 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import type { ServerStatus } from "../../core/server/monitoring/monitor.ts";
 import type { Instance } from "../instance.ts";
+import type { Caller } from "./caller.ts";
+
+export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 export interface Call extends ServerStatus {
   readonly instance: Instance;
+  readonly caller: Caller;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly query: URLSearchParams;
@@ -20,6 +24,10 @@ export interface Command {
   /** The primary name, then aliases. */
   readonly names: readonly string[];
   readonly method?: "POST";
+  /** Changes state or hands out node data. See cross-origin.ts. */
+  readonly privileged?: true;
+  /** Each request gets a line in the audit log, a refused one too. */
+  readonly audited?: true;
   readonly run: (call: Call) => Fields | Promise<Fields>;
 }
 
@@ -40,10 +48,13 @@ export function always(names: string, run: Command["run"]): Command {
 export function serving(names: string, run: (call: ServingCall) => Fields | Promise<Fields>): Command {
   return always(names, (call) => {
     // Apache answers 200 here, and liveness probes rely on it.
-    if (call.state === undefined)
-      throw new CommandError(200, "This ZooKeeper instance is not currently serving requests");
+    if (call.state === undefined) throw new CommandError(200, NOT_SERVING);
     return run({ ...call, state: call.state });
   });
+}
+
+export function privileged(command: Command): Command {
+  return { ...command, privileged: true };
 }
 
 /** JSON in Jackson's layout, because probes grep for `"error" : null`. Session ids keep all 64 bits. */

@@ -11,7 +11,7 @@ import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 import { isFileKey } from "../config/system-properties.ts";
 import { monotonicNow } from "../host/host.ts";
 import { joinAddress, splitAddress } from "../host/tcp.ts";
-import { always, serving } from "./command.ts";
+import { always, privileged, serving } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
 
 export const COMMANDS: readonly Command[] = [
@@ -26,10 +26,12 @@ export const COMMANDS: readonly Command[] = [
     server_id: config.serverId,
     client_port_listen_backlog: config.description.clientPortListenBacklog,
   })),
-  serving("connection_stat_reset crst", ({ port }) => {
-    for (const link of port.links()) link.resetStats();
-    return {};
-  }),
+  privileged(
+    serving("connection_stat_reset crst", ({ port }) => {
+      for (const link of port.links()) link.resetStats();
+      return {};
+    }),
+  ),
   serving("connections cons", (call) => connections(call, (link) => ({ ...connection(link), ...session(link) }))),
   serving("dirs", async ({ config: { description } }) => ({
     datadir_size: await sizeOf(description.dataDir),
@@ -67,23 +69,27 @@ export const COMMANDS: readonly Command[] = [
   }),
   serving("monitor mntr", (call) => Object.fromEntries(monitorValues(call, monotonicNow()))),
   // No packet counts are kept per observer, so there is nothing to reset.
-  serving("observer_connection_stat_reset orst", () => ({})),
+  privileged(serving("observer_connection_stat_reset orst", () => ({}))),
   serving("observers obsr", ({ role }) => {
     const synced = role?.learners.filter((learner) => learner.observer && learner.synced) ?? [];
     return { synced_observers: synced.length, observers: synced.map(({ id }) => ({ sid: id })) };
   }),
   serving("ruok", () => ({})),
   serving("server_stats srvr", serverStats),
-  always("set_trace_mask stmk", ({ query, trace }) => {
-    const given = query.get("traceMask");
-    const mask = given !== null && /^[+-]?\d{1,19}$/.test(given) ? BigInt(given) : undefined;
-    if (mask !== undefined && mask === BigInt.asIntN(64, mask)) return { tracemask: (trace.mask = mask) };
-    return { error: `setTraceMask requires long traceMask argument${given === null ? "" : `, got ${given}`}` };
-  }),
-  serving("stat_reset srst", ({ stats }) => {
-    stats.reset();
-    return {};
-  }),
+  privileged(
+    always("set_trace_mask stmk", ({ query, trace }) => {
+      const given = query.get("traceMask");
+      const mask = given !== null && /^[+-]?\d{1,19}$/.test(given) ? BigInt(given) : undefined;
+      if (mask !== undefined && mask === BigInt.asIntN(64, mask)) return { tracemask: (trace.mask = mask) };
+      return { error: `setTraceMask requires long traceMask argument${given === null ? "" : `, got ${given}`}` };
+    }),
+  ),
+  privileged(
+    serving("stat_reset srst", ({ stats }) => {
+      stats.reset();
+      return {};
+    }),
+  ),
   serving("stats stat", async (call) => ({ ...(await serverStats(call)), ...connections(call, connection) })),
   always("system_properties sysp", ({ instance }) => {
     const properties = instance.config.properties.filter(({ key }) => !isFileKey(key));

@@ -1,4 +1,5 @@
 /** Opens the AdminServer and the Prometheus endpoint, if they are configured. Their code is loaded only then. */
+import { bindAddress } from "../host/bind-address.ts";
 import type { Instance } from "../instance.ts";
 import type { Handler, HttpListener, HttpOptions } from "./listener.ts";
 
@@ -24,7 +25,11 @@ export async function openEndpoints(instance: Instance): Promise<Endpoints> {
         contextSource(admin.tls, { prefix: "ssl.quorum.", where }, facts.log.bind(facts)),
       );
     }
-    return listen({ ...admin, tls }, (await import("./admin-server.ts")).adminHandler(instance, admin));
+    const address = await bindAddress(admin.host, preferIPv6);
+    const handler = (await import("./admin-server.ts")).adminHandler(instance, admin, address);
+    const listener = await listen({ ...admin, host: address, tls }, handler);
+    (await import("./open-root.ts")).watchOpenRoot(instance);
+    return listener;
   };
   const openMetrics = async (): Promise<HttpListener | undefined> =>
     metrics && listen(metrics, (await import("./prometheus.ts")).prometheusHandler(instance, metrics));

@@ -10,7 +10,7 @@ import type { TlsListener } from "../host/tcp.ts";
 export type Handler = (request: http.IncomingMessage, response: http.ServerResponse, url: URL) => Promise<void>;
 
 export interface HttpOptions {
-  readonly host?: string;
+  readonly host?: string | undefined;
   readonly tcpPort: number;
   readonly preferIPv6: boolean;
   readonly idleTimeout?: Millis;

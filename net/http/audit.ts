@@ -1,0 +1,11 @@
+/** Audit lines for AdminServer commands. Apache writes none. */
+import { auditLine } from "../../core/pipeline/audit.ts";
+import type { Call } from "./command.ts";
+
+export function auditCommand(
+  { instance, caller: { user, ip } }: Pick<Call, "instance" | "caller">,
+  operation: string,
+  result: "invoked" | "success" | "failure",
+): void {
+  instance.config.server.audit?.write(auditLine({ user, ip, operation, result }));
+}

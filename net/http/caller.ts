@@ -1,0 +1,42 @@
+/** Who sent a request to the AdminServer, by its `Authorization` header. Java: Commands.handleAuthentication. */
+import type { IncomingMessage } from "node:http";
+import { TLSSocket } from "node:tls";
+import { mergeIds } from "../../core/auth/providers.ts";
+import type { AuthProviders } from "../../core/auth/providers.ts";
+import type { Id } from "../../core/protocol/data.ts";
+import { addressOf } from "../host/tcp.ts";
+import { subjectName } from "../tls/subject-name.ts";
+
+export interface Caller {
+  /** What the header proves. Empty if it is missing or not accepted. */
+  readonly authenticated: readonly Id[];
+  /** The ids that a client connection would have: `authenticated`, and the address. */
+  readonly ids: readonly Id[];
+  readonly ip: string | undefined;
+  /** The `user` field of an audit line. Never holds a password. */
+  readonly user: string;
+}
+
+/** Call it when the request arrives: a closed socket has no address or certificate. */
+export function identifyCaller(auth: AuthProviders, { socket, headers }: IncomingMessage): Caller {
+  const remote = addressOf(socket);
+  if (remote === undefined) return { authenticated: [], ids: [], ip: undefined, user: "" };
+  const [scheme = "", secret, extra] = headers.authorization?.split(" ") ?? [];
+  const authenticate = (): readonly Id[] => {
+    if (scheme === "x509") {
+      const subject =
+        socket instanceof TLSSocket && socket.authorized ? subjectName(socket.getPeerCertificate().raw) : undefined;
+      return subject === undefined ? [] : auth.x509Ids(subject);
+    }
+    // Node decodes headers as Latin-1, so this gives back the bytes that were sent.
+    const result = auth.authenticate(scheme, secret === undefined ? null : Buffer.from(secret, "latin1"), remote, []);
+    return result.kind === "ok" ? result.add : [];
+  };
+  const authenticated = extra === undefined ? authenticate() : [];
+  const address = auth.connectionIds(remote);
+  const ids = mergeIds(address, authenticated);
+  // A digest without a colon counts as a user name, but may be a bare password or the Base64 of `user:password`.
+  const named = scheme === "digest" && secret?.includes(":") !== true ? address : ids;
+  const names = auth.whoAmI(named).map(({ id }) => id);
+  return { authenticated, ids, ip: address[0]!.id, user: names.filter(Boolean).join(",") };
+}
