@@ -110,6 +110,7 @@ export interface Context {
   readAt(file: FileName, offset: number, length: number): DiskOp;
   /** Names in code-unit order. A missing directory is empty. */
   list(directory: DirectoryName): DiskOp;
+  /** Makes the directory of `to` if it is missing. */
   rename(from: FileName, to: FileName): DiskOp;
   remove(file: FileName): DiskOp;
   truncate(file: FileName, length: number): DiskOp;

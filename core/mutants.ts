@@ -81,6 +81,11 @@ const ENSEMBLE = [
     breaks: "R1 D1",
   },
   {
+    name: "restore-without-promise",
+    what: "A member stores a restored tree in an epoch that no quorum has promised.",
+    breaks: "D1",
+  },
+  {
     name: "damage-taken-for-end",
     what: "A corrupt txn in the middle of the log is treated as its end.",
     history: "ZOOKEEPER-3231",

@@ -1,52 +1,40 @@
-/** A server's actor and the host that runs it. A restore replaces both while the process keeps running. */
+/** A server's actor and the host that runs it. */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
-import type { ServerConfig } from "../core/config.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
 import type { Peer } from "../core/server/peer.ts";
 import { AuthenticatedPeer } from "../core/server/quorum-auth/authenticated-peer.ts";
 import type { StandaloneServer } from "../core/server/standalone.ts";
-import { finishRestore } from "./backup/install.ts";
+import type { Image } from "../core/storage/restore-files.ts";
+import type { RestoreOutcome, RestoreRequest } from "../core/zab/restore.ts";
 import { BootMarker } from "./power-loss.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { drawSeed } from "./host/entropy.ts";
 import { NetHost } from "./host/host.ts";
-import type { Halt } from "./host/host.ts";
-import type { Listener } from "./host/tcp.ts";
 import { MovingPorts } from "./moving-ports.ts";
 import { bindAndStart } from "./server-listeners.ts";
 import type { Ports } from "./server-listeners.ts";
-import { ExitCode, StartError } from "./start-error.ts";
+import { StartError } from "./start-error.ts";
 
 const LAG_SAMPLE_MS = 100;
 
 export class Instance {
   readonly config: ServeConfig;
   readonly facts: Facts;
-  /** Resolves when the server has ended for good. */
-  readonly halted: Promise<Halt>;
   host!: NetHost;
   readonly #ports: Ports;
   #actor!: Peer | StandaloneServer;
-  #moving!: MovingPorts;
-  #finish!: (halt: Halt) => void;
-  #restarting: Promise<void> | undefined;
-  #ending = false;
+  /** Answers a restore that the end of the server has interrupted. */
+  #onHalted: (() => void) | undefined;
 
   constructor(config: ServeConfig, ports: Ports, facts: Facts) {
     this.config = config;
     this.facts = facts;
     this.#ports = ports;
-    this.halted = new Promise((resolve) => (this.#finish = resolve));
   }
 
   get monitor(): Monitor {
     return this.#actor.monitor;
-  }
-
-  /** Resolves when the data is recovered. Rejects with {@link StartError}, with everything closed. */
-  start(): Promise<void> {
-    return this.#start(this.config.server, this.#ports.listeners);
   }
 
   /** Only while the server serves. */
@@ -54,45 +42,20 @@ export class Instance {
     this.host.run((cx) => this.#actor.takeSnapshot(cx));
   }
 
-  /** Stops the actor, calls `between`, and starts a new actor with the same ports and members. */
-  async restart(between: () => void): Promise<void> {
-    if (this.#ending || this.host.stopped) throw new Error("the server has stopped");
-    this.#restarting = this.#restart(between).catch((error: Error) => {
-      this.#finish({ code: error instanceof StartError ? error.exitCode : ExitCode.unexpected, reason: error.message });
-      throw error;
+  /** One at a time. */
+  restore(image: Image, veto: RestoreRequest["veto"]): Promise<RestoreOutcome> {
+    return new Promise<RestoreOutcome>((done) => {
+      if (this.host.stopped) return done({ kind: "refused", reason: "the server has stopped" });
+      this.#onHalted = () => done({ kind: "unknown", reason: "the server has stopped" });
+      this.host.run(() => this.#actor.requestRestore({ image, veto, done }));
     });
-    await this.#restarting.finally(() => (this.#restarting = undefined));
   }
 
-  /** Waits for a restart in progress. */
-  end(how: "requestStop" | "kill"): void {
-    this.#ending = true;
-    const end = (): void => void this.host[how]();
-    if (this.#restarting === undefined) end();
-    else this.#restarting.then(end, end);
-  }
-
-  async #restart(between: () => void): Promise<void> {
-    const { host } = this;
-    host.requestStop();
-    await host.halted;
-    between();
-    const { view, config } = this.monitor.status();
-    const ensemble = view && {
-      ...config.ensemble!,
-      members: view.current.text(),
-      proposedMembers: view.pending ? view.lastSeen.text() : undefined,
-    };
-    const listeners = this.#moving.listeners.map((each) => ({
-      ...each,
-      tcpPort: each.tcpPort || host.portOf(each.port)!,
-    }));
-    await this.#start({ ...config, ensemble }, listeners);
-  }
-
-  async #start(server: ServerConfig, listeners: readonly Listener[]): Promise<void> {
+  /** Resolves when the data is recovered. Rejects with {@link StartError}, with everything closed. */
+  async start(): Promise<void> {
     const { config, facts } = this;
-    finishRestore(config, facts);
+    const { server } = config;
+    const { listeners } = this.#ports;
     const boot = new BootMarker(config.dataLogDir);
     const description = {
       ...server.description,
@@ -123,7 +86,7 @@ export class Instance {
       dialling: this.#ports.dialling,
       facts: withHooks(facts, onRecovered, onActivated),
     }));
-    const moving = (this.#moving = new MovingPorts(host, config, listeners, facts));
+    const moving = new MovingPorts(host, config, listeners, facts);
     try {
       await bindAndStart(host, config, listeners, facts);
     } catch (error) {
@@ -136,7 +99,7 @@ export class Instance {
     void host.halted.then((halt) => {
       clearInterval(sampler);
       if (halt.code === 0) boot.clear();
-      if (this.#restarting === undefined) this.#finish(halt);
+      this.#onHalted?.();
     });
   }
 }

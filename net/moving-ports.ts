@@ -32,10 +32,6 @@ export class MovingPorts {
     if (own !== undefined) this.#moved = this.#moved.then(() => this.#follow(own));
   }
 
-  get listeners(): readonly Listener[] {
-    return this.#listeners;
-  }
-
   async #follow(own: Member): Promise<void> {
     await this.#move("quorum", own.quorumAddresses);
     await this.#move("election", own.electionAddresses);

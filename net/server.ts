@@ -76,7 +76,7 @@ export async function startServer(
   });
   audit?.serverEvent("serverStart", "success");
   const { admin, metrics } = await openEndpoints(instance);
-  const halted = instance.halted.then((halt) => {
+  const halted = instance.host.halted.then((halt) => {
     admin?.close();
     metrics?.close();
     audit?.serverEvent("serverStop", "invoked");
@@ -94,11 +94,11 @@ export async function startServer(
     metricsPort: metrics?.port,
     halted,
     stop() {
-      instance.end("requestStop");
+      instance.host.requestStop();
       return halted;
     },
     kill() {
-      instance.end("kill");
+      void instance.host.kill();
       return halted;
     },
   };

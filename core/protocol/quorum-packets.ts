@@ -32,6 +32,13 @@ export const PacketType = {
   leaderInfo: 17,
   ackEpoch: 18,
   informAndActivate: 19,
+  // Vivarium's own, sent only to servers that have said that they take them.
+  /** A follower asks to lead the next epoch, for a restore. */
+  requestLead: 101,
+  /** The leader's no. The data is the reason, as text. */
+  refuseLead: 102,
+  /** The leader's last packet. The zxid field is the id of the next leader. */
+  handOver: 103,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 
@@ -242,10 +249,14 @@ export interface LearnerInfo {
    * It cuts a log as {@link PacketType} TRUNC means it; Apache's servers can leave too much (ZOOKEEPER-2832 and 1549).
    */
   readonly isVivarium: boolean;
+  /** It takes Vivarium's own packets, and a PING at any time. Absent: no. */
+  readonly takesExtensions?: boolean;
 }
 
 /** `VIVA`, after what Java's leader reads. */
 const VIVARIUM_MARK = 0x56495641;
+/** Follows the mark in a learner's first packet, and the protocol version in the answer to such a learner. */
+const EXTENSIONS = 1;
 const LEARNER_INFO_BYTES = 20;
 
 export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
@@ -253,6 +264,7 @@ export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
   w.int(info.protocolVersion);
   w.long(info.configVersion);
   if (info.isVivarium) w.int(VIVARIUM_MARK);
+  if (info.takesExtensions === true) w.int(EXTENSIONS);
 }
 
 /** Undefined for what nobody we speak with says: too short, or an id or a version that is no safe integer from 0 on. */
@@ -263,7 +275,8 @@ export function readLearnerInfo(data: Uint8Array | null): LearnerInfo | undefine
   const protocolVersion = r.int();
   const configVersion = r.zxid();
   if (!isCount(serverId) || !isCount(configVersion)) return undefined;
-  return { serverId, protocolVersion, configVersion, isVivarium: r.remaining >= 4 && r.int() === VIVARIUM_MARK };
+  const info = { serverId, protocolVersion, configVersion, isVivarium: r.remaining >= 4 && r.int() === VIVARIUM_MARK };
+  return info.isVivarium && r.remaining >= 4 && r.int() >= EXTENSIONS ? { ...info, takesExtensions: true } : info;
 }
 
 function isCount(value: number): boolean {
@@ -277,8 +290,13 @@ export function readIntData(data: Uint8Array | null): number | undefined {
 }
 
 /** LEADERINFO: zxid is the new epoch with counter 0. */
-export function writeLeaderInfo(w: Writer, zxid: Zxid): void {
-  writeIntPacket(w, PacketType.leaderInfo, zxid, PROTOCOL_VERSION);
+export function writeLeaderInfo(w: Writer, zxid: Zxid, takesExtensions: boolean = false): void {
+  writeIntPacket(w, PacketType.leaderInfo, zxid, PROTOCOL_VERSION, ...(takesExtensions ? [EXTENSIONS] : []));
+}
+
+/** Of LEADERINFO's data: see {@link LearnerInfo.takesExtensions}. */
+export function leaderTakesExtensions(data: Uint8Array | null): boolean {
+  return data !== null && data.length >= 8 && new Reader(data, 4).int() >= EXTENSIONS;
 }
 
 /** ACKEPOCH: the learner's last logged zxid and currentEpoch; -1 where it had already promised this epoch. */
@@ -286,11 +304,11 @@ export function writeAckEpoch(w: Writer, lastZxid: Zxid, currentEpoch: number): 
   writeIntPacket(w, PacketType.ackEpoch, lastZxid, currentEpoch);
 }
 
-function writeIntPacket(w: Writer, type: number, zxid: Zxid, value: number): void {
+function writeIntPacket(w: Writer, type: number, zxid: Zxid, ...values: number[]): void {
   w.int(type);
   w.long(zxid);
-  w.int(4);
-  w.int(value);
+  w.int(4 * values.length);
+  for (const value of values) w.int(value);
   w.int(-1);
 }
 

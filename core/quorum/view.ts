@@ -52,6 +52,11 @@ export class QuorumView {
     return this.current.has(id) || this.lastSeen.has(id);
   }
 
+  /** No other server votes. */
+  get isAlone(): boolean {
+    return this.voters().every((id) => id === this.myId);
+  }
+
   /** Of both, ascending. */
   voters(): number[] {
     if (this.current === this.lastSeen) return [...this.current.voters];

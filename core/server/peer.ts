@@ -27,15 +27,18 @@ import type { ServerStats } from "../pipeline/stats.ts";
 import type { Word } from "../protocol/words.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
-import type { DiskRunner } from "../storage/disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { startFailure } from "../storage/damage.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
+import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { CommittedLog } from "../zab/committed-log.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
+import type { RestoreRequest } from "../zab/restore.ts";
+import { Restore } from "../zab/restore.ts";
 import type { Proposal, Role, RoleHost } from "../zab/role.ts";
 import type { ClientLink } from "./clients/connection.ts";
 import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
@@ -58,7 +61,8 @@ export interface PeerOptions {
 type Phase = "recovering" | "looking" | "in-role" | "settling" | "stopped";
 
 /** Where to go once the last role has settled. */
-type Next = { readonly kind: "look" } | { readonly kind: "follow-up"; readonly designated: number | undefined };
+type Next =
+  { readonly kind: "look" } | { readonly kind: "reconfig" | "handover"; readonly designated: number | undefined };
 
 export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly config: ServerConfig;
@@ -68,6 +72,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly epochs: Epochs;
   readonly disk: DiskRunner;
   readonly repair: Repair;
+  readonly restore: Restore;
   readonly #mutants: Mutants;
   readonly #remembersAll: boolean;
   readonly #prng: Prng;
@@ -119,6 +124,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#parts = new ServerParts(config, this.#mutants, this.#prng, this, () => this.#describe());
     ({ stats: this.#stats, replies: this.replies, port: this.#port, disk: this.disk } = this.#parts);
     this.repair = new Repair(this.#parts);
+    this.restore = new Restore(config);
     this.epochs = new Epochs(this.disk, config.description, this.#mutants);
     this.#membership = new Membership(config, this.disk, this.#mutants);
     this.#election = new Election(this, this.#prng.fork("election"), this.#mutants);
@@ -223,6 +229,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     });
     if (!this.#hasServed) roleState.snapshots.take(cx, this.committedLog.max);
     this.#hasServed = true;
+    this.restore.onServing(cx, role.epoch, state.tree);
   }
 
   leave(cx: Context, reason: string): void {
@@ -230,7 +237,15 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   leaveForConfig(cx: Context, designated: number | undefined): void {
-    this.#endRole(cx, "the configuration changed", { kind: "follow-up", designated });
+    this.#endRole(cx, "the configuration changed", { kind: "reconfig", designated });
+  }
+
+  handOver(cx: Context, designated: number): void {
+    this.#endRole(cx, `server ${designated} leads next, for a restore`, { kind: "handover", designated });
+  }
+
+  lacksExtensions(_id: number): boolean {
+    return false;
   }
 
   proposeConfig(cx: Context, config: QuorumConfig): void {
@@ -280,6 +295,21 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   get #standsBack(): boolean {
     return this.#phase === "looking" && this.#backoff.ledInVain && this.#lookAt !== Infinity;
+  }
+
+  /** Replaces the data of the whole ensemble. It begins at the next deadline. */
+  requestRestore(request: RestoreRequest): void {
+    this.restore.request(request);
+  }
+
+  #requestLead(cx: Context): void {
+    if (this.#serves && this.#mutants.has("restore-without-promise")) {
+      this.restore.asked();
+      return this.handOver(cx, this.myId);
+    }
+    const reason = this.#serves ? this.#role!.requestLead(cx) : "this server has no quorum";
+    if (reason === undefined) this.restore.asked();
+    else this.restore.end(cx, { kind: "refused", reason });
   }
 
   // What the clients' port asks
@@ -339,9 +369,14 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     if (this.#membership.failure !== undefined) return cx.halt(EXIT_INVALID_INVOCATION, this.#membership.failure);
     this.disk.run(
       cx,
-      (io) => this.epochs.load(io, this.repair.recover(io, this.view)),
+      (io) => this.#recover(io),
       (then, result) => this.#onRecovered(then, result),
     );
+  }
+
+  *#recover(io: DiskIo): DiskJob<Recovered> {
+    yield* resolveLeftoverRestore(io, this.config, this.view.isAlone);
+    return yield* this.epochs.load(io, this.repair.recover(io, this.view));
   }
 
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void {
@@ -407,6 +442,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     if (cx.now >= this.#lookAt) this.#lookForLeader(cx);
     this.#early.onDeadline(cx);
     this.repair.onDeadline(cx);
+    if (this.restore.isNew) this.#requestLead(cx);
+    else if (this.#role === undefined) this.restore.onDeadline(cx);
     this.#election.onDeadline(cx);
     const role = this.#role;
     if (role !== undefined && role.deadline() <= cx.now) role.onDeadline(cx);
@@ -431,7 +468,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   deadline(): Millis {
-    const role = this.#role?.deadline() ?? Infinity;
+    if (this.restore.isNew) return 0;
+    const role = this.#role?.deadline() ?? this.restore.giveUpAt;
     let at = Math.min(this.#election.deadline(), role, this.#lookAt, this.#early.deadline());
     if (this.#stopping) return at;
     at = Math.min(at, this.#port.deadline(), this.#readOnlyAt, this.repair.remindAt);
@@ -522,6 +560,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#phase = "settling";
     this.#election.left();
     this.#next = next;
+    this.restore.onRoleEnded(cx, reason, next.kind === "handover" && next.designated === this.myId);
     cx.facts.role("looking", 0);
     this.#settle(cx);
   }
@@ -540,7 +579,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     if (this.#stopping) return this.#halt(cx);
     const next = this.#next;
     this.#phase = "looking";
-    if (next.kind === "follow-up" && !this.repair.isNeeded) return this.#followUp(cx, next.designated);
+    if (next.kind !== "look" && !this.repair.isNeeded) return this.#followUp(cx, next.designated);
     const pause = this.#backoff.next(this.#membership.isObserver, this.#rolePrng);
     if (pause === 0) return this.#lookForLeader(cx);
     this.#lookAt = cx.now + pause;
@@ -562,7 +601,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     cx.halt(EXIT_UNEXPECTED_ERROR, `the transaction log can no longer be trusted: ${this.log.failure}`);
   }
 
-  /** After a reconfig the next role needs no election: the committed txn named the leader. */
+  /** After a reconfig or a handover the next role needs no election: the last leader named the next. */
   #followUp(cx: Context, designated: number | undefined): void {
     if (designated === undefined || !this.view.current.isVoter(designated)) return this.#lookForLeader(cx);
     const { vote } = this.#election;

@@ -16,6 +16,7 @@ import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { emptyTree } from "../storage/empty-tree.ts";
 import { SNAPSHOT_DIRECTORY } from "../storage/files.ts";
+import { isUnconfirmedRestore } from "../storage/leftover-restore.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
@@ -55,12 +56,12 @@ export class Repair implements RoleRepair {
 
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
   *recover(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
-    const { config, mutants, stats } = this.#parts;
-    const result = yield* attempt(recover(io, config, mutants));
+    const { config, stats } = this.#parts;
+    const result = yield* attempt(this.#recoverConfirmed(io, view));
     if (!(result instanceof StorageError)) return result;
     const isWanted =
       result instanceof UnfinishedRepair || (result instanceof DamageError && config.ensemble!.autoRepair);
-    if (!isWanted || view.voters().every((id) => id === view.myId)) throw result;
+    if (!isWanted || view.isAlone) throw result;
     // A killed process may have left a new epoch file whose name is not durable. A recovery that succeeds syncs it.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     this.#damage = result.message;
@@ -71,6 +72,14 @@ export class Repair implements RoleRepair {
     const tree = emptyTree(config);
     tree.lastProcessedZxid = ZXID_NONE;
     return databaseOf(tree, new Map());
+  }
+
+  *#recoverConfirmed(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
+    const recovered = yield* recover(io, this.#parts.config, this.#parts.mutants);
+    if (view.isAlone || !(yield* isUnconfirmedRestore(io, recovered))) return recovered;
+    throw new UnfinishedRepair(
+      "an earlier release restored a snapshot here, and no quorum is known to have adopted it",
+    );
   }
 
   finish(cx: Context, then: (cx: Context) => void): void {

@@ -7,7 +7,7 @@ import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { EXIT_DATA_DIRECTORY, EXIT_OK } from "../exit-codes.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import type { Reader } from "../jute/reader.ts";
 import { ApplyStage } from "../pipeline/apply.ts";
 import { LogAndSync } from "../pipeline/log-and-sync.ts";
@@ -21,12 +21,17 @@ import { OpCode } from "../protocol/op-codes.ts";
 import type { Word } from "../protocol/words.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import { startFailure } from "../storage/damage.ts";
+import type { RunningJob } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
+import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import { recover } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
+import type { Image } from "../storage/restore-files.ts";
 import { TxnLog } from "../storage/txn-log.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
+import type { RestoreOutcome, RestoreRequest } from "../zab/restore.ts";
+import { ANOTHER_RESTORE, answerRestore, whyUnusable } from "../zab/restore.ts";
 import type { ClientLink } from "./clients/connection.ts";
 import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { ClientPort } from "./clients/port.ts";
@@ -35,6 +40,7 @@ import { DiskSpace } from "./disk-space.ts";
 import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
 import { ServerParts } from "./server-parts.ts";
+import { restoreAlone } from "./standalone-restore.ts";
 
 export interface StandaloneOptions {
   /** Bugs to put back: see mutants.ts. */
@@ -60,6 +66,11 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   #isRecovering = false;
   #serving: Serving | undefined;
   #stopping = false;
+  /** `draining`: clients are disconnected, and the log and snapshots come to rest. `storing`: nothing is served. */
+  #restore:
+    | { readonly phase: "new" | "draining"; readonly request: RestoreRequest }
+    | { readonly phase: "storing"; readonly job: RunningJob }
+    | undefined;
 
   /** Cheap: nothing is allocated for data before {@link onStarted}. `seed` decides every random choice. */
   constructor(config: ServerConfig, seed: number, options: StandaloneOptions = {}) {
@@ -74,7 +85,10 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   // What the rest of the server asks
 
   get serving(): boolean {
-    return this.#serving !== undefined && !this.#stopping;
+    return this.#serving !== undefined && !this.#stopping && !this.#isDraining;
+  }
+  get #isDraining(): boolean {
+    return this.#restore?.phase === "draining";
   }
   get refusingWrites(): boolean {
     return this.#serving!.space.exhausted;
@@ -113,7 +127,10 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     this.#isRecovering = true;
     disk.run(
       cx,
-      (io) => recover(io, config, mutants),
+      function* (io) {
+        yield* resolveLeftoverRestore(io, config, true);
+        return yield* recover(io, config, mutants);
+      },
       (then, result) => this.#onRecovered(then, result),
     );
   }
@@ -146,20 +163,22 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
     this.#port.begin(cx);
-    if (this.#parts.disk.onDiskDone(cx, op, outcome)) return this.#parts.replies.flush(cx);
-    if (!this.#serving?.logAndSync.onDiskDone(cx, op, outcome)) return;
-    this.#port.resumeHeld(cx);
+    if (!this.#parts.disk.onDiskDone(cx, op, outcome) && this.#serving?.logAndSync.onDiskDone(cx, op, outcome))
+      this.#port.resumeHeld(cx);
     this.#parts.replies.flush(cx);
+    this.#advanceRestore(cx);
     this.#stopWhenIdle(cx);
   }
 
   onDeadline(cx: Context): void {
     this.#port.begin(cx);
+    this.#advanceRestore(cx);
+    if (this.#restore?.phase === "storing") this.#restore.job.onDeadline(cx);
     const serving = this.#serving;
     if (serving === undefined) return this.#port.onDeadline(cx);
     serving.logAndSync.onDeadline(cx);
     serving.space.onDeadline(cx);
-    if (!this.#stopping) {
+    if (this.serving) {
       if (!serving.space.exhausted) serving.role.expire(cx);
       serving.role.snapshots.onDeadline(cx);
       this.#port.onDeadline(cx);
@@ -175,12 +194,49 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   }
 
   deadline(): Millis {
+    if (this.#restore?.phase === "new") return 0;
+    if (this.#restore?.phase === "storing") return Math.min(this.#restore.job.wakeAt, this.#port.deadline());
     const serving = this.#serving;
     if (serving === undefined) return this.#port.deadline();
     const urgent = Math.min(serving.logAndSync.deadline(), serving.space.deadline());
-    if (this.#stopping) return urgent;
+    if (!this.serving) return urgent;
     const writes = serving.space.exhausted ? Infinity : serving.role.nextExpiry();
     return Math.min(urgent, writes, serving.role.snapshots.deadline(), this.#port.deadline());
+  }
+
+  // Restore
+
+  /** Replaces the data. It begins at the next deadline. */
+  requestRestore(request: RestoreRequest): void {
+    const reason = this.#restore === undefined ? whyUnusable(request.image) : ANOTHER_RESTORE;
+    if (reason === undefined) this.#restore = { phase: "new", request };
+    else request.done({ kind: "refused", reason });
+  }
+
+  #advanceRestore(cx: Context): void {
+    if (this.#restore === undefined || this.#restore.phase === "storing") return;
+    const { phase, request } = this.#restore;
+    if (phase === "new") {
+      if (!this.serving || this.refusingWrites) {
+        this.#restore = undefined;
+        return answerRestore(cx, request, { kind: "refused", reason: "the server takes no writes now" });
+      }
+      this.#restore = { phase: "draining", request };
+      this.#port.unserve(cx);
+    }
+    const { logAndSync, role, state } = this.#serving!;
+    if (logAndSync.waiting > 0 || !role.snapshots.abandon(cx)) return;
+    const resume = (then: Context, outcome: RestoreOutcome): void => {
+      this.#restore = undefined;
+      const previous = { tree: state.tree, sessions: new Map(state.sessions.committed()) };
+      this.#serve(then, outcome.kind === "restored" ? request.image : previous);
+      answerRestore(then, request, outcome);
+    };
+    const reason = request.veto(state.tree);
+    if (reason !== undefined) return resume(cx, { kind: "refused", reason });
+    this.#serving = undefined;
+    const job = restoreAlone(cx, this.#parts, request.image, state.tree.lastProcessedZxid, resume);
+    this.#restore = { phase: "storing", job };
   }
 
   // Recovery
@@ -194,7 +250,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     this.#stopWhenIdle(cx);
   }
 
-  #serve(cx: Context, { tree, sessions: recovered }: Recovered): void {
+  #serve(cx: Context, { tree, sessions: recovered }: Image): void {
     const { config, mutants, stats, replies, disk } = this.#parts;
     const sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
     // On restart every known session gets a full fresh timeout.
@@ -229,7 +285,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     const { apply } = this.#serving!;
     if (request.txn === undefined) apply.answerSync(cx, request);
     else apply.apply(cx, request);
-    this.#parts.onApplied(cx, request);
+    if (!this.#isDraining) this.#parts.onApplied(cx, request);
   }
 
   onSnapshotDue(cx: Context): void {
@@ -240,6 +296,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   }
 
   onLogFull(cx: Context, lost: Iterable<Request>): void {
+    if (this.#isDraining) return cx.halt(EXIT_UNEXPECTED_ERROR, "no room for the transaction log before a restore");
     const { state, prepare, space } = this.#serving!;
     cx.facts.log("error", "no room for the transaction log: refusing writes until there is, still serving reads");
     for (const request of lost) {

@@ -211,6 +211,16 @@ export class Epochs {
   }
 }
 
+/**
+ * For a server without {@link Epochs} that is about to store a tree of `epoch`. If the directory was a member's, it can
+ * be one again: the next load raises currentEpoch to match.
+ */
+export function* raiseAcceptedEpoch(io: DiskIo, epoch: number): DiskJob {
+  const found = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));
+  if (found === undefined || (typeof found === "number" && found >= epoch)) return;
+  yield* writeSmallFile(io, ACCEPTED, `${epoch}`);
+}
+
 /** Java reads the first line, and may have written -1 where a server had no data at all. */
 function parse(text: string | undefined | { readonly error: string }): Found {
   if (typeof text !== "string") return text;

@@ -1,5 +1,5 @@
 /**
- * Changes to the history that span several files: TRUNC and SNAP. The intent is written to a note first, then carried
+ * Changes to the history that span several files: TRUNC, SNAP and restore. The intent is written to a note first, then carried
  * out, then the note is removed. Recovery finishes a noted change before it reads anything else, so a crash leaves the
  * old history or the new one, each whole.
  *
@@ -7,7 +7,7 @@
  * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has no
  * such note and ignores ours.
  */
-import type { FileEntry, FileName } from "../actor.ts";
+import type { DirectoryName, FileEntry, FileName } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
@@ -16,6 +16,7 @@ import { NO_MUTANTS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import type { HistoryFiles } from "./listing.ts";
 import { listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -58,15 +59,52 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
   yield* carryOut(io, plan);
 }
 
+/** From here on a start makes `snapshot` the whole history, if it exists. */
+export function noteRestore(io: DiskIo, snapshot: FileName): DiskJob {
+  return writeNote(io, `restore ${baseNameOf(snapshot)}`);
+}
+
+/** Carries out {@link noteRestore}. The other snapshots and logs are kept in `before-restore.ZXID` of their volumes. */
+export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
+  const history = yield* listHistory(io);
+  const restored = history.snapshots.find(({ file }) => file === snapshot);
+  if (restored !== undefined) {
+    // After a kill, the snapshot's name may not be durable yet.
+    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+    yield* moveAway(io, history, restored.zxid);
+  }
+  yield* removeNote(io);
+}
+
+/** Where `volume` keeps the files that the restore `zxid` replaced. */
+export function beforeRestore(volume: "data" | "log", zxid: Zxid): DirectoryName {
+  return `${volume}/before-restore.${zxidHex(zxid)}` as DirectoryName;
+}
+
+/** Moves all of `history` but the snapshot of the restore `zxid` to {@link beforeRestore}. */
+function* moveAway(io: DiskIo, { snapshots, logs }: HistoryFiles, zxid: Zxid): DiskJob {
+  for (const [volume, source, files] of [
+    ["data", SNAPSHOT_DIRECTORY, snapshots.filter((snapshot) => snapshot.zxid !== zxid)],
+    ["log", LOG_DIRECTORY, logs],
+  ] as const) {
+    const target = beforeRestore(volume, zxid);
+    for (const { file } of files) yield* io.must(io.cx.rename(file, fileIn(target, baseNameOf(file))));
+    if (files.length > 0) yield* io.must(io.cx.syncDirectory(target));
+    yield* io.must(io.cx.syncDirectory(source));
+  }
+}
+
 /** Finishes the change that an earlier run noted. */
 export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
   if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair();
-  const [, kind, subject = ""] = /^(keep|truncate) ([^ ]*)$/.exec(text ?? "") ?? [];
+  const [, kind, subject = ""] = /^(keep|restore|truncate) ([^ ]*)$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
-  if (kind !== "keep" && zxid === undefined) throw new StorageError("it cannot be understood");
+  if (kind === undefined || (kind === "truncate" && zxid === undefined))
+    throw new StorageError("it cannot be understood");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
+  if (kind === "restore") return yield* keepRestored(io, fileIn(SNAPSHOT_DIRECTORY, subject));
   const planning =
     zxid === undefined
       ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject))
@@ -92,6 +130,10 @@ function* carryOut(io: DiskIo, { snapshots, logs, cuts }: RewritePlan): DiskJob 
     ...cuts.map(({ file, length }) => io.cx.truncate(file, length)),
   ]);
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
+  yield* removeNote(io);
+}
+
+function* removeNote(io: DiskIo): DiskJob {
   yield* io.remove([REWRITE_NOTE]);
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
 }

@@ -16,8 +16,8 @@ export const REPAIR_REQUESTED = "repair requested";
 export const REPAIR_RECEIVING = "repair receiving";
 
 export class UnfinishedRepair extends DamageError {
-  constructor() {
-    super("a repair from the leader is not finished");
+  constructor(message: string = "a repair from the leader is not finished") {
+    super(message);
   }
 }
 

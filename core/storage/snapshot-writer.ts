@@ -88,7 +88,22 @@ export class SnapshotWriter {
    * nodes and about a megabyte. After a failure the partial file is gone, and older snapshots and logs are untouched.
    */
   *write(io: DiskIo, pause?: Millis, nodes: number = SNAPSHOT_NODES_PER_EVENT): DiskJob {
-    const error = yield* attempt(this.#write(io, pause, nodes));
+    yield* this.writeTemporary(io, pause, nodes);
+    yield* this.publish(io);
+  }
+
+  /** The first part of {@link write}: the file is complete and synced, and no start reads it. */
+  writeTemporary(io: DiskIo, pause?: Millis, nodes: number = SNAPSHOT_NODES_PER_EVENT): DiskJob {
+    return this.#orRemove(io, this.#write(io, pause, nodes));
+  }
+
+  /** The second part: the file gets its name. */
+  publish(io: DiskIo): DiskJob {
+    return this.#orRemove(io, this.#rename(io));
+  }
+
+  *#orRemove(io: DiskIo, job: DiskJob): DiskJob {
+    const error = yield* attempt(job);
     if (!(error instanceof StorageError)) return;
     this.isFinishing = true;
     this.#body.close();
@@ -119,6 +134,9 @@ export class SnapshotWriter {
     if (syncing !== undefined) yield* io.must(syncing);
     if (!this.#mutants.has("snapshot-not-synced")) yield* io.must(io.cx.sync(this.#temporary));
     this.isFinishing = true;
+  }
+
+  *#rename(io: DiskIo): DiskJob {
     yield* io.must(io.cx.rename(this.#temporary, this.file));
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   }

@@ -311,6 +311,18 @@ export class DataTree implements CursorSource {
     nodes.setDouble(n, At.MTIME, mtime);
   }
 
+  /** The zxid of the restore that this tree descends from, or 0. It is the czxid of /zookeeper/config, which no txn sets. */
+  get restoredAt(): Zxid {
+    const n = this.find(CONFIG_PATH);
+    return n === NO_NODE ? ZXID_ZERO : this.czxid(n);
+  }
+
+  /** Call it after {@link fillConfig}. */
+  markRestored(zxid: Zxid): void {
+    this.#state.nodes.setDouble(this.find(CONFIG_PATH), At.CZXID, zxid);
+    this.lastProcessedZxid = zxid;
+  }
+
   // ---- loading a snapshot
 
   /** Registers an entry of the snapshot's ACL map. False if it cannot be kept. */

@@ -1,5 +1,5 @@
 /**
- * Replaces a server's history on disk: with a tree (SNAP), or with its own log, cut and read again (TRUNC) (Java:
+ * Replaces a server's history on disk: with a tree (SNAP, restore), or with its own log, cut and read again (TRUNC) (Java:
  * Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is appended before
  * that. A disk failure halts the server.
  */
@@ -8,6 +8,7 @@ import type { SessionId } from "../base/ids.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
+import { encodeUtf8 } from "../jute/utf8.ts";
 import type { MutantName } from "../mutants.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
@@ -15,6 +16,8 @@ import { resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
 import { recover } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { setHistoryAside } from "../storage/repair-files.ts";
+import type { Image } from "../storage/restore-files.ts";
+import { RestoreWriter } from "../storage/restore-files.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
@@ -22,12 +25,14 @@ import type { RoleHost } from "./role.ts";
 export type InstallResult =
   /** `zxid` is where the history should end now. */
   | { readonly how: "snap" | "trunc"; readonly zxid: Zxid }
-  /** The log cannot be cut there. Nothing has changed. */
+  /** The log cannot be cut there, or the restored tree cannot be written. Nothing has changed. */
   | { readonly refused: string };
 export type Installed = (cx: Context, result: InstallResult) => void;
 
 export interface Install {
   readonly job: RunningJob;
+  /** Bytes written so far. */
+  readonly written: number;
   /**
    * Cancels it, unless it may have changed what a restart reads. Then it returns false: memory and disk differ until it
    * is done, and the server must not vote or log.
@@ -56,10 +61,32 @@ export function installSnapshot(
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file });
     return { how: "snap", zxid };
   });
+  return writing(job, writer, !isRepair);
+}
+
+/** Makes `image` this server's history, as `zxid`. The ensemble keeps its members: the backup may come from another. */
+export function installRestored(cx: Context, host: RoleHost, image: Image, zxid: Zxid, done: Installed): Install {
+  const { tree } = image;
+  const { current } = host.view;
+  tree.fillConfig(encodeUtf8(current.text()), current.version, cx.wall);
+  const writer = new RestoreWriter(image, zxid, host.state.tree.lastProcessedZxid, host.config);
+  const job = run(cx, host, done, function* (io) {
+    const refusal = yield* writer.write(io, () => host.restore.onCommitPoint());
+    if (refusal !== undefined) return refusal;
+    host.replaceDatabase(io.cx, databaseOf(tree, new Map(image.sessions)));
+    return { how: "snap", zxid };
+  });
+  return writing(job, writer.snapshot, true);
+}
+
+function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): Install {
   return {
     job,
+    get written() {
+      return writer.size;
+    },
     abandon(now) {
-      if (isRepair || writer.isFinishing) return false;
+      if (!mayAbandon || writer.isFinishing) return false;
       job.cancel();
       writer.abandon(now);
       return true;
@@ -88,7 +115,7 @@ export function installTruncation(cx: Context, host: RoleHost, zxid: Zxid, done:
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: UNCHECKED.some((name) => mutants.has(name)) ? recovered.lastZxid : zxid };
   });
-  return { job, abandon: () => false };
+  return { job, written: 0, abandon: () => false };
 }
 
 /** A database that has no log behind it. */

@@ -19,6 +19,7 @@ import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { Prng } from "../base/prng.ts";
 import type { CommittedLog } from "./committed-log.ts";
+import type { Restore } from "./restore.ts";
 
 /** A txn on its way: in the log, or on its way there, and not applied. `payload` is its own copy: header, txn, digest. */
 export interface Proposal {
@@ -45,6 +46,7 @@ export interface RoleHost {
   readonly epochs: Epochs;
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;
+  readonly restore: Restore;
   /** For this role: made new at its beginning, and by {@link replaceDatabase}. */
   readonly state: ServerState;
   /** Written to by whoever appends; kept from role to role. Replaced by {@link replaceDatabase}. */
@@ -85,6 +87,10 @@ export interface RoleHost {
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean;
   /** Like {@link leave}, but the next role is taken without an election: leading if `designated` is this server. */
   leaveForConfig(cx: Context, designated: number | undefined): void;
+  /** Like {@link leaveForConfig}: the leader has handed over to `designated`, which has a restore to propose. */
+  handOver(cx: Context, designated: number): void;
+  /** Whether the server `id` ran Apache or an earlier release when an election last heard from it. */
+  lacksExtensions(id: number): boolean;
 }
 
 export interface Role {
@@ -120,6 +126,8 @@ export interface Role {
   submitSync(cx: Context, request: Request): void;
   /** May a client go on with `session` here? Answered now or later, once, unless the role ends before. */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
+  /** Asks the leader to hand over to this server. Returns why it will not, if that is known at once. */
+  requestLead(cx: Context): string | undefined;
   /** Writes accepted and not yet committed. */
   readonly outstanding: number;
 

@@ -1,8 +1,6 @@
 /** A private copy of a database at one zxid: taken from a running server, written as a snapshot file, or read from one. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Millis } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
-import type { SessionId } from "../../core/base/ids.ts";
 import { counterOf } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -12,17 +10,12 @@ import type { ServerState } from "../../core/pipeline/state.ts";
 import { readTxnEntry, writeTxn, writeTxnHeader } from "../../core/protocol/txns.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
 import { snapshotHeader, TERMINATOR } from "../../core/storage/formats.ts";
+import type { Image } from "../../core/storage/restore-files.ts";
 import { SnapshotBodyWriter } from "../../core/storage/snapshot-body.ts";
 import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
 import { NO_LISTENER } from "../../core/tree/data-tree.ts";
-import type { DataTree } from "../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
-
-export interface Image {
-  readonly tree: DataTree;
-  readonly sessions: ReadonlyMap<SessionId, Millis>;
-}
 
 const SLICE_BYTES = 256 * 1024;
 

@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DiskError, FileEntry } from "../../core/actor.ts";
+import { makeDirectories, syncDirectory } from "../directories.ts";
 
 type Failure = NodeJS.ErrnoException | undefined;
 
@@ -51,6 +52,27 @@ export function readAll(
     if (got === 0) return then(undefined, from);
     readAll(fd, bytes, from + got, offset, then);
   });
+}
+
+/** A rename that makes the directory of `to` if it is missing, and that works when version-2 is a mount point. */
+export function moveFile(from: string, to: string, then: (error: Failure) => void): void {
+  if (path.dirname(from) === path.dirname(to)) return fs.rename(from, to, (error) => then(error ?? undefined));
+  moveAcross(from, to).then(() => then(undefined), then);
+}
+
+async function moveAcross(from: string, to: string): Promise<void> {
+  makeDirectories(path.dirname(to));
+  try {
+    await fs.promises.rename(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+    // No crash may leave half a file under its name.
+    await fs.promises.copyFile(from, `${to}.tmp`);
+    await fs.promises.appendFile(`${to}.tmp`, "", { flush: true });
+    await fs.promises.rename(`${to}.tmp`, to);
+    syncDirectory(path.dirname(to));
+    await fs.promises.unlink(from);
+  }
 }
 
 /** Files only, in code-unit order. A missing directory is empty. */

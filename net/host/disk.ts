@@ -12,7 +12,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
-import { diskError, listDirectory, readAll, writeAll } from "./disk-calls.ts";
+import { diskError, listDirectory, moveFile, readAll, writeAll } from "./disk-calls.ts";
 
 export interface Volumes {
   /** Directory of the first part `data` of file names (dataDir). */
@@ -172,7 +172,7 @@ export class Disk {
     const source = this.#file(from);
     const target = this.#file(to);
     this.#exclusively([source, target], (finish) => {
-      fs.rename(source.path, target.path, (error) => {
+      moveFile(source.path, target.path, (error) => {
         if (error) return finish(() => this.#failed(op, error));
         this.#forget(target);
         target.position = source.position;

@@ -40,32 +40,38 @@ export async function authorizeDownload(call: ServingCall, tree: DataTree): Prom
   const { ids } = call.caller;
   const isOthersHash = ({ scheme, id }: Acl): boolean =>
     scheme === "digest" && !ids.some((own) => own.scheme === scheme && own.id === id);
-  await forEachAcl(tree, (acl) => {
+  const check = forEachAcl(tree, (acl) => {
     if (!has(call, acl, Perms.READ, ids)) throw refusal("the ACL of another node denies the caller READ");
     // getACL hides password hashes from those without ADMIN.
     if (!has(call, acl, Perms.ADMIN, ids) && acl.some(isOthersHash))
       throw refusal("the ACL of another node holds a password hash and denies the caller ADMIN");
   });
+  while (!check.next().done) await nextTurn();
 }
 
-/**
- * Whether the caller may replace the server's tree, and replace it with `upload` if that is given. The result holds
- * for the tree as it is when the promise resolves.
- */
+/** Whether the caller may replace the server's tree, and replace it with `upload` if that is given. */
 export async function authorizeRestore(call: ServingCall, upload?: DataTree): Promise<void> {
   // `call.state` is out of date if there was an election during the upload.
   const { state } = call.instance.monitor.status();
   if (state === undefined) throw new CommandError(503, NOT_SERVING);
-  const { tree } = state;
+  const check = checkRestore(call, state.tree, upload);
+  while (!check.next().done) await nextTurn();
+}
+
+/** The same in one step, for the moment at which writes have stopped: an ACL may have been committed since. */
+export function authorizeReplacing(call: ServingCall, tree: DataTree, upload: DataTree): void {
+  Array.from(checkRestore(call, tree, upload));
+}
+
+/** Yields between slices. */
+function* checkRestore(call: ServingCall, tree: DataTree, upload: DataTree | undefined): Generator<void> {
   authorize(call, tree);
   if (!nodeAclsApply(call, tree)) return;
   const { ids } = call.caller;
   const denied = refusal("the ACL of another node does not give the caller all permissions");
-  await forEachAcl(tree, (acl) => {
+  yield* forEachAcl(tree, (acl) => {
     if (!isReadOnly(acl) && !hasAll(call, acl, ids)) throw denied;
   });
-  if (call.instance.monitor.status().state !== state) throw new CommandError(503, NOT_SERVING);
-  authorize(call, tree);
   // Only /zookeeper/config may be read-only, as it is in every new tree. A restore keeps its data.
   const config = tree.find(CONFIG_PATH);
   const readOnlyNodes = tree.aclUses(READ_ACL_UNSAFE);
@@ -76,14 +82,14 @@ export async function authorizeRestore(call: ServingCall, upload?: DataTree): Pr
 }
 
 /** Also visits the ACLs that come into use while it runs. */
-async function forEachAcl(tree: DataTree, visit: (acl: readonly Acl[]) => void): Promise<void> {
+function* forEachAcl(tree: DataTree, visit: (acl: readonly Acl[]) => void): Generator<void> {
   let entries = 0;
   for (const acl of tree.acls()) {
     visit(acl);
     entries += acl.length;
     if (entries < ACL_ENTRIES_PER_TURN) continue;
     entries = 0;
-    await nextTurn();
+    yield;
   }
 }
 

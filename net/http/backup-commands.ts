@@ -2,12 +2,13 @@
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { formatZxid } from "../../core/base/zxid.ts";
+import type { Image } from "../../core/storage/restore-files.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
 import { decodeImage, encodeImage, takeImage } from "../backup/image.ts";
-import { restore } from "../backup/restore.ts";
 import type { AdminSettings } from "../config/monitoring-keys.ts";
 import { monotonicNow } from "../host/host.ts";
 import { auditCommand } from "./audit.ts";
-import { authorize, authorizeDownload, authorizeRestore } from "./authorize.ts";
+import { authorize, authorizeDownload, authorizeReplacing, authorizeRestore } from "./authorize.ts";
 import { always, CommandError, NOT_SERVING } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
 
@@ -135,7 +136,29 @@ async function restoreUpload(call: ServingCall, { restoreMaxBytes }: AdminSettin
   await authorizeRestore(call, image.tree);
   // A restore can take effect although the process dies before it logs the result.
   auditCommand(call, "restore", "invoked");
-  await restore(instance, image);
+  await restore(call, image);
   instance.monitor.status().stats.observe("restore_time", monotonicNow() - startedAt);
   return { last_zxid: zxid };
+}
+
+/** The server's actor decides everything (core/zab/restore.ts). */
+async function restore(call: ServingCall, image: Image): Promise<void> {
+  let denial: CommandError | undefined;
+  const veto = (replaced: DataTree): string | undefined => {
+    if (!call.request.socket.writable) return "the client closed the connection";
+    try {
+      authorizeReplacing(call, replaced, image.tree);
+    } catch (error) {
+      denial = error as CommandError;
+    }
+    return denial?.message;
+  };
+  const outcome = await call.instance.restore(image, veto);
+  if (outcome.kind === "restored") return;
+  if (outcome.kind === "unknown") {
+    const advice = "The restore takes effect before any further write, or never. Check the data before you repeat it";
+    throw new CommandError(500, `The outcome is unknown: ${outcome.reason}. ${advice}`);
+  }
+  const [status, verb] = outcome.kind === "refused" ? [409, "was refused"] : [500, "failed"];
+  throw denial ?? new CommandError(status, `The restore ${verb}: ${outcome.reason}. The data is unchanged`);
 }

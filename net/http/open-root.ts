@@ -32,5 +32,5 @@ export function watchOpenRoot(instance: Instance): void {
   };
   check();
   const timer = setInterval(check, CHECK_MS).unref();
-  void instance.halted.then(() => clearInterval(timer));
+  void instance.host.halted.then(() => clearInterval(timer));
 }

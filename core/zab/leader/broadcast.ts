@@ -37,9 +37,10 @@ interface Barrier {
   readonly link: LearnerLink | undefined;
 }
 
-/** Why this server stops leading. After a reconfig the others also know the next leader. */
+/** Why this server stops leading. After a reconfig or a handover the others also know the next leader. */
 export type Ending =
   | { readonly kind: "leave"; readonly reason: string }
+  | { readonly kind: "handover"; readonly designated: number }
   | { readonly kind: "reconfig"; readonly designated: number | undefined };
 
 export class Broadcast implements TxnSink, LogSink {

@@ -8,7 +8,7 @@
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
-import { ZXID_ZERO, packZxid } from "../../base/zxid.ts";
+import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { Reader } from "../../jute/reader.ts";
 import { LOCAL_OWNER } from "../../pipeline/request.ts";
@@ -17,7 +17,8 @@ import type { AckSet } from "../../quorum/ack-set.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Ending } from "./broadcast.ts";
 import type { Install } from "../install.ts";
-import { installFromMemory } from "../install.ts";
+import { installFromMemory, installRestored } from "../install.ts";
+import { cannotTakePart } from "../restore.ts";
 import { Discovery } from "./discovery.ts";
 import type { StateSummary } from "./discovery.ts";
 import type { LearnerLink } from "./learner-link.ts";
@@ -29,10 +30,11 @@ import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
  * - `discovering`: a quorum's accepted epochs are awaited;
  * - `accepting`: the new epoch is on its way to the disk;
  * - `promising`: a quorum's promises are awaited;
+ * - `restoring`: a restored tree is on its way to the disk, as the history of this epoch;
  * - `synchronizing`: a quorum's acknowledgements of the history;
  * - `established`; `ended`.
  */
-type Phase = "discovering" | "accepting" | "promising" | "synchronizing" | "established" | "ended";
+type Phase = "discovering" | "accepting" | "promising" | "restoring" | "synchronizing" | "established" | "ended";
 
 interface EarlyConnection {
   readonly conn: ConnId;
@@ -51,8 +53,10 @@ export class Leader implements Role, LearnerEvents {
   #phaseEnds: Millis = Infinity;
   #ending: Ending | undefined;
 
-  /** What it has in memory only, as an observer that kept no log until it got a vote, on its way to the disk. */
+  /** A restored tree on its way to the disk, or that of an observer that kept no log until it got a vote. */
   #install: Install | undefined;
+  /** How much of it was written at the last ping. */
+  #written = 0;
   /** What this server had when the role began. */
   readonly #summary: StateSummary;
   readonly #discovery: Discovery;
@@ -101,8 +105,25 @@ export class Leader implements Role, LearnerEvents {
 
   /** No epoch is agreed on without this server: by now it has on its disk what it will vouch for. */
   #propose(cx: Context): void {
-    this.#discovery.propose(this.#host.myId, this.#host.epochs.accepted);
+    if (this.#host.state.mutants.has("restore-without-promise") && this.#restoresUnpromised(cx)) return;
+    this.#discovery.propose(this.#host.myId, Math.max(this.#host.epochs.accepted, this.#host.restore.epochFloor));
     this.#considerEpoch(cx);
+  }
+
+  /** For a mutant: stores the restored tree in a far later epoch, and relies on winning an election with it. */
+  #restoresUnpromised(cx: Context): boolean {
+    const host = this.#host;
+    const epoch = host.epochs.current + 100;
+    const image = host.restore.take(cx, packZxid(epoch, 1), host.state.tree);
+    if (image === undefined) return false;
+    host.epochs.setAccepted(cx, epoch, (then) => {
+      if (this.#phase === "ended") return;
+      this.#install = installRestored(then, host, image, packZxid(epoch, 1), () => {
+        this.#install = undefined;
+        this.#end("a snapshot is restored");
+      });
+    });
+    return true;
   }
 
   /** A voter that may have elected this server looks for a leader again (Java: FastLeaderElection.WorkerReceiver). */
@@ -170,7 +191,29 @@ export class Leader implements Role, LearnerEvents {
     // A client that was answered in this event still gets the answer.
     this.#host.replies.flush(cx);
     if (ending.kind === "reconfig") this.#host.leaveForConfig(cx, ending.designated);
-    else this.#host.leave(cx, ending.reason);
+    else if (ending.kind === "leave") this.#host.leave(cx, ending.reason);
+    else {
+      this.#learners.announceHandover(cx, ending.designated);
+      this.#host.handOver(cx, ending.designated);
+    }
+  }
+
+  // Handing over, for a restore
+
+  requestLead(_cx: Context): string | undefined {
+    return this.onLeadRequested(this.#host.myId);
+  }
+
+  onLeadRequested(id: number): string | undefined {
+    const { view, myId } = this.#host;
+    if (view.pending) return "a reconfiguration is in progress";
+    if (!view.isVoter(id) || view.weightOf(id) === 0) return `server ${id} has no vote`;
+    for (const voter of view.voters()) {
+      const takesPart = this.#learners.table.withId(voter)?.takesExtensions ?? !this.#host.lacksExtensions(voter);
+      if (voter !== myId && !takesPart) return cannotTakePart(voter);
+    }
+    if (!this.isEnding) this.#ending = { kind: "handover", designated: id };
+    return undefined;
   }
 
   // Discovery
@@ -211,7 +254,7 @@ export class Leader implements Role, LearnerEvents {
   onPromised(cx: Context, link: LearnerLink, currentEpoch: number): string | undefined {
     if (this.#discovery.promise(link.id, currentEpoch, link.lastZxid) === "newer") return "it is ahead of this leader";
     if (this.#phase === "promising") this.#considerPromises(cx);
-    else this.#learners.catchUp(cx, link);
+    else if (this.#phase !== "restoring") this.#learners.catchUp(cx, link);
     return undefined;
   }
 
@@ -219,6 +262,21 @@ export class Leader implements Role, LearnerEvents {
     if (this.#phase !== "promising") return;
     if (this.#discovery.isTaken) this.#end(`epoch ${this.#epoch} was promised to another leader as well`);
     if (!this.#discovery.isPromised) return;
+    const zxid = packZxid(this.#epoch, 1);
+    const image = this.#host.restore.take(cx, zxid, this.#host.state.tree);
+    if (image === undefined) return this.#synchronize(cx);
+    this.#beginPhase(cx, "restoring");
+    this.#install = installRestored(cx, this.#host, image, zxid, (then, result) => {
+      this.#install = undefined;
+      // The old history is complete, so this server can lead with it.
+      if ("refused" in result) this.#host.restore.end(then, { kind: "failed", reason: result.refused });
+      if (!this.isEnding) this.#synchronize(then);
+    });
+  }
+
+  // Synchronization
+
+  #synchronize(cx: Context): void {
     const { config, view, myId, epochs } = this.#host;
     this.#beginPhase(cx, "synchronizing");
     const { current, lastSeen } = view;
@@ -237,7 +295,12 @@ export class Leader implements Role, LearnerEvents {
     this.#learners.catchUpAll(cx);
   }
 
-  // Synchronization
+  /** initLimit bounds the time without progress, not the size of a tree. */
+  onProgress(cx: Context): void {
+    if (this.#phase !== "restoring" && this.#phase !== "synchronizing") return;
+    this.#beginPhase(cx, this.#phase);
+    this.#learners.excuseWaiting(cx);
+  }
 
   onAdopted(cx: Context, link: LearnerLink): void {
     if (this.#phase === "established") return this.#learners.upToDate(cx, link);
@@ -266,7 +329,9 @@ export class Leader implements Role, LearnerEvents {
     cx.facts.established(this.#epoch, state.tree.lastProcessedZxid);
     // Only the first epoch of all may be asked to begin elsewhere.
     const counter = this.#summary.currentEpoch === 0 ? ensemble.initialCounter : 0;
-    state.tree.lastProcessedZxid = packZxid(this.#epoch, counter);
+    // A restored tree has a zxid of this epoch already.
+    if (epochOf(state.tree.lastProcessedZxid) < this.#epoch)
+      state.tree.lastProcessedZxid = packZxid(this.#epoch, counter);
     const pending = config.reconfigEnabled && view.pending;
     const changes = pending && host.activateConfig(cx, view.lastSeen, undefined);
     // Learners are not told the next leader, so an election has to find it.
@@ -293,6 +358,9 @@ export class Leader implements Role, LearnerEvents {
   #onPingTime(cx: Context): void {
     this.#pingAt = cx.now + this.#pingInterval;
     this.#pings++;
+    const written = this.#install?.written ?? this.#written;
+    if (written !== this.#written) this.onProgress(cx);
+    this.#written = written;
     this.#learners.onPingTime(cx, this.#broadcast?.lastProposed ?? this.#host.state.tree.lastProcessedZxid);
     if (this.#phase !== "established" || this.#pings % 2 !== 0) return;
     const { view, myId, ensemble, state } = this.#host;
@@ -302,7 +370,7 @@ export class Leader implements Role, LearnerEvents {
     if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end("a quorum no longer supports this leader");
   }
 
-  #beginPhase(cx: Context, phase: "promising" | "synchronizing"): void {
+  #beginPhase(cx: Context, phase: "promising" | "restoring" | "synchronizing"): void {
     this.#phase = phase;
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
@@ -345,6 +413,7 @@ export class Leader implements Role, LearnerEvents {
 const WAITED_FOR: Readonly<Partial<Record<Phase, string>>> = {
   discovering: "no quorum agreed on an epoch within initLimit",
   accepting: "the new epoch was not written to disk in time",
+  restoring: "the restored tree was not written to disk in time",
   promising: "no quorum acknowledged the new epoch within initLimit",
   synchronizing: "no quorum acknowledged this leader's history in time",
 };

@@ -39,6 +39,10 @@ export interface LearnerEvents {
   onPromised(cx: Context, link: LearnerLink, currentEpoch: number): string | undefined;
   /** `link` has the leader's history, durable. */
   onAdopted(cx: Context, link: LearnerLink): void;
+  /** A follower has received or stored more of a snapshot. */
+  onProgress(cx: Context): void;
+  /** The server `id` asks to lead the next epoch. Why it may not, if it may not. */
+  onLeadRequested(id: number): string | undefined;
   /** The connection of the server `id`, which may have a vote, is over. */
   onLeft(id: number): void;
   /** The role is about to end: nothing that comes from learners matters any more. */
@@ -75,7 +79,7 @@ export class Learners {
   invite(cx: Context, link: LearnerLink): void {
     link.state = "invited";
     const w = this.table.packet();
-    writeLeaderInfo(w, packZxid(this.#epoch, 0));
+    writeLeaderInfo(w, packZxid(this.#epoch, 0), link.takesExtensions);
     this.table.send(cx, link, w);
   }
 
@@ -109,6 +113,21 @@ export class Learners {
     if (link.acknowledged < broadcast.begin) link.acknowledged = broadcast.begin;
     // It may have acknowledged proposals before what it says counted (ZOOKEEPER-4685).
     if (!link.observer) broadcast.acknowledgeAll(cx, link.id, link.acknowledged);
+  }
+
+  /** Learners that wait for this leader's disk, or for another learner, have nothing to say meanwhile. */
+  excuseWaiting(cx: Context): void {
+    for (const link of this.table.links) {
+      if (link.state === "promised" || link.state === "acknowledged") this.#extendWait(cx, link);
+      if (link.state === "promised" && link.takesExtensions) this.table.tell(cx, link, PacketType.ping, ZXID_NONE);
+    }
+  }
+
+  /** It follows everything that was proposed, so the next leader's history is not behind any other. */
+  announceHandover(cx: Context, designated: number): void {
+    for (const link of this.table.links) {
+      if (link.isLive && link.takesExtensions) this.table.tell(cx, link, PacketType.handOver, designated as Zxid);
+    }
   }
 
   drop(cx: Context, link: LearnerLink, why: string): void {
@@ -182,7 +201,7 @@ export class Learners {
     const link = this.table.find(conn);
     if (link === undefined) return false;
     if (link.catchUp === undefined) return true;
-    this.#onSyncProgress(cx, link);
+    this.#extendWait(cx, link);
     link.catchUp.onDrained(cx);
     this.#afterCatchUp(cx, link);
     return true;
@@ -196,7 +215,7 @@ export class Learners {
   onDeadline(cx: Context): void {
     for (const link of this.table.links) {
       if (link.catchUp === undefined || link.catchUp.deadline() > cx.now) continue;
-      this.#onSyncProgress(cx, link);
+      this.#extendWait(cx, link);
       link.catchUp.onDeadline(cx);
       this.#afterCatchUp(cx, link);
     }
@@ -307,7 +326,10 @@ export class Learners {
         this.#onAck(cx, link, link.stream.zxid);
         return undefined;
       case PacketType.ping:
+        if (requests === undefined && !link.observer && link.takesExtensions) this.#leader.onProgress(cx);
         return requests?.onPing(cx, link);
+      case PacketType.requestLead:
+        return requests === undefined ? unexpected(link) : this.#onLeadRequested(cx, link);
       case PacketType.request:
         return requests === undefined ? unexpected(link) : requests.onRequest(cx, link);
       case PacketType.revalidate:
@@ -315,6 +337,14 @@ export class Learners {
       default:
         return unexpected(link);
     }
+  }
+
+  #onLeadRequested(cx: Context, link: LearnerLink): undefined {
+    const refusal = this.#leader.onLeadRequested(link.id);
+    if (refusal === undefined) return;
+    const w = this.table.packet();
+    writePacket(w, PacketType.refuseLead, ZXID_NONE, encodeUtf8(refusal));
+    this.table.send(cx, link, w);
   }
 
   /** FOLLOWERINFO, OBSERVERINFO */
@@ -331,6 +361,7 @@ export class Learners {
     link.id = info.serverId;
     link.observer = stream.type === PacketType.observerInfo;
     link.isVivarium = info.isVivarium;
+    link.takesExtensions = info.takesExtensions === true;
     link.owner = { learner: info.serverId };
     link.state = "announced";
     this.#leader.onAnnounced(cx, link, accepted);
@@ -368,8 +399,8 @@ export class Learners {
     link.supportsUntil = Math.max(link.supportsUntil, cx.now + this.#ticks(syncLimit));
   }
 
-  /** What is sent to it leaves this server. It has nothing to say itself before it has all of it. */
-  #onSyncProgress(cx: Context, link: LearnerLink): void {
+  /** What is sent to it leaves this server, or it waits for others: its silence means nothing. */
+  #extendWait(cx: Context, link: LearnerLink): void {
     link.silentUntil = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
 

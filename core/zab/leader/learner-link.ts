@@ -47,6 +47,7 @@ export class LearnerLink {
   observer = false;
   /** Not a Java server: cuts its log as it should. */
   isVivarium = false;
+  takesExtensions = false;
   owner: SessionOwner = { learner: -1 };
   /** From ACKEPOCH: where its history ended. */
   lastZxid: Zxid = ZXID_ZERO;

@@ -30,6 +30,7 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
     protocolVersion: PROTOCOL_VERSION,
     configVersion: host.view.current.version,
     isVivarium: true,
+    takesExtensions: true,
   });
   const type = isObserver ? PacketType.observerInfo : PacketType.followerInfo;
   writePacket(out, type, packZxid(host.epochs.accepted, 0), info.bytes, 0, info.length);

@@ -25,8 +25,6 @@ export const Pause = {
 export interface LeaderLinkOptions {
   /** Where the leader may be reached, in the order in which to try. Asked at every try. */
   readonly addresses: () => readonly Address[];
-  /** False: give up when the leader closes the connection. */
-  readonly reconnects: boolean;
   readonly retryDelay: Millis;
   /** For all tries together. */
   readonly connectWithin: Millis;
@@ -96,8 +94,7 @@ export class LeaderLink {
    */
   onClosed(cx: Context, cause: CloseCause): string | undefined {
     this.#conn = undefined;
-    if (this.#heard || (this.#connected && !this.#options.reconnects))
-      return `the connection to the leader is gone (${cause})`;
+    if (this.#heard) return `the connection to the leader is gone (${cause})`;
     this.#connected = false;
     if (this.#nextAddress < this.#addresses.length) this.#connect(cx);
     else if (this.#tries >= LEADER_CONNECT_TRIES) return `the leader cannot be reached (${cause})`;

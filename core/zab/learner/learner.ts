@@ -15,10 +15,14 @@ import type { Reader } from "../../jute/reader.ts";
 import type { Request } from "../../pipeline/request.ts";
 import {
   PacketType,
+  ZXID_NONE,
+  leaderTakesExtensions,
   packetName,
   readActivate,
   readRevalidateReply,
+  readTextData,
   writeAckEpoch,
+  writePacket,
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
@@ -29,6 +33,7 @@ import { adoptEpoch, answerEpoch, introduce, reportedZxid } from "./handshake.ts
 import { LearnerLog } from "./log.ts";
 import type { Vote } from "../../election/vote.ts";
 import type { InstallResult } from "../install.ts";
+import { cannotTakePart } from "../restore.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 import { SyncReceiver } from "./sync-receiver.ts";
 
@@ -71,6 +76,9 @@ export class Learner implements Role {
   readonly #lags: boolean;
   /** Why the role ends as soon as memory and disk are one history again. */
   #leaveOnceInstalled: string | undefined;
+  #leaderTakesExtensions = false;
+  /** The receiver's progress when the leader last heard of it. */
+  #reported = { progress: 0, at: 0 };
 
   constructor(host: RoleHost, vote: Vote, observer: boolean) {
     const { config, ensemble } = host;
@@ -81,8 +89,6 @@ export class Learner implements Role {
     this.#lags = host.state.mutants.has("served-before-applied");
     this.kind = observer ? "observing" : "following";
     this.#link = new LeaderLink({
-      // After a restore this server is epochs ahead. The leader steps down for it, and it must be in the next election.
-      reconnects: host.epochs.current <= vote.peerEpoch + 1,
       addresses: () => host.view.quorumAddressesOf(vote.leader),
       retryDelay: ensemble.leaderConnectRetryDelay,
       connectWithin: (ensemble.connectToLearnerMasterLimit || ensemble.initLimit) * config.tickTime,
@@ -183,7 +189,22 @@ export class Learner implements Role {
     if (this.#epoch > 0 && epochs.accepted > this.#epoch && view.isVoter(myId)) {
       this.#leave(cx, `this server may have a vote, and has promised epoch ${epochs.accepted}`);
     }
+    if (this.#phase === "receiving" && this.#leaderTakesExtensions) this.#reportProgress(cx);
     this.#link.flush(cx);
+  }
+
+  /** A large tree takes longer than initLimit. The leader waits for as long as it hears of progress. */
+  #reportProgress(cx: Context): void {
+    const { progress } = this.#receiver;
+    if (progress === this.#reported.progress || cx.now < this.#reported.at + this.#host.config.tickTime) return;
+    this.#reported = { progress, at: cx.now };
+    writePacket(this.#link.out, PacketType.ping, ZXID_NONE, null);
+  }
+
+  requestLead(_cx: Context): string | undefined {
+    if (!this.#leaderTakesExtensions) return cannotTakePart(this.#vote.leader);
+    writePacket(this.#link.out, PacketType.requestLead, ZXID_NONE, null);
+    return undefined;
   }
 
   // What clients ask
@@ -228,6 +249,8 @@ export class Learner implements Role {
       case "introduced":
         return this.#onLeaderInfo(cx, packet);
       case "choosing":
+        // The leader is storing a restored tree.
+        if (packet.type === PacketType.ping && this.#leaderTakesExtensions) return;
         return this.#onSyncMode(cx, packet);
       default:
         return this.#leaveForType(cx, packet);
@@ -237,6 +260,7 @@ export class Learner implements Role {
   #onLeaderInfo(cx: Context, packet: PacketStream): void {
     if (packet.type !== PacketType.leaderInfo) return this.#leaveForType(cx, packet);
     const { zxid, data } = packet;
+    this.#leaderTakesExtensions = leaderTakesExtensions(data);
     const answer = answerEpoch(cx, this.#host, this.#link.out, zxid, data, this.#needsSnapshot, () => {
       if (this.#phase !== "promising") return;
       writeAckEpoch(this.#link.out, reportedZxid(this.#host), this.#host.epochs.current);
@@ -269,6 +293,7 @@ export class Learner implements Role {
       case PacketType.snap:
         cx.facts.synced("snap", zxid);
         this.#phase = "receiving";
+        this.#reported = { progress: 0, at: cx.now };
         return this.#leave(cx, this.#receiver.beginSnapshot(cx, zxid));
       default:
         return this.#leaveForType(cx, packet);
@@ -336,6 +361,10 @@ export class Learner implements Role {
       case PacketType.commitAndActivate:
       case PacketType.informAndActivate:
         return this.#onActivation(cx, packet);
+      case PacketType.refuseLead:
+        return this.#host.restore.onRefused(cx, readTextData(data));
+      case PacketType.handOver:
+        return isLive ? this.#host.handOver(cx, zxid) : this.#leave(cx, "the leader has handed over");
       default:
         if (type >= PacketType.request && type <= PacketType.informAndActivate) return this.#leaveForType(cx, packet);
         return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type });

@@ -39,6 +39,11 @@ export class SyncReceiver {
     return this.#snapshot !== undefined;
   }
 
+  /** Changes while a snapshot arrives or is written. */
+  get progress(): number {
+    return this.#snapshot?.size ?? this.#install?.written ?? 0;
+  }
+
   /** SNAP was read; the snapshot's bytes follow it. Returns why the role must end, if it must. */
   beginSnapshot(cx: Context, zxid: Zxid): string | undefined {
     this.#snapshotZxid = zxid;

@@ -28,6 +28,7 @@ import type { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
 import { WatchTable } from "../../../core/watch/watch-table.ts";
 import type { CommittedLog } from "../../../core/zab/committed-log.ts";
+import { Restore } from "../../../core/zab/restore.ts";
 import type { Proposal, Role, RoleHost } from "../../../core/zab/role.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 
@@ -54,6 +55,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   readonly view: QuorumView;
   disk!: DiskRunner;
   repair!: Repair;
+  restore!: Restore;
   epochs!: Epochs;
   state!: ServerState;
   readonly replies: Replies;
@@ -101,6 +103,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   boot(): void {
     this.disk = new DiskRunner();
     this.epochs = new Epochs(this.disk);
+    this.restore = new Restore(this.config);
     this.repair = new Repair({ config: this.config, mutants: this.#mutants, stats: this.#stats, disk: this.disk });
     const result = runJob(this, (io) => this.epochs.load(io, this.repair.recover(io, this.view)));
     if (result === "unfinished" || result instanceof Error)
@@ -148,6 +151,12 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   }
   leaveForConfig(cx: Context, designated: number | undefined): void {
     this.leave(cx, `the configuration changed, ${designated ?? "nobody"} leads`);
+  }
+  handOver(cx: Context, designated: number): void {
+    this.leave(cx, `${designated} leads next`);
+  }
+  lacksExtensions(): boolean {
+    return false;
   }
   replaceDatabase(cx: Context, recovered: Recovered): void {
     this.database.replace(cx, recovered);

@@ -1,0 +1,145 @@
+/**
+ * A restore as one member of an ensemble sees it, from the request to the outcome. The member has the leader hand over to
+ * it, and proposes the restored tree as the history of the epoch that a quorum then promises. From there on Zab decides.
+ * docs/internals/restore.md has the safety argument.
+ */
+import type { Context, Millis } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { epochOf, formatZxid } from "../base/zxid.ts";
+import type { ServerConfig } from "../config.ts";
+import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
+import type { Image } from "../storage/restore-files.ts";
+import type { DataTree } from "../tree/data-tree.ts";
+
+export type RestoreOutcome =
+  /** The restored tree is committed as `zxid`. */
+  | { readonly kind: "restored"; readonly zxid: Zxid }
+  /**
+   * - `refused`: the servers cannot restore now. - `failed`: they tried. Neither ever takes effect.
+   * - `unknown`: it takes effect before any further write, or never.
+   */
+  | { readonly kind: "refused" | "failed" | "unknown"; readonly reason: string };
+
+export interface RestoreRequest {
+  /** The server owns it from the request on. */
+  readonly image: Image;
+  /**
+   * Asked once, when writes have stopped and `replaced` has all of them. A reason ends the restore with nothing changed:
+   * the caller has stopped waiting, or may not replace that tree.
+   */
+  veto(replaced: DataTree): string | undefined;
+  /** Called once, unless the server stops first. */
+  done(outcome: RestoreOutcome): void;
+}
+
+export const RESTORE_FINISHED = "restored a snapshot";
+export const ANOTHER_RESTORE = "another restore is in progress";
+
+type State =
+  /**
+   * - `new`: the leader is to be asked; - `asked`: it will hand over or refuse;
+   * - `designated`: this server leads, and has no promises yet.
+   */
+  | { readonly phase: "new" | "asked" | "designated"; readonly request: RestoreRequest }
+  /** The tree is on its way to this server's disk. */
+  | { readonly phase: "storing"; readonly request: RestoreRequest; readonly zxid: Zxid }
+  /** The tree is this server's history. It waits for an established leader until `giveUpAt`. */
+  | { readonly phase: "proposed"; readonly request: RestoreRequest; readonly zxid: Zxid; giveUpAt: Millis };
+
+/** Why no server can restore `image`, whatever its state. */
+export function whyUnusable({ tree }: Image): string | undefined {
+  const epoch = epochOf(tree.lastProcessedZxid);
+  return epoch + 1 < EPOCHS_AHEAD_MAX ? undefined : `the snapshot's epoch ${epoch} is too high`;
+}
+
+export function cannotTakePart(id: number): string {
+  return `server ${id} runs Apache ZooKeeper or an earlier release, and cannot take part in a restore`;
+}
+
+export class Restore {
+  readonly #config: ServerConfig;
+  #state: State | undefined;
+
+  constructor(config: ServerConfig) {
+    this.#config = config;
+  }
+
+  /** The server is to ask its leader now, and to call {@link asked} or {@link end}. */
+  get isNew(): boolean {
+    return this.#state?.phase === "new";
+  }
+  /** The new epoch must exceed this one, so that every zxid in the restored tree lies in the past. */
+  get epochFloor(): number {
+    return this.#state?.phase === "designated" ? epochOf(this.#state.request.image.tree.lastProcessedZxid) : 0;
+  }
+  /** When {@link onDeadline} is due, while the server has no role. */
+  get giveUpAt(): Millis {
+    return this.#state?.phase === "proposed" ? this.#state.giveUpAt : Infinity;
+  }
+
+  request(request: RestoreRequest): void {
+    const reason = this.#state === undefined ? whyUnusable(request.image) : ANOTHER_RESTORE;
+    if (reason === undefined) this.#state = { phase: "new", request };
+    else request.done({ kind: "refused", reason });
+  }
+
+  asked(): void {
+    this.#state = { phase: "asked", request: this.#state!.request };
+  }
+
+  onRefused(cx: Context, reason: string): void {
+    if (this.#state?.phase === "asked") this.end(cx, { kind: "refused", reason });
+  }
+
+  /** `isDesignated`: the leader has handed over to this server. Each request gets one attempt. */
+  onRoleEnded(cx: Context, reason: string, isDesignated: boolean): void {
+    const state = this.#state;
+    if (state === undefined) return;
+    if (state.phase === "asked" && isDesignated) this.#state = { phase: "designated", request: state.request };
+    else if (state.phase !== "proposed") this.end(cx, { kind: "failed", reason });
+    else if (state.giveUpAt === Infinity)
+      state.giveUpAt = cx.now + 3 * this.#config.ensemble!.initLimit * this.#config.tickTime;
+  }
+
+  /**
+   * A quorum has promised the epoch of `zxid`, so no write can be committed on the old history unless a later epoch
+   * overrules this one. Returns the image to store, if a caller still waits for it.
+   */
+  take(cx: Context, zxid: Zxid, replaced: DataTree): Image | undefined {
+    if (this.#state?.phase !== "designated") return undefined;
+    const { request } = this.#state;
+    const reason = request.veto(replaced);
+    if (reason !== undefined) return void this.end(cx, { kind: "refused", reason });
+    this.#state = { phase: "storing", request, zxid };
+    return request.image;
+  }
+
+  /** A restart may find the restored tree from here on. */
+  onCommitPoint(): void {
+    if (this.#state?.phase === "storing") this.#state = { ...this.#state, phase: "proposed", giveUpAt: Infinity };
+  }
+
+  /** The server serves in the established `epoch`, whose history every later epoch continues. */
+  onServing(cx: Context, epoch: number, { restoredAt }: DataTree): void {
+    if (this.#state?.phase !== "proposed" || epoch < epochOf(this.#state.zxid)) return;
+    const { zxid } = this.#state;
+    if (restoredAt === zxid) this.end(cx, { kind: "restored", zxid });
+    else if (restoredAt < zxid) this.end(cx, { kind: "failed", reason: "the others elected a leader without it" });
+    else this.end(cx, { kind: "unknown", reason: `another restore followed it, as ${formatZxid(restoredAt)}` });
+  }
+
+  onDeadline(cx: Context): void {
+    if (cx.now >= this.giveUpAt) this.end(cx, { kind: "unknown", reason: "the ensemble has no leader" });
+  }
+
+  end(cx: Context, outcome: RestoreOutcome): void {
+    const { request } = this.#state!;
+    this.#state = undefined;
+    answerRestore(cx, request, outcome);
+  }
+}
+
+export function answerRestore(cx: Context, request: RestoreRequest, outcome: RestoreOutcome): void {
+  if (outcome.kind === "restored") cx.facts.log("warn", RESTORE_FINISHED, { zxid: formatZxid(outcome.zxid) });
+  request.done(outcome);
+}
