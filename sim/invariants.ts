@@ -45,12 +45,16 @@ const TABLE = {
   ],
   R2: ["repair needs damage", "A server asks for a repair only if a fault has damaged its disk."],
   R3: ["repair needs no operator", "A member with a damaged log or snapshot starts, unless autoRepair is off."],
+  B1: [
+    "restores take effect once",
+    "A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended.",
+  ],
   F1: ["needed files stay", "Autopurge keeps the newest snapshots and the logs that continue them."],
   F2: ["obsolete files are removed", "Autopurge removes all older snapshots and logs."],
   F3: ["snapshots are taken", "A server takes a snapshot at least every snapCount transactions."],
   F4: [
     "a new history replaces the old",
-    "After SNAP the received snapshot is the only snapshot, and no older log is left.",
+    "After SNAP or a restore the new snapshot is the only snapshot, and no older log is left.",
   ],
   E1: ["closed sessions leave nothing", "A closed session makes no more changes and leaves no ephemeral nodes."],
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],

@@ -10,6 +10,7 @@ import { OpCode } from "../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../core/protocol/txns.ts";
 import { REPAIR_FINISHED } from "../core/server/repair.ts";
 import { TORN_TAIL_CUT } from "../core/storage/torn-tail.ts";
+import { RESTORE_FINISHED } from "../core/zab/restore.ts";
 import type { FactListener, FactName } from "./facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "./facts.ts";
 import type { ClientHistory } from "./workload/history.ts";
@@ -36,6 +37,7 @@ export const MARKS = [
   "log without a txn removed",
   "torn sectors cut",
   "repaired from a leader",
+  "restored",
   "too many damaged to repair",
   "interrupted change of history finished",
   "snapshot given up",
@@ -73,6 +75,7 @@ export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
   ["ends in a partial entry", "torn tail recovered"],
   [TORN_TAIL_CUT, "torn sectors cut"],
   [REPAIR_FINISHED, "repaired from a leader"],
+  [RESTORE_FINISHED, "restored"],
   ["without a complete entry", "log without a txn removed"],
   ["could not write a snapshot", "snapshot given up"],
   ["a snapshot cannot be loaded", "broken snapshot passed over"],

@@ -38,6 +38,8 @@ import { clientsOf, DEFAULT_CLIENT, DONE_WITHIN, serversOf } from "./scenario.ts
 import { nameOf } from "./session-name.ts";
 import type { Simulator } from "./simulator.ts";
 import { runStandalone } from "./standalone-run.ts";
+import { checkRestores } from "./checkers/history/restores.ts";
+import { Admin } from "./workload/admin.ts";
 import type { SimClient } from "./workload/client.ts";
 import { ClientHistory } from "./workload/history.ts";
 import { Script } from "./workload/program.ts";
@@ -133,6 +135,7 @@ class ScenarioRun {
   readonly #epochs: Epochs = new Epochs();
   readonly #commits: CommitTimes = new CommitTimes(() => this.#ensemble.world.now);
   readonly #terms: Terms = new Terms(() => this.#ensemble.world.now);
+  readonly #admin: Admin = new Admin(() => this.#ensemble.world);
   readonly #premises: Map<string, number> = new Map();
   readonly #waivers: Waivers;
   readonly #files: Files;
@@ -188,11 +191,14 @@ class ScenarioRun {
         this.#commits,
         this.#terms,
         this.#operator,
+        this.#admin,
         ...(options.listeners ?? []),
       ],
       onExit: (host, exit) => this.#operator.onExit(host, exit, this.#probes.provoked !== undefined),
-      boot: (config, seed) =>
-        withQuorumAuth(scenario, new Peer(config, seed, mutants === undefined ? {} : { mutants }), seed),
+      boot: (config, seed) => {
+        const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
+        return this.#admin.register(peer, withQuorumAuth(scenario, peer, seed));
+      },
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
     });
     const { world } = this.#ensemble;
@@ -202,7 +208,7 @@ class ScenarioRun {
     );
     this.#checkers.repairs.network = world.network;
     options.attach?.(world, this.#history, this.#checkers.truth);
-    this.#clients = startClients(scenario, this.#ensemble, this.#history, blame);
+    this.#clients = startClients(scenario, this.#ensemble, this.#history, blame, this.#admin);
     this.#ensemble.start();
   }
 
@@ -431,7 +437,7 @@ class ScenarioRun {
   }
 
   #served(): boolean {
-    return this.#clients.every((client) => client.settled);
+    return this.#admin.isIdle && this.#clients.every((client) => client.settled);
   }
 
   #converged(): boolean {
@@ -462,13 +468,17 @@ class ScenarioRun {
 
   #hold(chain: readonly number[], compare: boolean): void {
     const { payloads } = this.#checkers.truth;
-    const txns = chain.map((zxid): TxnEntry => readTxnEntry(new Reader(payloads.get(zxid)!))!);
+    const txns = chain
+      .filter((zxid) => payloads.has(zxid))
+      .map((zxid): TxnEntry => readTxnEntry(new Reader(payloads.get(zxid)!))!);
     this.#marks.happened(txns);
     const blame: Blame = (invariant, what, when) => this.#blame(invariant, what, when);
     const rules = rulesOf(this.#scenario);
-    const { model, premises } = checkHistory(this.#history, txns, { ...rules, blame });
-    for (const [name, times] of premises) this.#premises.set(name, times);
     const { calls } = this.#history;
+    const restored = checkRestores(this.#admin.restores, calls, (zxid) => chain.includes(zxid), blame);
+    this.#premises.set("B1", this.#admin.restores.length);
+    const { model, premises } = checkHistory(this.#history, txns, { ...rules, restored, blame });
+    for (const [name, times] of premises) this.#premises.set(name, times);
     const late = checkTimeliness(calls, chain, this.#commits.of, staleFor(this.#scenario), blame);
     this.#premises.set("C8", late);
     this.#premises.set("end of a silent session", checkExpiry(txns, calls, this.#terms, paceOf(this.#scenario), blame));

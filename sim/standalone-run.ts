@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../core/limits.ts";
+import type { ServerState } from "../core/pipeline/state.ts";
 import { Code } from "../core/protocol/codes.ts";
 import { StandaloneServer } from "../core/server/standalone.ts";
 import type { Blame } from "./checkers/checker.ts";
@@ -17,6 +18,9 @@ import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./scenario-run.ts";
 import type { Scenario } from "./scenario.ts";
 import { clientsOf, DONE_WITHIN } from "./scenario.ts";
+import { checkRestores } from "./checkers/history/restores.ts";
+import type { RestoreCall } from "./workload/admin.ts";
+import { Admin } from "./workload/admin.ts";
 import { ClientHistory } from "./workload/history.ts";
 import { lastSteps } from "./workload/last-steps.ts";
 import { Script } from "./workload/program.ts";
@@ -51,15 +55,18 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
     (host) => world.host(host).disk.files(),
   );
   const files: Files = new Files(scenario.config, () => world, truth, blame);
+  const admin = new Admin(() => world);
+  admin.onBackup = (zxid) => log.onBackup(zxid);
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, truth, marks, blame, false);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
     servers: 1,
-    listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, ...listeners],
+    listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, admin, ...listeners],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
-    boot: (config, seed) => new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants }),
+    boot: (config, seed) =>
+      admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
     clockOf: () => scenario.clocks[0] ?? STEADY_CLOCK,
   });
   const { world } = ensemble;
@@ -70,14 +77,15 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   );
   history.onAnswer = (call) => log.acknowledge(call);
   options.attach?.(world, history, truth);
-  const clients = startClients(scenario, ensemble, history, blame);
+  const clients = startClients(scenario, ensemble, history, blame, admin);
 
   let checkedRun = 0;
+  let checked: ServerState | undefined;
   const run = (lasts: Millis, done: () => boolean): string => {
     const when = (): boolean => {
       const state = (server.actor as StandaloneServer | undefined)?.state;
-      if (state !== undefined && checkedRun < server.runs) {
-        checkedRun = server.runs;
+      if (state !== undefined && state !== checked) {
+        [checked, checkedRun] = [state, server.runs];
         log.checkRecovery(state);
       }
       return violation !== undefined || done();
@@ -88,7 +96,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
     if (run(within, done) !== "when") blame("L1", otherwise);
     return violation === undefined;
   };
-  const settled = (): boolean => clients.every((client) => client.settled);
+  const settled = (): boolean => admin.isIdle && clients.every((client) => client.settled);
   const serveAll = (): boolean =>
     clients
       .map((client, i) => {
@@ -125,6 +133,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   ensemble.start();
   if (run(scenario.calmAt, () => false) === "events") blame("L1", "the run exceeds its event limit");
   if (violation === undefined) checkLiveness();
+  // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
+  const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
+    admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;
+  checkRestores(admin.restores, history.calls, (zxid, one) => log.restored.has(zxid) && isLastUse(zxid, one), blame);
   marks.heard(history);
   const { recoveries, acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries, acknowledgements, lost, kept }));

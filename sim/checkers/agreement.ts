@@ -48,6 +48,18 @@ export class Agreement implements Checker {
     this.#firstCounter = firstCounter;
   }
 
+  /** The zxids that name a restored tree, and the server that stored each. */
+  readonly restores: Map<number, string> = new Map();
+
+  /** `host` replaces its history, which ended with `last`, with a restored tree. */
+  restored(host: string, zxid: number, last: number): void {
+    const other = this.restores.get(zxid);
+    if (other !== undefined) this.#blame("I4", `${host} and ${other} each restored a tree as ${showZxid(zxid)}`);
+    this.restores.set(zxid, host);
+    this.#before.set(zxid, last);
+    this.#server(host).last = zxid;
+  }
+
   lastOf(host: string): number {
     return this.#server(host).last;
   }
@@ -70,7 +82,7 @@ export class Agreement implements Checker {
     let at: number | undefined = tip;
     for (; at !== undefined && at > 0; at = this.#predecessor(at)) {
       if (this.isNobodys(at)) continue;
-      if (!known.has(at)) return undefined;
+      if (!known.has(at) && !this.restores.has(at)) return undefined;
       chain.push(at);
     }
     return at === undefined ? undefined : chain.reverse();
@@ -115,6 +127,7 @@ export class Agreement implements Checker {
   #onApplied(host: string, zxid: number, digest: number): void {
     const server = this.#server(host);
     const { last } = server;
+    if (this.restores.has(zxid)) this.#blame("I4", `${host} applied a txn as ${showZxid(zxid)}, which names a restore`);
     if (zxid <= last) this.#blame("I6", `${host} applied ${showZxid(zxid)} after ${showZxid(last)}`);
     server.last = zxid;
     server.newest = Math.max(server.newest, zxid);

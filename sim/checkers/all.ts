@@ -1,4 +1,5 @@
 /** Every online checker of an ensemble, made together because some look into others' books. */
+import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { FactListener, FactName } from "../facts.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Agreement } from "./agreement.ts";
@@ -51,12 +52,13 @@ export function ensembleCheckers(
   const acknowledgements = new Acknowledgements(blame, truth, electorate);
   const following = new Following(blame, agreement);
   const repairs = new Repairs(blame, truth);
+  const recovery = new RecoversWhatWasDurable(blame, agreement);
   const rest = [
     repairs,
     acknowledgements,
     new EpochsNeverGoBack(blame, truth),
     following,
-    new RecoversWhatWasDurable(blame, agreement),
+    recovery,
     new DamageIsNoEnd(blame, truth, filesOf),
   ];
   // The order is that of dependence: who is asked has heard of the fact before who asks.
@@ -72,6 +74,9 @@ export function ensembleCheckers(
       if (!servers.has(host)) return;
       following.log(host, level, message, fields);
       repairs.log(host, level, message);
+      if (message !== RESTORE_STORED) return;
+      agreement.restored(host, Number(fields!["zxid"]), Number(fields!["last"]));
+      recovery.fact(host, "logged", Number(fields!["zxid"]), 0);
     },
     struck: (fault) => truth.struck(fault),
     did(host, request, outcome) {

@@ -14,8 +14,8 @@ import type { Fault } from "../faults/table.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 
-const LOG_FILE = /\/log\.[0-9a-f]+$/;
-const SNAPSHOT_FILE = /\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
+const LOG_FILE = /version-2\/log\.[0-9a-f]+$/;
+const SNAPSHOT_FILE = /version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
 
 const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync"];
@@ -226,7 +226,7 @@ export class DiskTruth implements Checker {
       book.named = isThere && other.snapshot !== undefined;
       book.label = other;
       server.books.set(other.name, book);
-      if (other.snapshot !== undefined) server.snapshot = newestSnapshot(server);
+      if ((other.snapshot ?? label.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
     } else if (label.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
 

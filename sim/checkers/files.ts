@@ -13,7 +13,7 @@ import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
-const HISTORY_FILE = /\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
+const HISTORY_FILE = /version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const NOTE = "data/version-2/rewriting";
 const NOTE_TEMPORARY = `${NOTE}.tmp`;
 const PURGE_TAKES: Millis = 1000;
@@ -70,10 +70,10 @@ export class Files implements FactListener {
   }
 
   #checkReplaced(host: string): void {
-    if (!this.#notes.get(host)?.startsWith("keep ")) return;
+    if (!/^(keep|restore) /.test(this.#notes.get(host) ?? "")) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
-      this.#blame("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP`);
+      this.#blame("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);
   }
 
   /** `healthySince`: no fault has affected a disk since then. */

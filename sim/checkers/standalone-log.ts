@@ -17,14 +17,23 @@ import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 import type { Blame } from "./checker.ts";
 import { showZxid } from "./checker.ts";
+import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
+import { CONFIG_PATH } from "../../core/tree/paths.ts";
 
 const NOTHING_GIVEN_UP = -1;
 
 export class StandaloneLog implements FactListener {
   readonly #server: string;
   readonly #blame: Blame;
-  /** The log, in order: entry i has zxid i + 1. What recovery gave up is cut off. */
+  /** The log, in order: entry i has the zxid i + 1 after {@link #base}. What recovery gave up is cut off. */
   #entries: TxnEntry[] = [];
+  /** What the log continues: the empty tree, or the last restored one. */
+  #base: TreeModel = new TreeModel();
+  readonly #backups: Map<number, TreeModel> = new Map([[0, new TreeModel()]]);
+  /** A restored tree that has passed its commit point, until the server serves again. */
+  #stored: TreeModel | undefined;
+  /** The zxids of the restores that took effect. */
+  readonly restored: Set<number> = new Set();
   /** Log files of this run of the server, whose header has been seen. */
   readonly #opened: Set<string> = new Set();
   /** The newest zxid that some client has seen in a reply, or that the server called durable. */
@@ -51,6 +60,23 @@ export class StandaloneLog implements FactListener {
     if (host !== this.#server || name !== "durable") return;
     this.#durable = Number(a);
     this.#promise(this.#durable);
+  }
+
+  onBackup(zxid: number): void {
+    const model = this.#base.clone();
+    for (const entry of this.#entries.slice(0, zxid - model.lastZxid)) model.apply(entry);
+    this.#backups.set(zxid, model);
+  }
+
+  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
+    if (message !== RESTORE_STORED) return;
+    this.#stored = new TreeModel();
+    this.#stored.restore(this.#backups.get(Number(fields["backup"]))!, Number(fields["zxid"]));
+  }
+
+  /** The zxid of the last entry. */
+  get #last(): number {
+    return this.#base.lastZxid + this.#entries.length;
   }
 
   did(host: string, request: DiskRequest): void {
@@ -81,7 +107,9 @@ export class StandaloneLog implements FactListener {
     if (!isWrite(reply.request) || (reply.type === OpCode.closeSession && !this.#began(reply.session))) return;
     // A write that a full disk refuses carries the last zxid, which may still be 0.
     if (reply.zxid === 0 && reply.err === Code.NOTREADONLY) return;
-    const entry = this.#entries[reply.zxid - 1];
+    // It was on its way during a restore.
+    if (reply.zxid <= this.#base.lastZxid && this.#base.lastZxid > 0) return;
+    const entry = this.#entries[reply.zxid - this.#base.lastZxid - 1];
     const what = `the reply to xid ${reply.xid} of session ${nameOf(reply.session)} with zxid ${showZxid(reply.zxid)}`;
     if (entry === undefined) return this.#blame("D2", `${what} came before its transaction was in the log`);
     const { header, txn } = entry;
@@ -97,6 +125,7 @@ export class StandaloneLog implements FactListener {
 
   /** False: it came while the disk was full. The log has neither its beginning nor its end. */
   #began(session: bigint): boolean {
+    if (this.#base.sessions.has(session)) return true;
     return this.#entries.some(({ header, txn }) => txn.type === OpCode.createSession && header.clientId === session);
   }
 
@@ -111,24 +140,31 @@ export class StandaloneLog implements FactListener {
   checkRecovery({ tree, sessions }: ServerState): void {
     this.recoveries++;
     const recovered = tree.lastProcessedZxid;
+    if (recovered === this.#stored?.lastZxid) {
+      [this.#base, this.#model, this.#entries] = [this.#stored, this.#stored.clone(), []];
+      this.restored.add(recovered);
+      this.#promise(recovered);
+    }
+    this.#stored = undefined;
+    const base = this.#base.lastZxid;
     if (recovered < this.#promised) {
       return this.#blame(
         "D4",
         `${this.#server} recovered to ${showZxid(recovered)}, but ${showZxid(this.#promised)} was acknowledged or reported durable`,
       );
     }
-    if (recovered > this.#entries.length)
+    if (recovered > this.#last)
       return this.#blame("D4", `${this.#server} recovered to ${showZxid(recovered)}, which was never written`);
-    this.lost += this.#entries.length - recovered;
+    this.lost += this.#last - recovered;
     this.kept += recovered - this.#promised;
-    this.#entries.length = recovered;
+    this.#entries.length = recovered - base;
     this.#durable = recovered;
-    if (this.#model.lastZxid > recovered) this.#model = new TreeModel();
+    if (this.#model.lastZxid > recovered) this.#model = this.#base.clone();
     for (let zxid = this.#model.lastZxid + 1; zxid <= recovered; zxid++) {
-      const wrong = this.#model.apply(this.#entries[zxid - 1]!);
+      const wrong = this.#model.apply(this.#entries[zxid - base - 1]!);
       if (wrong !== undefined) return this.#blame("D6", `the log is inconsistent at ${showZxid(zxid)}: ${wrong}`);
     }
-    const difference = this.#model.difference(tree);
+    const difference = this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined);
     if (difference !== undefined)
       return this.#blame("D6", `${this.#server} recovered to ${showZxid(recovered)}, but ${difference}`);
     const expected = [...this.#model.sessions].map(([id, timeout]) => `${id}:${timeout}`);
@@ -150,11 +186,11 @@ export class StandaloneLog implements FactListener {
     const { zxid } = entry.header;
     if (zxid === this.#givenUpAfter + 1) {
       if (this.#promised >= zxid) this.#blame("D2", `zxid ${showZxid(zxid)} was acknowledged, discarded and reused`);
-      this.#entries.length = this.#givenUpAfter;
+      this.#entries.length = this.#givenUpAfter - this.#base.lastZxid;
     }
     this.#givenUpAfter = NOTHING_GIVEN_UP;
-    if (zxid !== this.#entries.length + 1) {
-      return this.#blame("D5", `zxid ${showZxid(zxid)} was logged after ${this.#entries.length}`);
+    if (zxid !== this.#last + 1) {
+      return this.#blame("D5", `zxid ${showZxid(zxid)} was logged after ${showZxid(this.#last)}`);
     }
     this.#entries.push(entry);
   }

@@ -235,7 +235,7 @@ export class Disk implements Subject {
     let newest = "";
     for (const name of this.names()) {
       const isNewer = name.length > newest.length || (name.length === newest.length && name > newest);
-      if (name.includes(part) && isNewer) newest = name;
+      if (name.includes(part) && isNewer && !name.includes("/before-restore.")) newest = name;
     }
     return newest === "" ? undefined : this.file(newest);
   }

@@ -12,6 +12,8 @@ import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.
 /** Invalid paths, and valid ones that look invalid or need several bytes per character. */
 const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/...", "/.x", "é", "木"];
 
+const RESTORES_ONE_IN = 8;
+
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
   const rarely = (of: number): boolean => prng.chance(1, of);
@@ -47,7 +49,32 @@ export function withFeatures(base: Scenario): Scenario {
     ...CLIENT_PROBE_NAMES.filter(() => rarely(3)),
     ...fitting.filter(() => prng.chance(2, fitting.length)),
   ];
-  return rarely(3) && isFast && allowsProbes(drawn) ? { ...drawn, probes } : drawn;
+  const probed = rarely(3) && isFast && allowsProbes(drawn) ? { ...drawn, probes } : drawn;
+  return withRestores(probed, new Prng(base.seed).fork("restores"));
+}
+
+/** A backup and one or two restores, often just before a fault. A restore would break what recipes promise. */
+function withRestores(base: Scenario, prng: Prng): Scenario {
+  if (!prng.chance(1, RESTORES_ONE_IN) || base.clients.some(({ plays }) => plays !== undefined)) return base;
+  const faultTimes = base.faults.flatMap(({ when }) => ("at" in when ? [when.at] : []));
+  const drawTime = (): number =>
+    faultTimes.length > 0 && prng.chance(2, 3)
+      ? Math.max(0, pick(prng, faultTimes) - prng.below(prng.chance(1, 2) ? 4 : 40))
+      : prng.below(base.calmAt);
+  const at = drawTime();
+  const added: Step[] = [
+    { at: prng.below(at + 1), op: "backup" },
+    { at, op: "restore" },
+  ];
+  if (prng.chance(1, 2)) added.push({ at: prng.chance(1, 2) ? at : drawTime(), op: "restore" });
+  const clients = [...base.clients];
+  for (const step of added) {
+    const i = prng.below(clients.length);
+    const steps = [...clients[i]!.steps];
+    steps.splice(steps.findLastIndex((other) => other.at <= step.at) + 1, 0, step);
+    clients[i] = { ...clients[i]!, steps };
+  }
+  return { ...base, clients };
 }
 
 function withOddPaths(prng: Prng, client: ClientPlan): ClientPlan {

@@ -21,6 +21,7 @@ import type {
 import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
+import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import { dataOf } from "./quota-model.ts";
 
 export interface ModelNode {
@@ -87,6 +88,24 @@ export class TreeModel {
       default:
         return this.#applySub(header, txn);
     }
+  }
+
+  /** A copy that reports no changes. */
+  clone(): TreeModel {
+    const copy = new TreeModel();
+    copy.restore(this, this.lastZxid);
+    copy.nodes.set(CONFIG_PATH, copyNode(this.nodes.get(CONFIG_PATH)!));
+    return copy;
+  }
+
+  /** Takes the nodes and sessions of `backup`, as of `zxid`. The configuration stays, and no change is reported. */
+  restore(backup: TreeModel, zxid: number): void {
+    const config = this.nodes.get(CONFIG_PATH)!;
+    this.nodes.clear();
+    for (const [path, node] of backup.nodes) this.nodes.set(path, path === CONFIG_PATH ? config : copyNode(node));
+    this.sessions.clear();
+    for (const [id, timeout] of backup.sessions) this.sessions.set(id, timeout);
+    this.lastZxid = zxid;
   }
 
   /** Whether a node goes with its session. */
@@ -230,6 +249,10 @@ export class TreeModel {
 function freshNode(data: Uint8Array | null, acl: readonly Acl[]): ModelNode {
   const stat = { czxid: 0, mzxid: 0, pzxid: 0, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 };
   return { data, acl, owner: 0n, ...stat, children: new Set() };
+}
+
+function copyNode(node: ModelNode): ModelNode {
+  return { ...node, children: new Set(node.children) };
 }
 
 function describeNode(node: ModelNode): string {

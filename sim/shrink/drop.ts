@@ -2,6 +2,7 @@
 import type { ScheduledFault } from "../faults/table.ts";
 import type { ClientPlan, Scenario } from "../scenario.ts";
 import { isWrite } from "../workload/history.ts";
+import { isRequest } from "../workload/steps.ts";
 import type { Step } from "../workload/steps.ts";
 import { merged, withoutClient, withoutServer } from "./hosts.ts";
 import type { Failure, Search } from "./search.ts";
@@ -49,7 +50,7 @@ function counts({ when }: ScheduledFault): boolean {
   return "nth" in when && when.nth > 1;
 }
 function writesTxn(step: Step): boolean {
-  return step.op !== "reconnect" && step.op !== "abandon" && isWrite(step);
+  return isRequest(step) && isWrite(step);
 }
 
 function withSteps(clients: readonly ClientPlan[], taken: readonly Taken[]): ClientPlan[] {

@@ -21,6 +21,7 @@ import {
 } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { writeSetWatches2Request } from "../../core/protocol/requests.ts";
+import type { Admin } from "./admin.ts";
 import { typeOf, writeBody } from "./encode.ts";
 import type { Call, ClientHistory, Connection, Rearmed } from "./history.ts";
 import type { Program } from "./program.ts";
@@ -41,6 +42,8 @@ export interface SimClientOptions {
   readonly sessionTimeout: Millis;
   /** Goes to servers that serve reads only as well, as long as it finds no other. */
   readonly readOnly: boolean;
+  /** Absent: `backup` and `restore` steps do nothing. */
+  readonly admin?: Admin | undefined;
   readonly blame: (invariant: string, what: string) => void;
 }
 
@@ -217,6 +220,9 @@ export class SimClient implements Actor {
       case "abandon":
         this.#forgetSession();
         return this.#hangUp(cx);
+      case "backup":
+      case "restore":
+        return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
       default:
         return this.#ask(cx, act);
     }

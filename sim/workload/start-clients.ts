@@ -3,6 +3,7 @@ import type { Ensemble } from "../ensemble.ts";
 import { clientAddressOf } from "../ensemble.ts";
 import type { Scenario } from "../scenario.ts";
 import { clientsOf } from "../scenario.ts";
+import type { Admin } from "./admin.ts";
 import { SimClient } from "./client.ts";
 import type { ClientHistory } from "./history.ts";
 import { Script } from "./program.ts";
@@ -14,6 +15,7 @@ export function startClients(
   ensemble: Ensemble,
   history: ClientHistory,
   blame: Blame,
+  admin?: Admin,
 ): SimClient[] {
   const { world } = ensemble;
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
@@ -30,6 +32,7 @@ export function startClients(
       program: plays === undefined ? new Script(steps) : programOf(plays),
       history,
       blame,
+      admin,
     });
     world.addHost({ name, boot: () => client }).start();
     return client;

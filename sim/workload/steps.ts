@@ -85,7 +85,14 @@ export type Act =
   /** Leaves its server in the middle of things; the session goes on at the next one (`to`, if given). */
   | { readonly op: "reconnect"; readonly to?: string }
   /** Forgets its session as a process does that dies, and begins another: the old one has to expire. */
-  | { readonly op: "abandon" };
+  | { readonly op: "abandon" }
+  /** Through its server's AdminServer, without waiting: takes a backup, or restores the latest (else an empty tree). */
+  | { readonly op: "backup" }
+  | { readonly op: "restore" };
+
+export function isRequest(act: Act): act is Request {
+  return act.op !== "reconnect" && act.op !== "abandon" && act.op !== "backup" && act.op !== "restore";
+}
 
 /** Milliseconds after the world began. */
 export type Step = Act & { readonly at: Millis };
@@ -138,6 +145,8 @@ const STEPS = {
   closeSession: {},
   reconnect: { to: v.exactOptional(text) },
   abandon: {},
+  backup: {},
+  restore: {},
 } satisfies Record<Act["op"], v.ObjectEntries>;
 export const STEP_NAMES = Object.keys(STEPS) as readonly Act["op"][];
 
@@ -211,6 +220,10 @@ export function tellAct(act: Act | MultiStep): string {
       return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}`;
     case "abandon":
       return "abandons its session and opens a new one";
+    case "backup":
+      return "takes a backup";
+    case "restore":
+      return "restores the latest backup";
     case "whoAmI":
       return "calls whoAmI";
   }

@@ -3,6 +3,8 @@
  * everything observed of the state before it; then the txn against its request.
  */
 import type { Millis } from "../../../core/actor.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
@@ -16,6 +18,7 @@ import type { ClientHistory } from "../../workload/history.ts";
 import { searchForOrder } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
 import { checkRealTime } from "./real-time.ts";
+import type { Restored } from "./restores.ts";
 import { checkSyncs } from "./syncs.ts";
 import type { Count } from "./txns.ts";
 import { PREMISES, isRefused } from "./txns.ts";
@@ -37,6 +40,8 @@ export interface HistoryOptions extends Rules {
   readonly localSessions: boolean;
   /** The counter that the first epoch begins from (testingonly.initialZxid). */
   readonly firstCounter: number;
+  /** The restores among the txns, in order. */
+  readonly restored?: readonly Restored[];
   readonly blame: Blame;
 }
 
@@ -69,8 +74,24 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   const begun = new Set<bigint>();
   const isLocal = (session: bigint): boolean => options.localSessions && !begun.has(session);
   const writes = new Writes(history.calls, model, options, count, isLocal);
+  const { restored = [] } = options;
+  const backups = new Map<number, TreeModel>();
+  let restores = 0;
+  /** Keeps the states that were backed up before `next`, and carries out the restores before it. */
+  const advanceTo = (next: number): void => {
+    for (;;) {
+      const restore = restored[restores];
+      const limit = Math.min(next, restore?.zxid ?? Infinity);
+      for (const { backup } of restored) if (backup < limit && !backups.has(backup)) backups.set(backup, model.clone());
+      if (restore === undefined || restore.zxid > next) return;
+      reads.checkUntil(restore.zxid);
+      model.restore(backups.get(restore.backup)!, restore.zxid);
+      restores++;
+    }
+  };
   for (const entry of txns) {
     const { header } = entry;
+    advanceTo(header.zxid);
     reads.checkUntil(header.zxid);
     ({ zxid } = header);
     if (header.type === OpCode.createSession) begun.add(header.clientId);
@@ -87,10 +108,17 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     if (wrong !== undefined) blame("E1", `the history is inconsistent at ${showZxid(zxid)}: ${wrong}`);
     writes.after(entry);
   }
+  advanceTo(Infinity);
   reads.checkUntil(Infinity);
   writes.end();
   checkRealTime(history.calls, writes.zxidOf, blame, count);
-  searchForOrder(history, blame, count);
+  // The search knows no state but the empty one to begin from.
+  const epoch = restored[0] === undefined ? Infinity : epochOf(restored[0].zxid as Zxid);
+  searchForOrder(
+    { calls: history.calls.filter((call) => call.epoch < epoch), connections: history.connections },
+    blame,
+    count,
+  );
   checkSyncs(history.calls, blame, count);
   return { model, premises };
 }

@@ -15,12 +15,13 @@ import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { MultiStep } from "../../workload/steps.ts";
 import type { Count } from "./txns.ts";
 
+type Calls = Pick<ClientHistory, "calls" | "connections">;
 type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
 
 /** Times the model is asked; most histories take a few hundred. What takes more stays undecided. */
 const STEPS_MAX = 20_000;
 
-export function searchForOrder(history: ClientHistory, blame: Blame, count: Count): void {
+export function searchForOrder(history: Calls, blame: Blame, count: Count): void {
   const writes = writesOf(history);
   if (writes === undefined) return;
   const verdict = findOrder(writes, zookeeper, { steps: STEPS_MAX });
@@ -29,7 +30,7 @@ export function searchForOrder(history: ClientHistory, blame: Blame, count: Coun
 }
 
 /** A run's writes as a history for check/. Undefined with container or TTL nodes, whose removal no client sees. */
-export function writesOf({ calls, connections }: ClientHistory): History<ZooKeeperInput, ZooKeeperOutput> | undefined {
+export function writesOf({ calls, connections }: Calls): History<ZooKeeperInput, ZooKeeperOutput> | undefined {
   const operations: Write[] = [];
   const owners = new Set<bigint>();
   for (const call of calls) {

@@ -11,6 +11,7 @@ import type { Field } from "../jute.ts";
 import { OPEN_ACL, jute, showFields } from "../jute.ts";
 import {
   MALFORMED_PACKETS,
+  EXTENSIONS,
   VIVARIUM_MARK,
   configText,
   expectPacket,
@@ -47,7 +48,7 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
   bed.expectWarning("leaving the role", refusals === 10);
   const learner = host.accepted.pop();
   if (learner === undefined) return;
-  expectPacket(learner, packet(T.followerInfo, begin, [1n, 0x10000, 0n, VIVARIUM_MARK]));
+  expectPacket(learner, packet(T.followerInfo, begin, [1n, 0x10000, 0n, VIVARIUM_MARK, EXTENSIONS]));
   const steps: readonly (readonly [Uint8Array, Uint8Array?])[] = [
     [packet(T.leaderInfo, begin, 0x10000), packet(T.ackEpoch, zxid, -1)],
     [packet(T.diff, zxid)],

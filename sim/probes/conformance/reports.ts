@@ -140,7 +140,7 @@ function expectSettings(bed: Testbed): void {
   const sizeOf = (volume: string): number =>
     disk
       .names()
-      .filter((name) => name.startsWith(volume))
+      .filter((name) => name.startsWith(`${volume}version-2/`))
       .reduce((sum, name) => sum + disk.file(name)!.size, 0);
   const [data, log] = [sizeOf("data/"), sizeOf("log/") || sizeOf("data/")];
   expectEqual("dirs", bed.word("dirs"), `datadir_size: ${data}\nlogdir_size: ${log}\n`);

@@ -227,7 +227,7 @@ export class Testbed {
   files(kind: "snapshot" | "log"): { readonly name: string; readonly zxid: number }[] {
     return this.disk
       .names()
-      .filter((name) => name.includes(`/${kind}.`))
+      .filter((name) => name.includes(`version-2/${kind}.`))
       .map((name) => ({ name, zxid: Number.parseInt(name.split(".")[1]!, 16) }))
       .sort((a, b) => a.zxid - b.zxid);
   }

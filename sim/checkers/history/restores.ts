@@ -1,0 +1,42 @@
+/** A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended (B1). */
+import type { RestoreCall } from "../../workload/admin.ts";
+import type { Call } from "../../workload/history.ts";
+import { isWrite } from "../../workload/history.ts";
+import type { Blame } from "../checker.ts";
+import { showZxid } from "../checker.ts";
+
+/** A restore that is part of the final history. */
+export interface Restored {
+  readonly zxid: number;
+  readonly backup: number;
+}
+
+/** Returns the restores that took effect, in order. */
+export function checkRestores(
+  restores: readonly RestoreCall[],
+  calls: readonly Call[],
+  tookEffect: (zxid: number, restore: RestoreCall) => boolean,
+  blame: Blame,
+): Restored[] {
+  const restored: Restored[] = [];
+  for (const restore of restores) {
+    const { client, server, backup, stored, outcome, ended } = restore;
+    const subject = `${client}'s restore at ${server}`;
+    if (stored.length > 1) blame("B1", `${subject} was stored twice, as ${stored.map(showZxid).join(" and ")}`);
+    const zxid = stored.find((each) => tookEffect(each, restore));
+    if (zxid === undefined) {
+      if (outcome?.kind === "restored") blame("B1", `${subject} succeeded, but is not in the history`, ended);
+      continue;
+    }
+    restored.push({ zxid, backup });
+    if (outcome?.kind === "refused" || outcome?.kind === "failed")
+      blame("B1", `${subject} was answered "${outcome.reason}", but took effect as ${showZxid(zxid)}`, ended);
+    const undone = calls.find(
+      (call) => call.asked > ended && call.zxid > 0 && call.zxid < zxid && isWrite(call.request),
+    );
+    if (undone === undefined) continue;
+    const write = `${undone.client}'s write ${showZxid(undone.zxid)}`;
+    blame("B1", `${subject} undid ${write}, which was sent after the restore had ended`, undone.answered);
+  }
+  return restored.sort((a, b) => a.zxid - b.zxid);
+}
