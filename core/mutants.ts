@@ -81,6 +81,11 @@ const ENSEMBLE = [
     breaks: "R1 D1",
   },
   {
+    name: "wiped-member-votes",
+    what: "A member that has lost its disk votes like a new one.",
+    breaks: "R4 D1",
+  },
+  {
     name: "restore-without-promise",
     what: "A member stores a restored tree in an epoch that no quorum has promised.",
     breaks: "D1",

@@ -45,6 +45,10 @@ const TABLE = {
   ],
   R2: ["repair needs damage", "A server asks for a repair only if a fault has damaged its disk."],
   R3: ["repair needs no operator", "A member with a damaged log or snapshot starts, unless autoRepair is off."],
+  R4: [
+    "wiped members abstain",
+    "Every voter records which voters have joined, and one that returns empty promises no epoch as a new member.",
+  ],
   B1: [
     "restores take effect once",
     "A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended.",

@@ -50,6 +50,7 @@ import { lastSteps } from "./workload/last-steps.ts";
 import { Fallbacks } from "./checkers/fallbacks.ts";
 import { Files } from "./checkers/files.ts";
 import { Waivers } from "./faults/waivers.ts";
+import { joinedOn } from "./faults/wipes.ts";
 import { Probes } from "./probes/run-probes.ts";
 import { epochQuorums } from "./checkers/epoch-quorums.ts";
 import { featureSettings, withQuorumAuth } from "./features.ts";
@@ -275,9 +276,20 @@ class ScenarioRun {
     this.#endSession();
     this.#files.checkPurged(healthySince);
     this.#snapshots.check();
+    this.#checkJoined();
     const moved = names.find((name, i) => roles.of(name) !== before[i]);
     if (moved !== undefined && !this.#scenario.ensemble.initialCounter)
       this.#blame("L5", `${moved} left its role although nothing failed`);
+  }
+
+  #checkJoined(): void {
+    const { voters } = this.#ensemble;
+    if (this.#scenario.config.reconfigEnabled === true) return;
+    for (const name of voters) {
+      const joined = joinedOn(this.#ensemble.host(name).disk);
+      const missing = voters.find((voter) => !joined.includes(voter));
+      if (missing !== undefined) this.#blame("R4", `${name} has not recorded that ${missing} has joined`);
+    }
   }
 
   /** Some clients ask for something. Returns who got no answer in time although the same server led all the while. */

@@ -15,7 +15,7 @@ import type { EnsembleConfig } from "../config.ts";
 import { Writer } from "../jute/writer.ts";
 import type { Mutants } from "../mutants.ts";
 import { NO_MUTANTS } from "../mutants.ts";
-import type { Notification } from "../protocol/election-messages.ts";
+import type { MemberReport, Notification } from "../protocol/election-messages.ts";
 import { LONG_MIN, PeerState, readNotification, writeNotification } from "../protocol/election-messages.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -51,11 +51,17 @@ export interface ElectionHost {
   looksForLong(cx: Context): boolean;
   /** It stands back, and the others find no leader without it. */
   onMissed(cx: Context): void;
+  /** Sees each message first. Absent: every message counts as it is. */
+  screen?(cx: Context, from: number, n: Notification): Screened;
+  report?(): MemberReport;
   /** Heard while settled. */
   onVoterLooks(cx: Context): void;
   /** Heard while looking. True when it was adopted, so that the election begins again. */
   onNewerConfig(cx: Context, config: QuorumConfig): boolean;
 }
+
+/** `abstains`: the sender has lost its data, although it may not know yet. */
+export type Screened = "counts" | "abstains" | "ignored";
 
 export type SettledState = "leading" | "following" | "observing";
 
@@ -197,6 +203,11 @@ export class Election {
     if (this.#state !== PeerState.looking) this.#refreshLast();
   }
 
+  /** Sends the settled vote to every voter, for the sake of the report that goes with it. */
+  announceReport(cx: Context): void {
+    for (const id of this.#host.view.voters()) if (id !== this.#host.myId) this.#answer(cx, id);
+  }
+
   /** Members came or went. */
   viewChanged(cx: Context): void {
     this.#links.viewChanged(cx);
@@ -333,11 +344,14 @@ export class Election {
 
   #onFrame(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): void {
     if (!this.#started) return;
-    const n = readNotification(bytes, start, end);
-    if (n === undefined || n.round > ROUND_MAX) {
+    const sent = readNotification(bytes, start, end);
+    if (sent === undefined || sent.round > ROUND_MAX) {
       cx.facts.log("warn", "ignoring a malformed election message", { server: from, bytes: end - start });
       return;
     }
+    const screened = this.#host.screen?.(cx, from, sent);
+    if (screened === "ignored") return;
+    const n = screened === "abstains" ? { ...sent, zxid: -1 as Zxid } : sent;
     if (this.#bystander.active) return this.#onOverheard(cx, from, n);
     const { view } = this.#host;
     const looking = this.#state === PeerState.looking;
@@ -415,6 +429,7 @@ export class Election {
   }
 
   #onAbstention(cx: Context, server: number): void {
+    if (this.#received.delete(server)) this.#consider(cx);
     if (this.#abstaining.has(server)) return;
     this.#abstaining.add(server);
     cx.facts.log("warn", "a server does not vote, because its data is damaged or missing", { server });

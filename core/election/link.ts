@@ -1,6 +1,7 @@
 /** What links.ts keeps: one record per connection, one per server that it connects to; and the times it goes by. */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
 import { FrameBuffer } from "../jute/frames.ts";
+import type { MemberReport } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 
@@ -18,6 +19,8 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 export interface LinksHost {
   readonly myId: number;
   readonly view: QuorumView;
+  /** Added to each notification as it leaves. */
+  report?(): MemberReport;
 }
 
 export interface LinksListener {

@@ -11,7 +11,7 @@ import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { ELECTION_STRANGERS_MAX } from "../limits.ts";
 import { QUEUED_HIGH_WATER } from "../outbox.ts";
-import { readGreeting, writeGreeting } from "../protocol/election-messages.ts";
+import { readGreeting, writeGreeting, writeWithReport } from "../protocol/election-messages.ts";
 import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
 import {
@@ -353,7 +353,11 @@ export class Links {
   #flush(cx: Context, peer: RemotePeer, link: Link): void {
     // Who does not read gets the newest when it reads again, not all that it missed.
     peer.waiting = cx.queued(link.conn) > QUEUED_HIGH_WATER;
-    if (!peer.waiting) cx.send(link.conn, peer.last!);
+    if (peer.waiting) return;
+    const report = this.#host.report?.();
+    if (report === undefined) return cx.send(link.conn, peer.last!);
+    writeWithReport(this.#writer.clear(), peer.last!, report);
+    cx.send(link.conn, this.#writer.bytes, 0, this.#writer.length);
   }
 
   #onFrameBytes(cx: Context, link: Link, bytes: Uint8Array): void {

@@ -75,6 +75,39 @@ export interface Notification {
   readonly peerEpoch: number;
   /** Text of the sender's configuration in force; undefined where an old one sends none. Not looked at here. */
   readonly config: string | undefined;
+  /** Absent from the messages of Apache's servers and earlier releases. */
+  readonly report?: MemberReport;
+}
+
+/** Vivarium's addition after the configuration, where Java stops reading. It is current as of sending. */
+export interface MemberReport {
+  readonly acceptedEpoch: number;
+  readonly currentEpoch: number;
+  /** The voters that the sender knows to have adopted an epoch, ever. */
+  readonly joined: readonly number[];
+}
+
+/** `VIVA` */
+const REPORT_MARK = 0x56495641;
+const REPORT_BYTES_MIN = 16;
+
+/** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
+export function writeWithReport(w: Writer, message: Uint8Array, report: MemberReport): void {
+  const start = w.length;
+  w.raw(message);
+  w.int(REPORT_MARK);
+  w.int(report.acceptedEpoch);
+  w.int(report.currentEpoch);
+  w.int(report.joined.length);
+  for (const id of report.joined) w.long(id);
+  w.patchInt(start, w.length - start - 4);
+}
+
+function readReport(r: Reader): MemberReport | undefined {
+  if (r.remaining < REPORT_BYTES_MIN || r.int() !== REPORT_MARK) return undefined;
+  const [acceptedEpoch, currentEpoch, count] = [r.int(), r.int(), r.int()];
+  if (acceptedEpoch < 0 || currentEpoch < 0 || count < 0 || count * 8 > r.remaining) return undefined;
+  return { acceptedEpoch, currentEpoch, joined: Array.from({ length: count }, () => r.long()) };
 }
 
 const V0_BYTES = 28;
@@ -113,7 +146,9 @@ export function readNotification(bytes: Uint8Array, start = 0, end: number = byt
   const hasConfig = size !== V0_BYTES && size !== V1_BYTES && r.int() >= NOTIFICATION_VERSION;
   const config = hasConfig ? r.string() : undefined;
   if (r.failed || !isVoteField(peerEpoch) || config === null) return undefined;
-  return { state, leader, zxid: zxid as Zxid, round, peerEpoch, config };
+  const notification = { state, leader, zxid: zxid as Zxid, round, peerEpoch, config };
+  const report = hasConfig ? readReport(r) : undefined;
+  return report === undefined ? notification : { ...notification, report };
 }
 
 function isState(value: number): value is PeerState {

@@ -116,7 +116,7 @@ export class Membership {
   }
 }
 
-function configIn(tree: DataTree): QuorumConfig | undefined {
+export function configIn(tree: DataTree): QuorumConfig | undefined {
   const node = tree.find(CONFIG_PATH);
   const data = node === NO_NODE ? null : tree.data(node);
   return data === null ? undefined : parseOrNone(decodeUtf8(data, 0, data.length));

@@ -13,7 +13,7 @@ import type { Zxid } from "../base/zxid.ts";
 import { ZXID_ZERO, epochOf, formatZxid, packZxid } from "../base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../config.ts";
 import { Election } from "../election/election.ts";
-import type { ElectionHost } from "../election/election.ts";
+import type { ElectionHost, Screened } from "../election/election.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY, EXIT_INVALID_INVOCATION, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
@@ -24,6 +24,8 @@ import type { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { ServerStats } from "../pipeline/stats.ts";
+import type { MemberReport, Notification } from "../protocol/election-messages.ts";
+import { PeerState } from "../protocol/election-messages.ts";
 import type { Word } from "../protocol/words.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -46,8 +48,10 @@ import type { ClientPort } from "./clients/port.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
-import { Membership } from "./membership.ts";
+import { JoinedMembers } from "./joined-members.ts";
+import { configIn, Membership } from "./membership.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
+import { Rejoin } from "./rejoin.ts";
 import { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
 import { ServerParts } from "./server-parts.ts";
@@ -83,6 +87,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly #membership: Membership;
   /** The owner of each open connection to another server. All others belong to the client port. */
   readonly #owners = new Map<ConnId, "election" | "role">();
+  readonly #joined: JoinedMembers;
+  #rejoin: Rejoin | undefined;
   #database: Database | undefined;
   #phase: Phase = "recovering";
   #stopping = false;
@@ -127,6 +133,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.restore = new Restore(config);
     this.epochs = new Epochs(this.disk, config.description, this.#mutants);
     this.#membership = new Membership(config, this.disk, this.#mutants);
+    this.#joined = new JoinedMembers(this.view, this.disk);
     this.#election = new Election(this, this.#prng.fork("election"), this.#mutants);
   }
 
@@ -229,6 +236,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     });
     if (!this.#hasServed) roleState.snapshots.take(cx, this.committedLog.max);
     this.#hasServed = true;
+    this.#joined.onServing(cx, role.describe().leader ?? this.myId);
     this.restore.onServing(cx, role.epoch, state.tree);
   }
 
@@ -244,8 +252,31 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#endRole(cx, `server ${designated} leads next, for a restore`, { kind: "handover", designated });
   }
 
-  lacksExtensions(_id: number): boolean {
-    return false;
+  lacksExtensions(id: number): boolean {
+    return this.#joined.lacksReport(id);
+  }
+
+  onJoined(cx: Context, id: number): void {
+    this.#joined.add(cx, [id]);
+  }
+
+  report(): MemberReport {
+    return { acceptedEpoch: this.epochs.accepted, currentEpoch: this.epochs.current, joined: this.#joined.ids };
+  }
+
+  screen(cx: Context, from: number, n: Notification): Screened {
+    const rejoin = this.#rejoin!;
+    this.#joined.onHeard(cx, from, n.report);
+    if (this.#mutants.has("wiped-member-votes")) return "counts";
+    if (rejoin.onHeard(cx, from, n)) {
+      this.#endReadOnly(cx);
+      if (this.#phase === "looking") this.#lookForLeader(cx);
+      else this.#role?.abort(cx, "this server has lost its data");
+    }
+    const mayFollow = rejoin.mayFollow;
+    if (this.#phase === "looking") rejoin.advance(cx);
+    if (n.state !== PeerState.looking) return mayFollow ? "counts" : "ignored";
+    return n.report?.currentEpoch === 0 && this.#joined.has(from) ? "abstains" : "counts";
   }
 
   proposeConfig(cx: Context, config: QuorumConfig): void {
@@ -376,7 +407,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   *#recover(io: DiskIo): DiskJob<Recovered> {
     yield* resolveLeftoverRestore(io, this.config, this.view.isAlone);
-    return yield* this.epochs.load(io, this.repair.recover(io, this.view));
+    const recovered = yield* this.epochs.load(io, this.repair.recover(io, this.view));
+    // The configuration in the tree is the one that this directory last ran with.
+    const { voters } = configIn(recovered.tree) ?? this.view.current;
+    yield* this.#joined.load(io, this.epochs.current > 0 ? voters : []);
+    return recovered;
   }
 
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void {
@@ -479,6 +514,10 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   /** The end of every event. */
   #end(cx: Context): void {
     this.#role?.flush(cx);
+    if (this.#joined.hasNews && this.#serves) {
+      this.#joined.hasNews = false;
+      this.#election.announceReport(cx);
+    }
     this.replies.flush(cx);
   }
 
@@ -500,6 +539,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
         sessions: result.sessions.size,
         milliseconds,
       });
+    this.#rejoin = new Rejoin(this, cx.now, result.lastZxid <= 0, (then) => this.#lookForLeader(then));
     this.#election.start(cx);
     this.#lookForLeader(cx);
   }

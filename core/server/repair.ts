@@ -30,6 +30,9 @@ export const REPAIR_FINISHED = "repaired from the leader: this server votes agai
 export const REPAIR_WAITING =
   "still waiting for a repair, which needs a leader elected by a quorum of undamaged servers";
 
+export const REPAIR_OF_EMPTY =
+  "this server has no history, but may have had one: it does not vote until a leader has repaired it";
+
 const REMINDER_INTERVAL: Millis = 30_000;
 
 export class Repair implements RoleRepair {
@@ -56,7 +59,7 @@ export class Repair implements RoleRepair {
 
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
   *recover(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
-    const { config, stats } = this.#parts;
+    const { config } = this.#parts;
     const result = yield* attempt(this.#recoverConfirmed(io, view));
     if (!(result instanceof StorageError)) return result;
     const isWanted =
@@ -64,10 +67,7 @@ export class Repair implements RoleRepair {
     if (!isWanted || view.isAlone) throw result;
     // A killed process may have left a new epoch file whose name is not durable. A recovery that succeeds syncs it.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-    this.#damage = result.message;
-    this.#since = io.cx.now;
-    this.remindAt = io.cx.now + REMINDER_INTERVAL;
-    stats.count("repairs_started");
+    this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
     tree.lastProcessedZxid = ZXID_NONE;
@@ -80,6 +80,22 @@ export class Repair implements RoleRepair {
     throw new UnfinishedRepair(
       "an earlier release restored a snapshot here, and no quorum is known to have adopted it",
     );
+  }
+
+  /** The server `witness` lists this one as joined, or else keeps no such list and has a history. */
+  beginEmpty(cx: Context, witness: number, isListed: boolean): void {
+    const damage = isListed
+      ? `server ${witness} knows this server as a member, so its data is lost`
+      : `server ${witness} has a history, and does not record which members have joined`;
+    this.#begin(cx, damage);
+    cx.facts.log(isListed ? "error" : "warn", REPAIR_OF_EMPTY, { damage });
+  }
+
+  #begin(cx: Context, damage: string): void {
+    this.#damage = damage;
+    this.#since = cx.now;
+    this.remindAt = cx.now + REMINDER_INTERVAL;
+    this.#parts.stats.count("repairs_started");
   }
 
   finish(cx: Context, then: (cx: Context) => void): void {

@@ -5,7 +5,7 @@
  */
 import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { StorageError } from "./disk-runner.ts";
+import { explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { listHistory } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -19,6 +19,11 @@ export class UnfinishedRepair extends DamageError {
   constructor(message: string = "a repair from the leader is not finished") {
     super(message);
   }
+}
+
+/** Every start asks for a repair from here on. An empty history is not worth setting aside. */
+export function noteRepair(io: DiskIo, isEmpty: boolean): DiskJob {
+  return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, isEmpty ? REPAIR_RECEIVING : REPAIR_REQUESTED));
 }
 
 /** Leaves no snapshot and no log. The epochs stay. */

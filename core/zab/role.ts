@@ -91,6 +91,8 @@ export interface RoleHost {
   handOver(cx: Context, designated: number): void;
   /** Whether the server `id` ran Apache or an earlier release when an election last heard from it. */
   lacksExtensions(id: number): boolean;
+  /** The follower `id` has adopted this leader's history. */
+  onJoined(cx: Context, id: number): void;
 }
 
 export interface Role {
@@ -104,6 +106,9 @@ export interface Role {
    * log (ZOOKEEPER-2845 and 4712). Requests of clients here that were only forwarded are dropped.
    */
   stop(cx: Context): readonly Proposal[];
+
+  /** Has the role end as soon as its disk work allows. */
+  abort(cx: Context, reason: string): void;
 
   /** A connection to the quorum port (leading only; others are closed by the server). */
   onAccepted(cx: Context, conn: ConnId, from: Address): void;

@@ -78,7 +78,11 @@ export function ensembleCheckers(
       agreement.restored(host, Number(fields!["zxid"]), Number(fields!["last"]));
       recovery.fact(host, "logged", Number(fields!["zxid"]), 0);
     },
-    struck: (fault) => truth.struck(fault),
+    struck(fault) {
+      truth.struck(fault);
+      repairs.hasTwin ||= fault.kind === "twin";
+      if (fault.kind === "loseDisk" && electorate().voters.includes(fault.host)) repairs.wiped(fault.host);
+    },
     did(host, request, outcome) {
       if (!servers.has(host)) return;
       if (request.verb === "append" && request.name.endsWith("/currentEpoch.tmp")) acknowledgements.adopting(host);

@@ -1,8 +1,8 @@
 /**
  * A server that is being repaired neither leads, serves, nor reports a history to a leader (R1), and no server asks for a
- * repair whose disk was never damaged (R2). Whether it has everything again afterwards is for D1 and D2 to say.
+ * repair whose disk was never damaged (R2). A voter that returns empty is such a server too (R4). Whether it has everything again afterwards is for D1 and D2 to say.
  */
-import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
+import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import type { FactName } from "../facts.ts";
 import { ROLE_CODES } from "../facts.ts";
 import type { Audible } from "../network/packet-log.ts";
@@ -12,16 +12,20 @@ import { showZxid } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 export class Repairs implements Checker {
-  readonly name = "R1 R2";
-  readonly hears: readonly FactName[] = ["role", "recovered"];
+  readonly name = "R1 R2 R4";
+  readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
   premises = 0;
   /** Running servers that wait for a repair. */
   readonly waiting: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
   network: Audible | undefined;
+  /** A server has run with another's id. */
+  hasTwin = false;
   readonly #blame: Blame;
   readonly #truth: DiskTruth;
   readonly #lostPower = new Set<string>();
+  /** Voters that have adopted no epoch since they lost their disks. */
+  readonly #wiped = new Set<string>();
   #packets: Conversation | undefined;
 
   constructor(blame: Blame, truth: DiskTruth) {
@@ -34,8 +38,10 @@ export class Repairs implements Checker {
       this.#truth.forgetLost(host);
       this.#stopWaiting(host);
     }
-    if (message !== REPAIR_STARTED) return;
+    if (message !== REPAIR_STARTED && message !== REPAIR_OF_EMPTY) return;
     this.premises++;
+    // Under a wrong myid, an empty disk and a member that has joined get the same id.
+    if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#truth.noteDamage(host);
     if (!this.#truth.mayBeDamaged(host) && !this.#lostPower.has(host)) {
       this.#blame("R2", `${host} reports damage, but no fault has touched its disk`);
     }
@@ -48,8 +54,21 @@ export class Repairs implements Checker {
     }).listen(this.network);
   }
 
-  fact(host: string, name: FactName, role: number | bigint, epoch: number): void {
-    if (name === "recovered") return this.#truth.forgetLost(host);
+  wiped(voter: string): void {
+    this.#wiped.add(voter);
+  }
+
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    if (name === "role") return this.#onRole(host, a, b);
+    if (!this.#wiped.has(host)) return name === "recovered" ? this.#truth.forgetLost(host) : undefined;
+    if (name === "recovered" || a === 0) return;
+    if (name === "adopted") this.#wiped.delete(host);
+    if (this.waiting.has(host)) return;
+    this.#truth.forgetLost(host);
+    this.#blame("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
+  }
+
+  #onRole(host: string, role: number | bigint, epoch: number): void {
     if (this.waiting.has(host) && (role === ROLE_CODES.leading || role === ROLE_CODES.readonly || epoch > 0)) {
       this.#blame("R1", `${host} leads or serves clients before it is repaired`);
     }

@@ -44,9 +44,18 @@ export function drawFaults(
 function affordable(faults: readonly ScheduledFault[], voters: readonly string[]): ScheduledFault[] {
   const kept: ScheduledFault[] = [];
   for (const fault of faults) {
-    if (!hasGivenUp(budgetOf([...kept, fault], voters), "durability")) kept.push(fault);
+    const next = [...kept, fault];
+    if (onlyWipesMinority(next, voters) || !hasGivenUp(budgetOf(next, voters), "durability")) kept.push(fault);
   }
   return kept;
+}
+
+/** The other members notice such a loss, so it costs no durability. */
+function onlyWipesMinority(faults: readonly ScheduledFault[], voters: readonly string[]): boolean {
+  const wiped = new Set(faults.flatMap(({ fault }) => (fault.kind === "loseDisk" ? [fault.host] : [])));
+  const rest = faults.filter(({ fault }) => fault.kind !== "loseDisk");
+  const { givesUp } = budgetOf(rest, voters);
+  return wiped.size > 0 && 2 * wiped.size < voters.length && givesUp.every(({ what }) => what === "uptime");
 }
 
 /** Most at a moment near others, some at a point of the protocol, of the host that it strikes or of another. */

@@ -10,11 +10,13 @@ import type { FactListener, FactName } from "../facts.ts";
 import type { Scenario } from "../scenario.ts";
 import { serversOf } from "../scenario.ts";
 import type { Budget, GivenUp } from "./budget.ts";
-import { hasGivenUp, isOwed } from "./budget.ts";
+import { hasGivenUp, isForgetful, isOwed } from "./budget.ts";
 import type { Misdirect } from "./misdirect.ts";
 import type { Rot } from "./rot.ts";
 import type { Fault } from "./table.ts";
 import { TOO_FEW_COPIES } from "../checkers/commits.ts";
+import { majorityOf } from "../checkers/checker.ts";
+import { Wipes } from "./wipes.ts";
 import { DataLoss } from "./data-loss.ts";
 
 /** Invariants about one server's own disk. Their violations begin with that server's name. */
@@ -28,7 +30,15 @@ function showsLostHistory(invariant: string, violation: string): boolean {
 }
 
 export class Waivers implements Budget, FactListener {
-  readonly hears: readonly FactName[] = ["elected", "promised", "established", "recovered", "synced", "role"];
+  readonly hears: readonly FactName[] = [
+    "elected",
+    "promised",
+    "established",
+    "recovered",
+    "synced",
+    "role",
+    "adopted",
+  ];
   readonly #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Budget | undefined;
@@ -38,6 +48,7 @@ export class Waivers implements Budget, FactListener {
   readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
   readonly #exposed = new Set<Fault>();
   readonly #loss = new DataLoss();
+  readonly #wipes: Wipes;
   #isHistoryLost = false;
 
   /** `fixed`: a caller's budget, which applies from the start instead. */
@@ -45,11 +56,13 @@ export class Waivers implements Budget, FactListener {
     this.#scenario = scenario;
     this.#diskOf = diskOf;
     this.#fixed = fixed;
+    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario.weights), diskOf);
   }
 
   get givesUp(): readonly GivenUp[] {
     if (this.#fixed !== undefined) return this.#fixed.givesUp;
     const { givesUp } = budgetFor(this.#scenario, ({ fault }) => this.#tookEffect(fault));
+    if (this.#onlyDetectableWipes) return givesUp.filter(({ what }) => what !== "durability");
     // A server with an undetected gap misleads its own clients. A single voter has no other history to differ from.
     const { voters, config } = this.#scenario;
     const isAlone = voters === 1 || config.reconfigEnabled === true;
@@ -57,24 +70,37 @@ export class Waivers implements Budget, FactListener {
     return givesUp.filter(({ what }) => what !== "durability");
   }
 
+  /** Nothing has been lost but whole disks of voters that the others know. */
+  get #onlyDetectableWipes(): boolean {
+    const { voters, config, faults } = this.#scenario;
+    if (voters === 1 || config.reconfigEnabled === true || this.#wipes.isUndetectable) return false;
+    const others = faults.filter((one) => one.fault.kind !== "loseDisk" && this.#tookEffect(one.fault));
+    return !others.some((one) => isForgetful(one, faults));
+  }
+
   /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
   excuses(invariant: string, violation: string): boolean {
     if (this.#fixed !== undefined) return !isOwed(this.#fixed, invariant);
     const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
+    if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
     this.#isHistoryLost ||=
       showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));
     const isConcerned = (host: string): boolean =>
-      PER_SERVER.has(invariant) ? violation.startsWith(`${host} `) : voters.includes(host);
+      PER_SERVER.has(invariant)
+        ? violation.startsWith(`${host} `)
+        : voters.includes(host) && (invariant === "Q2" || !this.#onlyDetectableWipes);
     const givesUp = this.givesUp.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
     return !isOwed({ givesUp }, invariant);
   }
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     this.#loss.fact(host, name, Number(a), b);
+    if (name === "adopted" && a > 0) this.#wipes.adopted(host);
   }
 
   struck(fault: Fault): void {
     this.#struck.add(fault);
+    if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
     if (fault.kind === "misdirect") this.#armed.add(fault);
     if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
   }
@@ -92,6 +118,7 @@ export class Waivers implements Budget, FactListener {
 
   ended(host: string): void {
     if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
+    this.#wipes.check();
     const { wasReplaced, lostSyncedData } = this.#diskOf(host);
     if (wasReplaced || lostSyncedData) this.#loss.lost(host);
   }

@@ -142,6 +142,10 @@ export class Leader implements Role, LearnerEvents {
     return this.#broadcast?.stop() ?? NO_PROPOSALS;
   }
 
+  abort(_cx: Context, reason: string): void {
+    this.#end(reason);
+  }
+
   // Events
 
   onAccepted(cx: Context, conn: ConnId, from: Address): void {
@@ -303,6 +307,7 @@ export class Leader implements Role, LearnerEvents {
   }
 
   onAdopted(cx: Context, link: LearnerLink): void {
+    if (this.#host.view.isVoter(link.id)) this.#host.onJoined(cx, link.id);
     if (this.#phase === "established") return this.#learners.upToDate(cx, link);
     this.#newLeaderAcks!.add(link.id);
     this.#considerEstablished(cx);

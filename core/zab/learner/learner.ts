@@ -132,6 +132,10 @@ export class Learner implements Role {
     return this.#log.stop();
   }
 
+  abort(cx: Context, reason: string): void {
+    this.#leave(cx, reason);
+  }
+
   onAccepted(cx: Context, conn: ConnId, _from: Address): void {
     cx.close(conn);
   }

@@ -31,7 +31,9 @@ export function sendVote(bed: Testbed, voter: ProbeConnection, vote: Ballot): vo
 }
 
 export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, vote: Ballot): void {
-  expectBytes(what, restOf(voter.frame(what)), jute(ballot(vote), 2, configText(bed)));
+  const expected = jute(ballot(vote), 2, configText(bed), VIVARIUM_MARK);
+  // The member's report follows the mark.
+  expectBytes(what, restOf(voter.frame(what)).subarray(0, expected.length), expected);
 }
 
 export function greet(bed: Testbed, id: number): ProbeConnection {

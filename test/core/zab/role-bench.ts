@@ -155,6 +155,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   handOver(cx: Context, designated: number): void {
     this.leave(cx, `${designated} leads next`);
   }
+  onJoined(): void {}
   lacksExtensions(): boolean {
     return false;
   }

@@ -1,0 +1,105 @@
+/**
+ * Which voters have ever adopted a leader's history. An empty directory cannot tell a first start from a wiped volume,
+ * but the other members can: each keeps this set in `version-2/joinedMembers`, and sends it with every election message.
+ */
+import type { Context, FileName } from "../actor.ts";
+import type { MemberReport } from "../protocol/election-messages.ts";
+import type { QuorumView } from "../quorum/view.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
+import { attempt, StorageError } from "../storage/disk-runner.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
+import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-file.ts";
+
+export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
+
+export class JoinedMembers {
+  /** The set has grown since the other voters were last sent it. */
+  hasNews = false;
+  readonly #view: QuorumView;
+  readonly #disk: DiskRunner;
+  readonly #ids = new Set<number>();
+  /** Members whose last election message had no report: Apache's servers, and earlier releases. */
+  readonly #withoutReport = new Set<number>();
+  #stored = "";
+  #isWriting = false;
+
+  constructor(view: QuorumView, disk: DiskRunner) {
+    this.#view = view;
+    this.#disk = disk;
+  }
+
+  /** Ascending. A server that has left the configuration starts anew if it is added again. */
+  get ids(): number[] {
+    return [...this.#ids].filter((id) => this.#view.has(id)).sort((a, b) => a - b);
+  }
+
+  has(id: number): boolean {
+    return this.#ids.has(id) && this.#view.has(id);
+  }
+
+  lacksReport(id: number): boolean {
+    return this.#withoutReport.has(id);
+  }
+
+  /** `presumed` stands in for a file that is missing, as in Apache's directories, or unusable. */
+  *load(io: DiskIo, presumed: readonly number[]): DiskJob {
+    const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
+    const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
+    for (const id of isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed) this.#add(id);
+    this.#stored = this.#text;
+    if (text !== this.#stored) this.#warnOf(io.cx, yield* attempt(writeSmallFile(io, JOINED_MEMBERS, this.#stored)));
+  }
+
+  onHeard(cx: Context, from: number, report: MemberReport | undefined): void {
+    if (!this.#view.has(from)) return;
+    if (report === undefined) return void this.#withoutReport.add(from);
+    this.#withoutReport.delete(from);
+    this.add(cx, report.joined);
+  }
+
+  /** This server serves under `leader`. Voters that send no report cannot say that they have joined, so they count as such. */
+  onServing(cx: Context, leader: number): void {
+    this.add(
+      cx,
+      [this.#view.myId, leader, ...this.#withoutReport].filter((id) => this.#view.isVoter(id)),
+    );
+  }
+
+  add(cx: Context, ids: readonly number[]): void {
+    const { size } = this.#ids;
+    for (const id of ids) this.#add(id);
+    if (this.#ids.size === size) return;
+    this.hasNews = true;
+    this.#store(cx);
+  }
+
+  #add(id: number): void {
+    if (this.#view.has(id)) this.#ids.add(id);
+  }
+
+  get #text(): string {
+    return `${this.ids.join(" ")}\n`;
+  }
+
+  #store(cx: Context): void {
+    const text = this.#text;
+    if (this.#isWriting || text === this.#stored) return;
+    this.#isWriting = true;
+    this.#disk.run(
+      cx,
+      (io) => writeSmallFile(io, JOINED_MEMBERS, text),
+      (then, error) => {
+        this.#isWriting = false;
+        if (error instanceof StorageError) return this.#warnOf(then, error);
+        this.#stored = text;
+        this.#store(then);
+      },
+    );
+  }
+
+  /** Not fatal: the set stays in memory, and after a restart the other members send it again. */
+  #warnOf(cx: Context, error: StorageError | void): void {
+    if (error instanceof StorageError)
+      cx.facts.log("warn", "the list of joined members could not be written", { failure: error.message });
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * A member that has lost its epoch files has also lost its promises. If it followed a leader that it had promised to
+ * refuse, that leader could commit writes which the later epoch then cuts off. So before it follows any leader, it
+ * accepts the highest epoch that the other voters have accepted. docs/internals/repair.md has the argument.
+ */
+import type { Millis } from "../actor.ts";
+import type { Notification } from "../protocol/election-messages.ts";
+import type { QuorumView } from "../quorum/view.ts";
+
+export class LostPromises {
+  /** The highest epoch that a voter has reported. */
+  epoch = 0;
+  readonly #view: QuorumView;
+  readonly #settledAt: Millis;
+  readonly #heard = new Set<number>();
+  /** Voters that have their own promises, and reported them after {@link #settledAt}. */
+  readonly #witnesses = new Set<number>();
+
+  /** `settledAt`: by then every leader that got a promise from this member has its quorum or has given up. */
+  constructor(view: QuorumView, settledAt: Millis) {
+    this.#view = view;
+    this.#settledAt = settledAt;
+  }
+
+  onHeard(now: Millis, from: number, { report, peerEpoch }: Notification): void {
+    if (!this.#view.isVoter(from)) return;
+    this.epoch = Math.max(this.epoch, report?.acceptedEpoch ?? peerEpoch);
+    this.#heard.add(from);
+    if (now >= this.#settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
+  }
+
+  /** {@link epoch} covers every promise that matters: all voters were heard, or every quorum includes a witness. */
+  get areCovered(): boolean {
+    const view = this.#view;
+    if (view.voters().every((id) => id === view.myId || this.#heard.has(id))) return true;
+    return view
+      .configs()
+      .every((config) => !config.containsQuorum(config.voters.filter((id) => !this.#witnesses.has(id))));
+  }
+}
