@@ -263,12 +263,14 @@ export class Client implements Actor {
     }
     if (cx.now >= this.#giveUpAt || cx.now >= this.#closeBy) {
       if (this.#closing !== undefined) return this.#endClosed(cx);
-      const why = this.#lastFailure ?? ("server" in role ? `${role.server} does not answer` : "no server responds");
+      const silent = "server" in role ? `${role.server} does not answer` : "no server responds";
+      const why = this.#login?.pending ? LOGIN_TIMED_OUT : (this.#lastFailure ?? silent);
       return this.#end(cx, "closed", Code.CONNECTIONLOSS, `no server could be reached in time; ${why}`);
     }
-    if (cx.now < role.until) return;
-    if (role.kind === "waiting") this.#dial(cx);
-    else this.#lose(cx, `${role.server} did not answer in time`);
+    if (cx.now < role.until) {
+      if (role.kind === "handshaking" && cx.now >= this.#pollAt()) this.#continueLogin(cx, role);
+    } else if (role.kind === "waiting") this.#dial(cx);
+    else this.#lose(cx, this.#login?.pending ? LOGIN_TIMED_OUT : `${role.server} did not answer in time`);
   }
 
   onStopRequested(cx: Context): void {
@@ -288,7 +290,7 @@ export class Client implements Actor {
       case "waiting":
       case "connecting":
       case "handshaking":
-        return Math.min(role.until, this.#giveUpAt, this.#closeBy, this.#expireAt());
+        return Math.min(role.until, this.#giveUpAt, this.#closeBy, this.#expireAt(), this.#pollAt());
       default:
         return Infinity;
     }
@@ -308,6 +310,10 @@ export class Client implements Actor {
 
   #expireAt(): Millis {
     return this.#config.expireLocally && this.#everConnected && !this.#provisional ? this.#times.expireAt : Infinity;
+  }
+
+  #pollAt(): Millis {
+    return this.#login?.pollAt ?? Infinity;
   }
 
   #dial(cx: Context): void {
@@ -359,7 +365,9 @@ export class Client implements Actor {
 
   #continueLogin(cx: Context, role: Connection, reply?: Reader): void {
     const login = this.#login!;
-    const step = login.step(reply);
+    if (reply !== undefined && login.pending) return this.#lose(cx, "replies are out of order");
+    const step = reply === undefined ? login.step(cx.now) : login.onReply(cx.now, reply);
+    if (step === undefined) return;
     if (!("ok" in step)) return this.#transmit(cx, role.conn, this.#packets.sasl(step));
     if (!step.ok) return this.#end(cx, "authFailed", Code.AUTHFAILED, `SASL login failed: ${step.reason}`);
     this.#login = undefined;
@@ -579,6 +587,7 @@ function newer(a: Zxid, b: Zxid): Zxid {
 
 const IGNORED: Completion<unknown> = { resolve() {}, reject() {} };
 
+const LOGIN_TIMED_OUT = "the Kerberos login timed out; check that the KDC answers";
 const END_DETAILS: Readonly<Partial<Record<ClientState, string>>> = { closed: "the client is closed" };
 const LOSS_CAUSES: Readonly<Record<string, string>> = {
   refused: "the server refused the connection",

@@ -1,30 +1,25 @@
 /** The SASL login that precedes all requests on each connection. Java: ZooKeeperSaslClient. */
+import type { Millis } from "../actor.ts";
 import type { Reader } from "../jute/reader.ts";
 import { Code } from "../protocol/codes.ts";
-import { ABANDONED, EMPTY_TOKEN } from "../protocol/sasl.ts";
+import { EMPTY_TOKEN, SaslDriver } from "../protocol/sasl.ts";
 import type { SaslExchange, SaslResult } from "../protocol/sasl.ts";
 
-export class Login {
+export class Login extends SaslDriver {
   /** From the connect response, which takes effect after the login. */
   readonly readOnly: boolean;
-  readonly #exchange: SaslExchange;
 
   constructor(exchange: SaslExchange, readOnly: boolean) {
+    super(exchange);
     this.readOnly = readOnly;
-    this.#exchange = exchange;
   }
 
-  /** The next token to send, or the result. The first step has no `reply`. */
-  step(reply?: Reader): Uint8Array | SaslResult {
-    if (reply === undefined) return this.#exchange.next().value;
+  /** {@link step} with the token in the server's reply. */
+  onReply(now: Millis, reply: Reader): Uint8Array | SaslResult | undefined {
     reply.int();
     reply.zxid();
     const [err, token] = [reply.int(), reply.buffer()];
     if (err !== Code.OK || reply.failed) return { ok: false, reason: "the server rejected the credentials" };
-    return this.#exchange.next(token ?? EMPTY_TOKEN).value;
-  }
-
-  dispose(): void {
-    this.#exchange.return(ABANDONED);
+    return this.step(now, token ?? EMPTY_TOKEN);
   }
 }

@@ -1,4 +1,5 @@
 /** One side of a SASL authentication, independent of the mechanism and of the packets that carry its tokens. */
+import type { Millis } from "../actor.ts";
 
 /** Yields the tokens to send and is resumed with the peer's. `return(ABANDONED)` releases its resources. */
 export type SaslExchange = Generator<Uint8Array, SaslResult, Uint8Array>;
@@ -25,3 +26,41 @@ export const ABANDONED: SaslResult = { ok: false, reason: "the connection was cl
 export const EMPTY_TOKEN: Uint8Array = new Uint8Array(0);
 /** The largest Kerberos ticket that Active Directory issues. */
 export const SASL_TOKEN_MAX = 65_536;
+/** Yielded in place of a token while a step runs outside the actor. Compared by identity, and never sent. */
+export const STEP_PENDING: Uint8Array = new Uint8Array(0);
+
+const POLL_INTERVAL_MAX: Millis = 50;
+
+/** Runs an exchange for an actor, and polls a pending step from the actor's deadline. */
+export class SaslDriver {
+  /** When to call {@link step} again without a token. Infinity unless a step is pending. */
+  pollAt: Millis = Infinity;
+  readonly #exchange: SaslExchange;
+  #stepStartedAt: Millis = 0;
+
+  constructor(exchange: SaslExchange) {
+    this.#exchange = exchange;
+  }
+
+  get pending(): boolean {
+    return this.pollAt !== Infinity;
+  }
+
+  /** The next token to send, or the result. Undefined while the step is pending. */
+  step(now: Millis, token: Uint8Array = EMPTY_TOKEN): Uint8Array | SaslResult | undefined {
+    if (!this.pending) this.#stepStartedAt = now;
+    const { value } = this.#exchange.next(token);
+    if (value !== STEP_PENDING) {
+      this.pollAt = Infinity;
+      return value;
+    }
+    // Polling adds about a quarter to the time of a step.
+    this.pollAt = now + Math.min(1 + Math.floor((now - this.#stepStartedAt) / 4), POLL_INTERVAL_MAX);
+    return undefined;
+  }
+
+  dispose(): void {
+    this.pollAt = Infinity;
+    this.#exchange.return(ABANDONED);
+  }
+}

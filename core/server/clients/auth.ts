@@ -2,7 +2,7 @@
  * Authenticates client connections. ACLs are checked in core/auth. Java: ZooKeeperServer.processPacket,
  * AuthenticationHelper.
  */
-import type { Context } from "../../actor.ts";
+import type { Context, Millis } from "../../actor.ts";
 import { mergeIds, SUPER_SCHEME } from "../../auth/providers.ts";
 import type { AuthProviders } from "../../auth/providers.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
@@ -14,7 +14,9 @@ import type { ServerStats } from "../../pipeline/stats.ts";
 import { Code } from "../../protocol/codes.ts";
 import type { Id } from "../../protocol/data.ts";
 import { readAuthPacket } from "../../protocol/headers.ts";
-import { SASL_TOKEN_MAX } from "../../protocol/sasl.ts";
+import { SASL_TOKEN_MAX, SaslDriver } from "../../protocol/sasl.ts";
+import type { SaslResult } from "../../protocol/sasl.ts";
+import { Hold } from "./connection.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
 
 export class ClientAuth {
@@ -23,6 +25,8 @@ export class ClientAuth {
   readonly #stats: ServerStats;
   readonly #replies: Replies;
   readonly #connections: ConnectionControl;
+  /** Connections with a pending SASL step, and the xid to answer. Their input is held meanwhile. */
+  readonly #pending = new Map<ClientLink, number>();
 
   constructor(
     config: AuthConfig,
@@ -70,19 +74,54 @@ export class ClientAuth {
 
   /** One step of a SASL exchange. Java: ZooKeeperServer.processSasl. */
   onSasl(cx: Context, link: ClientLink, xid: number, reader: Reader): void {
+    // Only after the client has closed its socket, when held input is parsed too.
+    if (this.#pending.has(link)) return;
     const token = reader.buffer();
     if (reader.failed || token === null) return this.#connections.close(cx, link);
-    const { sasl, saslSuperUsers = [] } = this.#config;
+    const { sasl } = this.#config;
     // Without a JAAS section Apache answers with no token.
     if (sasl === undefined) return this.#answer(cx, link, xid, Code.OK, null);
     if (token.length > SASL_TOKEN_MAX) return this.#saslFailed(cx, link, xid, "the token is too long");
     if (link.sasl === null) return this.#saslFailed(cx, link, xid, "the exchange is over");
-    const step = (link.sasl ??= sasl(token)).next(token);
-    if (!step.done) return this.#answer(cx, link, xid, Code.OK, step.value);
+    const step = (link.sasl ??= new SaslDriver(sasl(token))).step(cx.now, token);
+    if (step !== undefined) return this.#answerSasl(cx, link, xid, step);
+    this.#pending.set(link, xid);
+    link.holds |= Hold.login;
+  }
+
+  deadline(): Millis {
+    let at = Infinity;
+    for (const link of this.#pending.keys()) at = Math.min(at, link.sasl!.pollAt);
+    return at;
+  }
+
+  onDeadline(cx: Context): void {
+    for (const [link, xid] of this.#pending) {
+      if (link.phase === "closing") this.forget(link);
+      else if (link.sasl!.pollAt <= cx.now) this.#poll(cx, link, xid);
+    }
+  }
+
+  /** The connection is closing or has closed. */
+  forget(link: ClientLink): void {
+    this.#pending.delete(link);
+    link.sasl?.dispose();
+  }
+
+  #poll(cx: Context, link: ClientLink, xid: number): void {
+    const step = link.sasl!.step(cx.now);
+    if (step === undefined) return;
+    this.#pending.delete(link);
+    this.#answerSasl(cx, link, xid, step);
+    this.#connections.release(cx, link, Hold.login);
+  }
+
+  #answerSasl(cx: Context, link: ClientLink, xid: number, step: Uint8Array | SaslResult): void {
+    if (!("ok" in step)) return this.#answer(cx, link, xid, Code.OK, step);
     link.sasl = null;
-    if (!step.value.ok) return this.#saslFailed(cx, link, xid, step.value.reason);
-    const { user, token: last = null } = step.value;
-    const asSuper = saslSuperUsers.includes(user) ? [{ scheme: SUPER_SCHEME, id: "" }] : [];
+    if (!step.ok) return this.#saslFailed(cx, link, xid, step.reason);
+    const { user, token: last = null } = step;
+    const asSuper = this.#config.saslSuperUsers?.includes(user) ? [{ scheme: SUPER_SCHEME, id: "" }] : [];
     link.ids = mergeIds(link.ids, [{ scheme: "sasl", id: user }, ...asSuper]);
     this.#answer(cx, link, xid, Code.OK, last);
   }

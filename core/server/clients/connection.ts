@@ -9,7 +9,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { FrameBuffer } from "../../jute/frames.ts";
 import type { Origin, Request } from "../../pipeline/request.ts";
 import type { Id } from "../../protocol/data.ts";
-import type { SaslExchange } from "../../protocol/sasl.ts";
+import type { SaslDriver } from "../../protocol/sasl.ts";
 import type { Session } from "../../session/tracker.ts";
 
 const ZXID_NONE = -1 as Zxid;
@@ -24,6 +24,8 @@ export const Hold = {
   drain: 4,
   /** The answer to its four-letter word is being looked up. */
   word: 8,
+  /** A step of its SASL login is pending. */
+  login: 16,
 } as const;
 
 export type LinkPhase =
@@ -62,7 +64,7 @@ export class ClientLink implements Origin {
   /** It came in on secureClientPort. */
   secure = false;
   /** The SASL exchange in progress; null once it has ended. A connection gets one. */
-  sasl: SaslExchange | null | undefined = undefined;
+  sasl: SaslDriver | null | undefined = undefined;
   closed = false;
   holds = 0;
   /** The host was asked not to deliver. */

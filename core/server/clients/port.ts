@@ -18,7 +18,6 @@ import type { Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import type { Id } from "../../protocol/data.ts";
-import { ABANDONED } from "../../protocol/sasl.ts";
 import { wordOf } from "../../protocol/words.ts";
 import type { Word } from "../../protocol/words.ts";
 import { ClientAuth } from "./auth.ts";
@@ -70,6 +69,7 @@ export class ClientPort implements ConnectionControl {
   readonly #server: PortServer;
   readonly #replies: Replies;
   readonly #auth: AuthProviders;
+  readonly #clientAuth: ClientAuth;
   readonly #sessions: ClientSessions;
   readonly #requests: ClientRequests;
   readonly #notifications: ClientNotifications;
@@ -98,8 +98,8 @@ export class ClientPort implements ConnectionControl {
     this.#stats = stats;
     this.#replies = replies;
     this.#sessions = new ClientSessions(config, server, stats, replies, prng, this);
-    const clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
-    this.#requests = new ClientRequests(config, clientAuth, server, stats, replies, this.#sessions, this);
+    this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
+    this.#requests = new ClientRequests(config, this.#clientAuth, server, stats, replies, this.#sessions, this);
     this.#notifications = new ClientNotifications(stats, replies, this);
     const lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
     this.#reader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
@@ -206,7 +206,7 @@ export class ClientPort implements ConnectionControl {
       if (link.phase !== "closing" && link.tracked?.closing !== true) this.#stats.count("connection_drop_count");
     }
     link.closed = true;
-    link.sasl?.return(ABANDONED);
+    this.#clientAuth.forget(link);
     link.frames.clear();
     this.#links.delete(conn);
     this.#sessions.forget(link);
@@ -220,7 +220,12 @@ export class ClientPort implements ConnectionControl {
   }
 
   deadline(): Millis {
-    return Math.min(this.#idle.earliest(), this.#sessions.deadline(), this.#requests.deadline());
+    return Math.min(
+      this.#idle.earliest(),
+      this.#sessions.deadline(),
+      this.#requests.deadline(),
+      this.#clientAuth.deadline(),
+    );
   }
 
   onDeadline(cx: Context): void {
@@ -230,6 +235,7 @@ export class ClientPort implements ConnectionControl {
     }
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
+    this.#clientAuth.onDeadline(cx);
   }
 
   /** What was written for `link` goes out, then nothing more happens on it. */

@@ -78,8 +78,6 @@ export class AuthenticatedPeer implements Actor {
     const { handshake, port, held } = pending;
     handshake.input.accept(bytes);
     handshake.input.keep();
-    if (port === undefined)
-      return this.#conclude(cx, conn, pending, handshake.started ? handshake.continueInitiating(cx) : NOT_ATTEMPTED);
     if (port === "election" && held.length === 0) {
       const greeting = readGreeting(handshake.input.unread());
       if (greeting === "partial") return;
@@ -87,12 +85,7 @@ export class AuthenticatedPeer implements Actor {
       held.push(handshake.input.unread().slice(0, greeting.length));
       handshake.input.at += greeting.length;
     }
-    this.#conclude(
-      cx,
-      conn,
-      pending,
-      handshake.accept(cx, (first) => this.#acceptMember(first)),
-    );
+    this.#conclude(cx, conn, pending, this.#advance(cx, pending));
   }
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
@@ -110,14 +103,19 @@ export class AuthenticatedPeer implements Actor {
 
   deadline(): Millis {
     let at = this.#peer.deadline();
-    for (const { until } of this.#pending.values()) at = Math.min(at, until);
+    for (const { until, handshake } of this.#pending.values()) at = Math.min(at, until, handshake.pollAt);
     for (const { paused } of this.#readAhead.values()) if (!paused) return 0;
     return at;
   }
 
   onDeadline(cx: Context): void {
-    for (const [conn, pending] of this.#pending)
-      if (pending.until <= cx.now) this.#conclude(cx, conn, pending, { ok: false, reason: "timed out" });
+    for (const [conn, pending] of this.#pending) {
+      const { pollAt } = pending.handshake;
+      const needsKdc = pending.port === undefined && pollAt !== Infinity;
+      const reason = needsKdc ? "timed out; check that the KDC answers" : "timed out";
+      if (pending.until <= cx.now) this.#conclude(cx, conn, pending, { ok: false, reason });
+      else if (pollAt <= cx.now) this.#conclude(cx, conn, pending, this.#advance(cx, pending));
+    }
     this.#deliver(cx);
     if (this.#peer.deadline() <= cx.now) this.#peer.onDeadline(this.#inner(cx));
   }
@@ -136,6 +134,11 @@ export class AuthenticatedPeer implements Actor {
   }
   onStopRequested(cx: Context): void {
     this.#peer.onStopRequested(this.#inner(cx));
+  }
+
+  #advance(cx: Context, { handshake, port }: Pending): SaslResult | undefined {
+    if (port !== undefined) return handshake.accept(cx, (first) => this.#acceptMember(first));
+    return handshake.started ? handshake.continueInitiating(cx) : NOT_ATTEMPTED;
   }
 
   /** Any user of a Kerberos realm can get a ticket, so the principal must name a member's host (CVE-2023-44981). */
@@ -177,6 +180,7 @@ export class AuthenticatedPeer implements Actor {
   #fail(cx: Context, conn: ConnId, pending: Pending, reason: string): void {
     pending.failed = true;
     pending.until = Infinity;
+    pending.handshake.dispose();
     cx.close(conn);
     if (cx.now < this.#warnedAt + WARNING_INTERVAL) return;
     this.#warnedAt = cx.now;

@@ -7,6 +7,8 @@ import { create } from "../../../core/client/operations.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { CREATOR_ALL_ACL } from "../../../core/protocol/data.ts";
 import { acceptDigest, DigestService, initiateDigest } from "../../../core/protocol/digest-md5.ts";
+import { STEP_PENDING } from "../../../core/protocol/sasl.ts";
+import type { SaslExchange } from "../../../core/protocol/sasl.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../../core/server/quorum-auth/authenticated-peer.ts";
 import { DIGEST_TOOLS } from "../../../net/sasl/digest-tools.ts";
@@ -15,12 +17,22 @@ import { Ensemble } from "../../../sim/ensemble.ts";
 /** The steps of a rolling upgrade, and a server with the wrong password. */
 type Stage = "off" | "accepts" | "sends" | "requires" | "wrong";
 
+/** Each step is pending for some polls first, as with Kerberos. */
+function* delayed(exchange: SaslExchange, prng: Prng): SaslExchange {
+  for (let step = exchange.next(); ; step = exchange.next(yield step.value)) {
+    for (let polls = prng.below(5); polls > 0; polls--) yield STEP_PENDING;
+    if (step.done) return step.value;
+  }
+}
+
+/** Even seeds have pending steps. */
 function digest(uri: string, seed: number, password = "secret") {
   const prng = new Prng(seed);
   const tools = { ...DIGEST_TOOLS, nonce: () => String(prng.next()) };
+  const paced = (exchange: SaslExchange) => (seed % 2 === 0 ? delayed(exchange, prng) : exchange);
   return {
-    accept: (first: Uint8Array) => acceptDigest(first, uri, new Map([["u", password]]), tools),
-    initiate: () => initiateDigest(uri, { username: "u", password }, tools),
+    accept: (first: Uint8Array) => paced(acceptDigest(first, uri, new Map([["u", password]]), tools)),
+    initiate: () => paced(initiateDigest(uri, { username: "u", password }, tools)),
   };
 }
 
