@@ -65,6 +65,7 @@ const ENTRIES = [
   /^cli\/main\.ts$/,
   // A process and a thread of their own.
   /^real\/(servers\/server-main|observe\/tree-reader)\.ts$/,
+  /^net\/sasl\/helper-main\.ts$/,
   /\/index\.ts$/,
   /^net\/(server|connect)\.ts$/,
   /^core\/index\.ts$/,

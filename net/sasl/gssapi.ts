@@ -1,6 +1,6 @@
 /**
  * The system's MIT Kerberos library (RFC 2744), called through the optional package koffi. All cryptography is the
- * library's. The package `kerberos` cannot be used: its server side lacks the wrap and unwrap that SASL needs.
+ * library's, and every call blocks. The package `kerberos` cannot be used: its server side lacks the wrap and unwrap that SASL needs.
  */
 import { createRequire } from "node:module";
 import type * as Koffi from "koffi";
@@ -60,6 +60,19 @@ class Library {
     );
   }
 
+  defaultRealm(): string | undefined {
+    const krb5 = this.#koffi.load("libkrb5.so.3");
+    const [context, realm]: [Handle, Handle] = [[null], [null]];
+    if (krb5.func("int krb5_init_context(_Out_ void **)")(context) !== 0) return undefined;
+    try {
+      if (krb5.func("int krb5_get_default_realm(void *, _Out_ void **)")(context[0], realm) !== 0) return undefined;
+      return this.#koffi.decode(realm[0], "char", -1) as string;
+    } finally {
+      krb5.func("void krb5_free_default_realm(void *, void *)")(context[0], realm[0]);
+      krb5.func("void krb5_free_context(void *)")(context[0]);
+    }
+  }
+
   /** Copies and frees the buffer that `fill` has the library allocate. */
   output(fill: (buffer: GssBuffer) => unknown): Buffer {
     const buffer: GssBuffer = { length: 0, value: null };
@@ -75,6 +88,7 @@ class Library {
 }
 
 let loaded: Library | undefined;
+let knownRealm: string | undefined;
 
 function library(): Library {
   try {
@@ -83,6 +97,11 @@ function library(): Library {
     const reason = (error as Error).message.split("\n")[0];
     throw new Error(`Kerberos needs the npm package koffi and MIT's libgssapi_krb5.so.2 (${reason})`, { cause: error });
   }
+}
+
+/** `default_realm` of the Kerberos configuration, or "" if there is none. */
+export function defaultRealm(): string {
+  return (knownRealm ??= library().defaultRealm()) ?? "";
 }
 
 /** One security context. Every method throws on failure; {@link dispose} must be called in any case. */
@@ -165,13 +184,11 @@ export class GssContext {
     return this.#gss.output((out) => this.#gss.call("unwrap", this.#context[0], bufferOf(token), out, null, null));
   }
 
-  principals(): { readonly client: string; readonly service: string } {
-    const [client, service]: [Handle, Handle] = [[null], [null]];
-    this.#names.push(client, service);
-    this.#gss.call("inquire_context", this.#context[0], client, service, null, null, null, null, null);
-    const display = ([name]: Handle): string =>
-      this.#gss.output((out) => this.#gss.call("display_name", name, out, null)).toString();
-    return { client: display(client), service: display(service) };
+  clientPrincipal(): string {
+    const name: Handle = [null];
+    this.#names.push(name);
+    this.#gss.call("inquire_context", this.#context[0], name, null, null, null, null, null, null);
+    return this.#gss.output((out) => this.#gss.call("display_name", name[0], out, null)).toString();
   }
 
   dispose(): void {

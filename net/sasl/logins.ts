@@ -6,11 +6,11 @@ import type { Property } from "../config/properties.ts";
 import { readTextFile } from "../config/read-file.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 import { DIGEST_TOOLS } from "./digest-tools.ts";
+import { checkKeyTab } from "./gssapi-exchanges.ts";
 import { parseJaas } from "./jaas.ts";
 import type { Jaas } from "./jaas.ts";
 import { kerberosAcceptor, kerberosInitiator } from "./kerberos.ts";
 import type { KerberosLogin } from "./kerberos.ts";
-import { idOf } from "./principals.ts";
 import type { Naming } from "./principals.ts";
 
 export const JAAS_KEY = "java.security.auth.login.config";
@@ -51,7 +51,10 @@ export class Logins {
   acceptor(section: string, uri: string, settings: Naming & { readonly superPassword?: string } = {}): SaslAcceptor {
     const kerberos = this.kerberos(section);
     try {
-      if (kerberos !== undefined) return kerberosAcceptor(kerberos, (client, realm) => idOf(client, realm, settings));
+      if (kerberos !== undefined) {
+        checkKeyTab(kerberos);
+        return kerberosAcceptor(kerberos, settings);
+      }
       // Throws where OpenSSL runs in FIPS mode: better now than at the first login.
       DIGEST_TOOLS.md5(new Uint8Array(0));
     } catch (error) {

@@ -7,7 +7,7 @@ export interface Principal {
 }
 
 /** Returns the short name, or undefined if the rule does not apply. */
-export type NameRule = (principal: Principal, localRealm: string) => string | undefined;
+export type NameRule = (principal: Principal, defaultRealm: string) => string | undefined;
 
 export interface Naming {
   readonly rules?: readonly NameRule[];
@@ -15,7 +15,7 @@ export interface Naming {
   readonly removeRealm?: boolean;
 }
 
-const DEFAULT_RULE: NameRule = ({ name, realm }, localRealm) => (realm === localRealm ? name : undefined);
+const DEFAULT_RULE: NameRule = ({ name, realm }, defaultRealm) => (realm === defaultRealm ? name : undefined);
 
 export function parsePrincipal(text: string): Principal {
   const match = /^([^/@]+)(?:\/([^/@]+))?@([^/@]+)$/.exec(text);
@@ -26,11 +26,11 @@ export function parsePrincipal(text: string): Principal {
 /** A principal that no rule covers keeps its full name, so a user of another realm cannot pass for a local one. */
 export function idOf(
   text: string,
-  localRealm: string,
+  defaultRealm: string,
   { rules = [DEFAULT_RULE], removeHost, removeRealm }: Naming,
 ): string {
   const principal = parsePrincipal(text);
-  const name = rules.map((rule) => rule(principal, localRealm)).find((each) => each !== undefined);
+  const name = rules.map((rule) => rule(principal, defaultRealm)).find((each) => each !== undefined);
   if (name === undefined || /[/@]/.test(name)) return text;
   return `${name}${removeHost || principal.host === undefined ? "" : `/${principal.host}`}${removeRealm ? "" : `@${principal.realm}`}`;
 }

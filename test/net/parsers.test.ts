@@ -28,7 +28,7 @@ test("JAAS values have escapes and properties, and errors name the line but not 
   expect(() => parseJaas("A {\nm required p=my secret; };", "f")).toThrow(/^f:2: expected "="$/);
 });
 
-test("principals are shortened only in the local realm or by a rule", () => {
+test("principals are shortened only in the default realm or by a rule", () => {
   const short = { removeHost: true, removeRealm: true };
   const rules = parseNameRules("RULE:[2:$1@$0](.*@B)s/@.*/-b/ DEFAULT")!;
   expect([
