@@ -45,7 +45,8 @@ export function readClientConfig(
 
 function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ConnectOptions["tls"] {
   let secure = false;
-  const settings: TlsSettings = {};
+  // As zkCli does, the shell checks a server against the default CA list if it has no trust store.
+  const settings: TlsSettings = { trustSystemCAs: true };
   for (const { key, apply } of [
     ...tlsRows(CLIENT_TLS),
     row("client.secure", flag, false, "use TLS", (_, value) => (secure = value)),

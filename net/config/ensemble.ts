@@ -8,6 +8,7 @@ import type { Address } from "../../core/actor.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import type { Member } from "../../core/quorum/config.ts";
+import { missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
 import { parseProperties } from "./properties.ts";
@@ -265,6 +266,8 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
     const key = "ssl.quorum.keyStore.location";
     source.complain(key, `is missing; write e.g. ${key}=/etc/zookeeper/server.pem`);
   }
+  const untrusting = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS) : undefined;
+  if (untrusting !== undefined) source.complain("ssl.quorum.trustStore.location", untrusting);
   return {
     key: source.written(`server.${own.id}`) ? `server.${own.id}` : "dynamicConfigFile",
     quorumAddresses: own.quorumAddresses,

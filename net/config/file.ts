@@ -14,6 +14,7 @@ import { configureSasl } from "./sasl.ts";
 import { systemProperties, withoutPrefix } from "./system-properties.ts";
 import type { Environment } from "./system-properties.ts";
 import { ENSEMBLES_ONLY } from "./rows.ts";
+import { CLIENT_TLS, missingTrust, QUORUM_TLS } from "./rows.ts";
 import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { describeServer } from "../description.ts";
 import { readMembership } from "./ensemble.ts";
@@ -237,6 +238,9 @@ function check(draft: ConfigDraft, ensemble: boolean, complain: Complain): void 
   if (wantsTls(draft) && draft.tls.keyStore === undefined) {
     complain("ssl.keyStore.location", "is missing; write e.g. ssl.keyStore.location=/etc/zookeeper/server.pem");
   }
+  const needsTrust = wantsTls(draft) && (draft.tls.clientAuth ?? "need") === "need";
+  const untrusting = needsTrust ? missingTrust(draft.tls, CLIENT_TLS) : undefined;
+  if (untrusting !== undefined) complain("ssl.trustStore.location", untrusting);
   if (draft.enforceAuth && draft.enforcedSchemes.length === 0) {
     complain("enforce.auth.schemes", "is missing; write e.g. enforce.auth.schemes=digest");
   }
@@ -327,15 +331,23 @@ function settleMonitoring(
       `${where("ssl.quorum.keyStore.location")}: is missing, so the AdminServer cannot offer HTTPS and stays off`,
     );
   }
+  if (adminOf(draft)?.tls?.clientAuth === "need" && missingTrust(draft.quorum.tls, QUORUM_TLS) !== undefined) {
+    draft.adminEnabled = false;
+    findings.add(
+      "warning",
+      `${where("ssl.quorum.trustStore.location")}: is missing, so the AdminServer cannot check client certificates and stays off`,
+    );
+  }
   if (env["ZOO_LOG_DIR"]) draft.logDir ??= env["ZOO_LOG_DIR"];
   if (draft.prometheus && written("metricsProvider.httpsPort"))
     findings.add("error", `${where("metricsProvider.httpsPort")}: HTTPS for metrics is not supported`);
 }
 
-function adminOf({ admin, adminEnabled, quorum }: ConfigDraft): AdminSettings | undefined {
+function adminOf({ admin, adminEnabled, quorum, tls }: ConfigDraft): AdminSettings | undefined {
   if (!adminEnabled) return undefined;
   if (!admin.forceHttps && !admin.portUnification) return admin;
-  return { ...admin, tls: { ...quorum.tls, clientAuth: admin.needClientAuth ? "need" : "none" } };
+  const clientAuth = admin.needClientAuth ? "need" : "none";
+  return { ...admin, tls: { ...quorum.tls, clientAuth, adminPort: { clientTls: tls } } };
 }
 
 function wantsTls(draft: ConfigDraft): boolean {

@@ -75,6 +75,10 @@ export interface TlsSettings {
   readonly trustStorePassword?: string;
   readonly trustStorePasswordPath?: string;
   readonly trustStoreType?: StoreType;
+  /** Without a trust store, trust Node's CA list instead of nothing. */
+  readonly trustSystemCAs?: boolean;
+  /** Set for the admin port. `clientTls` is `ssl.*`, whose trust store decides which callers get an `x509` id. */
+  readonly adminPort?: { readonly clientTls: TlsSettings };
   readonly protocol?: string;
   readonly enabledProtocols?: readonly string[];
   readonly cipherSuites?: readonly string[];
@@ -245,6 +249,15 @@ export const QUORUM_TLS: TlsUse = {
   settings: (draft) => draft.quorum.tls,
 };
 
+/** The complaint about `trustStore.location` if nothing is trusted. */
+export function missingTrust(
+  { trustStore, trustSystemCAs }: TlsSettings,
+  { prefix, peers }: TlsUse,
+): string | undefined {
+  if (trustStore !== undefined || trustSystemCAs) return undefined;
+  return `is missing, so no certificate of ${peers} is trusted; write e.g. ${prefix}trustStore.location=/etc/zookeeper/ca.pem`;
+}
+
 /** The rows that client and quorum TLS share. */
 export function tlsRows(use: TlsUse): KeyRow[] {
   const tls = <K extends keyof TlsSettings>(
@@ -267,7 +280,7 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "trustStore.location",
       "trustStore",
       text("/etc/zookeeper/ca.pem"),
-      "Node's list and NODE_EXTRA_CA_CERTS",
+      "none",
       `certificates trusted for ${use.peers}`,
     ),
     tls("trustStore.password", "trustStorePassword", text("secret"), "none", "password of the trust store"),
@@ -279,6 +292,13 @@ export function tlsRows(use: TlsUse): KeyRow[] {
       "file with that password; takes precedence",
     ),
     tls("trustStore.type", "trustStoreType", storeType, "detected", "the content decides; BCFKS is not supported"),
+    tls(
+      "trustSystemCAs",
+      "trustSystemCAs",
+      flag,
+      "false",
+      "without a trust store, trust Node's CA list and NODE_EXTRA_CA_CERTS; not a key of Apache's",
+    ),
     tls(
       "protocol",
       "protocol",

@@ -2,6 +2,7 @@
  * TLS: from zoo.cfg's `ssl.*` and `ssl.quorum.*` to what Node wants, and the listener for clients. Between servers:
  * quorum.ts. Java: X509Util, ClientX509Util.
  */
+import { constants } from "node:crypto";
 import fs from "node:fs";
 import tls from "node:tls";
 import type { Facts } from "../../core/actor.ts";
@@ -48,7 +49,13 @@ export function listening(
   source: ContextSource,
 ): Omit<TlsListener, "identify"> {
   const { clientAuth = "need", handshakeTimeout = HANDSHAKE_MS } = settings;
-  const options = { requestCert: clientAuth !== "none", rejectUnauthorized: clientAuth === "need", handshakeTimeout };
+  const options: tls.TlsOptions = {
+    requestCert: clientAuth !== "none",
+    rejectUnauthorized: clientAuth === "need",
+    handshakeTimeout,
+    // A resumed session lacks the caller's intermediate certificates, which admin-identity.ts needs.
+    ...(settings.adminPort && clientAuth !== "none" && { secureOptions: constants.SSL_OP_NO_TICKET }),
+  };
   return {
     plainToo,
     detectionTimeout: handshakeTimeout,
@@ -113,6 +120,8 @@ function fileVersion(file: string): string {
 export function tlsContext(settings: TlsSettings, keys: TlsKeys): tls.SecureContextOptions {
   const context = {
     ...loadStore("keyStore", settings, keys),
+    // Without `ca`, Node trusts its own list.
+    ...(settings.trustSystemCAs ? {} : { ca: [] }),
     ...loadStore("trustStore", settings, keys),
     ...protocolOptions(settings, keys),
     ...cipherOptions(settings, keys),

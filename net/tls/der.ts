@@ -1,45 +1,51 @@
-/** As much of DER as certificates and key stores need: elements, and numbers of objects. */
+/** ASN.1 through node-forge, whose bytes are Latin-1 strings. Every function throws on malformed input. */
+import type * as Forge from "node-forge";
+// @ts-expect-error Only the whole package has types, and it takes five times as long to load.
+import asn1Module from "node-forge/lib/asn1.js";
 
-export interface Element {
-  readonly tag: number;
-  /** With tag and length. */
-  readonly whole: Buffer;
-  readonly content: Buffer;
+export type Element = Forge.asn1.Asn1;
+
+const asn1 = asn1Module as Omit<typeof Forge.asn1, "fromDer"> & {
+  fromDer(bytes: string, options: { parseAllBytes: boolean; decodeBitStrings: boolean }): Element;
+};
+
+export const Tag = { objectIdentifier: 0x06, sequence: 0x10, bmpString: 0x1e, explicit0: 0x80 } as const;
+
+/** The first element in `bytes`, DER or BER. Some tools leave padding after it. */
+export function decode(bytes: Buffer): Element {
+  return asn1.fromDer(bytes.toString("latin1"), { parseAllBytes: false, decodeBitStrings: false });
 }
 
-/** The elements that lie in `bytes` one after the other; undefined when they are not whole. */
-export function elements(bytes: Buffer): Element[] | undefined {
-  const found: Element[] = [];
-  let at = 0;
-  while (at < bytes.length) {
-    const start = at;
-    const tag = bytes[at++]!;
-    let length = bytes[at++] ?? -1;
-    if (length >= 0x80) {
-      const count = length & 0x7f;
-      if (count === 0 || count > 4 || at + count > bytes.length) return undefined;
-      length = bytes.readUIntBE(at, count);
-      at += count;
-    }
-    if (length < 0 || at + length > bytes.length) return undefined;
-    found.push({ tag, whole: bytes.subarray(start, at + length), content: bytes.subarray(at, at + length) });
-    at += length;
-  }
+export function encode(element: Element): Buffer {
+  return Buffer.from(asn1.toDer(element).getBytes(), "latin1");
+}
+
+/** Class and number, without the bit for constructed elements. */
+export function tagOf({ tagClass, type }: Element): number {
+  return tagClass | type;
+}
+
+export function children(element: Element | undefined): Element[] {
+  if (!Array.isArray(element?.value)) throw new Error("expected a constructed ASN.1 element");
+  return element.value;
+}
+
+/** The element at `path`, a list of child indexes. */
+export function child(element: Element, ...path: number[]): Element {
+  const found = path.reduce<Element | undefined>((parent, index) => children(parent)[index], element);
+  if (found === undefined) throw new Error("an ASN.1 element is missing");
   return found;
 }
 
+/** The content of a primitive element, or of a string that comes in pieces. */
+export function octets(element: Element): Buffer {
+  const { value } = element;
+  if (Array.isArray(value)) return Buffer.concat(value.map(octets));
+  return tagOf(element) === Tag.bmpString ? Buffer.from(value, "utf16le").swap16() : Buffer.from(value, "latin1");
+}
+
 /** In dotted form. */
-export function objectIdentifier(content: Buffer): string {
-  const numbers: number[] = [];
-  let number = 0;
-  for (const byte of content) {
-    number = number * 128 + (byte & 0x7f);
-    if (byte >= 0x80) continue;
-    if (numbers.length === 0) {
-      const first = Math.min(Math.floor(number / 40), 2);
-      numbers.push(first, number - first * 40);
-    } else numbers.push(number);
-    number = 0;
-  }
-  return numbers.join(".");
+export function objectIdentifier(element: Element): string {
+  if (tagOf(element) !== Tag.objectIdentifier) throw new Error("expected an ASN.1 object identifier");
+  return asn1.derToOid(octets(element).toString("latin1"));
 }

@@ -2,7 +2,7 @@
 import { createHash, createPrivateKey } from "node:crypto";
 import type { KeyObject } from "node:crypto";
 import { Reader } from "../../core/jute/reader.ts";
-import { elements } from "./der.ts";
+import { child, decode, octets } from "./der.ts";
 
 export interface JksEntry {
   /** An EncryptedPrivateKeyInfo. Undefined for a trusted certificate. */
@@ -53,9 +53,12 @@ export function readJks(file: Buffer, password: string | undefined): JksEntry[] 
 
 /** Undefined if the password is wrong. The content is a salt, the key XORed with a SHA-1 chain, and a check value. */
 export function decryptJksKey(info: Buffer, password: string): KeyObject | undefined {
-  const outer = elements(info)?.[0];
-  const content = outer && elements(outer.content)?.[1]?.content;
-  if (content === undefined) return undefined;
+  let content: Buffer;
+  try {
+    content = octets(child(decode(info), 1));
+  } catch {
+    return undefined;
+  }
   const key = Buffer.from(content.subarray(SHA1_BYTES, -SHA1_BYTES));
   let stream = content.subarray(0, SHA1_BYTES);
   for (let i = 0; i < key.length; i++) {

@@ -21,6 +21,10 @@ type Store = "keyStore" | "trustStore";
 /** A string says what the store lacks. */
 type Loaded = SecureContextOptions | Pkcs12Refusal | string;
 
+const PEM_CERTIFICATE = /-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[^-]*(?:-----END [A-Z0-9 ]*CERTIFICATE-----)?/g;
+const NO_TRUSTED_ENTRY =
+  "holds no certificate that is marked as trusted; name a PEM file of the certificates to trust, or add them with keytool -importcert";
+
 /** Empty if the store is not configured. Throws {@link StartError}. */
 export function loadStore(store: Store, settings: TlsSettings, { prefix, where }: TlsKeys): SecureContextOptions {
   const file = settings[store];
@@ -34,7 +38,9 @@ export function loadStore(store: Store, settings: TlsSettings, { prefix, where }
   const passwordKey = `${prefix}${store}.${passwordFile === undefined ? "password" : "passwordPath"}`;
   const load = (password: string | undefined): Loaded => {
     try {
-      return store === "keyStore" ? loadIdentity(bytes, password) : loadTrust(bytes, password);
+      return store === "keyStore"
+        ? loadIdentity(bytes, password)
+        : loadTrust(bytes, password, settings.adminPort !== undefined);
     } catch (error) {
       return `cannot be decoded: ${(error as Error).message}`;
     }
@@ -74,27 +80,37 @@ function identity(key: KeyObject, chain: readonly string[]): Loaded {
   return { key: key.export({ type: "pkcs8", format: "pem" }), cert: chain.join("") };
 }
 
-function loadTrust(bytes: Buffer, password: string | undefined): Loaded {
+/**
+ * Apache trusts only the trusted certificate entries (PKIXParameters). On its admin port, Jetty also trusts the first
+ * certificate of each key entry (TrustManagerFactory), which is `withKeyEntries`.
+ */
+function loadTrust(bytes: Buffer, password: string | undefined, withKeyEntries: boolean): Loaded {
   if (isJks(bytes)) {
     const entries = readJks(bytes, password);
     if (typeof entries === "string") return { kind: entries };
-    return trust(entries.flatMap(({ chain }) => chain.slice(0, 1)).map(toPem));
+    const trusted = entries.filter(({ key }) => key === undefined || withKeyEntries);
+    return trust(trusted.flatMap(({ chain }) => chain.slice(0, 1)).map(toPem), NO_TRUSTED_ENTRY);
   }
-  if (isPem(bytes))
-    return trust(/-----END [A-Z0-9 ]*CERTIFICATE-----/.test(bytes.toString()) ? [bytes.toString()] : []);
+  if (isPem(bytes)) {
+    const blocks = bytes.toString().match(PEM_CERTIFICATE) ?? [];
+    // Node would skip a damaged certificate without an error.
+    for (const block of blocks) toPem(block);
+    return trust(blocks, "holds no certificate");
+  }
   const read = readPkcs12Certificates(bytes, password ?? "");
-  return read.kind === "certificates" ? trust(read.certificates.map(toPem)) : read;
+  if (read.kind !== "certificates") return read;
+  return trust([...read.certificates, ...(withKeyEntries ? read.ofKeys : [])].map(toPem), NO_TRUSTED_ENTRY);
 }
 
-/** As in Java, every certificate in the store is a trust anchor: a root, an intermediate CA or a pinned leaf. */
-function trust(ca: string[]): Loaded {
-  return ca.length === 0 ? "holds no certificate" : { ca, allowPartialTrustChain: true };
+/** As in Java, each is a trust anchor: a root, an intermediate CA or a pinned leaf. */
+function trust(ca: string[], ifEmpty: string): Loaded {
+  return ca.length === 0 ? ifEmpty : { ca, allowPartialTrustChain: true };
 }
 
 function isPem(bytes: Buffer): boolean {
   return bytes.includes("-----BEGIN ");
 }
 
-function toPem(der: Buffer): string {
-  return new X509Certificate(der).toString();
+function toPem(certificate: Buffer | string): string {
+  return new X509Certificate(certificate).toString();
 }

@@ -3,7 +3,7 @@
  * the id of scheme x509, so it must agree to the letter. Node gives subjects in OpenSSL's way only.
  */
 
-import { elements, objectIdentifier } from "./der.ts";
+import { child, children, decode, encode, objectIdentifier, octets, Tag, tagOf } from "./der.ts";
 import type { Element } from "./der.ts";
 
 /** Attribute types that RFC 2253 names; all others are printed by number. */
@@ -21,30 +21,22 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** `certificate` is in DER. Undefined when it is not understood. */
 export function subjectName(certificate: Buffer): string | undefined {
-  const outer = elements(certificate)?.[0];
-  const body = outer && elements(outer.content)?.[0];
-  const fields = body && elements(body.content);
-  if (!fields) return undefined;
-  // [0] version is optional; then serial number, algorithm, issuer, validity, subject.
-  const subject = fields[fields[0]?.tag === 0xa0 ? 5 : 4];
-  const parts = subject && elements(subject.content);
-  if (!parts) return undefined;
-  const printed: string[] = [];
-  for (const part of parts.reverse()) {
-    const attributes = elements(part.content)?.map((attribute) => printAttribute(attribute));
-    if (attributes === undefined || attributes.includes(undefined)) return undefined;
-    printed.push(attributes.join("+"));
+  try {
+    const body = child(decode(certificate), 0);
+    // [0] version is optional; then serial number, algorithm, issuer, validity, subject.
+    const subject = child(body, tagOf(child(body, 0)) === Tag.explicit0 ? 5 : 4);
+    const parts = children(subject).map((part) => children(part).map(printAttribute).join("+"));
+    return parts.reverse().join(",");
+  } catch {
+    return undefined;
   }
-  return printed.join(",");
 }
 
-function printAttribute(attribute: Element): string | undefined {
-  const [type, value] = elements(attribute.content) ?? [];
-  if (type === undefined || value === undefined) return undefined;
-  const number = objectIdentifier(type.content);
+function printAttribute(attribute: Element): string {
+  const [number, value] = [objectIdentifier(child(attribute, 0)), child(attribute, 1)];
   const name = NAMES[number];
   const text = name === undefined ? undefined : decodeText(value);
-  if (text === undefined) return `${name ?? number}=#${value.whole.toString("hex")}`;
+  if (text === undefined) return `${name ?? number}=#${encode(value).toString("hex")}`;
   return `${name}=${escapeText(text)}`;
 }
 
@@ -59,6 +51,6 @@ function escapeText(text: string): string {
 const TEXTS = [0x13, 0x0c, 0x14, 0x16, 0x1b, 0x1e];
 
 /** Java reads every kind of text as UTF-8, which only the first two and the fourth are sure to be. */
-function decodeText({ tag, content }: Element): string | undefined {
-  return TEXTS.includes(tag) ? content.toString("utf8") : undefined;
+function decodeText(value: Element): string | undefined {
+  return TEXTS.includes(tagOf(value)) ? octets(value).toString("utf8") : undefined;
 }

@@ -134,8 +134,12 @@ test("a super user's password in the place of its hash lets nobody in: the log s
 test("schemes beside ip and digest are there for clients with TLS, and when a provider is named", () => {
   const schemes = (text: string): readonly string[] => parseConfig(MINIMAL + text, "zoo.cfg").server.auth.extraSchemes;
   expect(schemes("")).toEqual([]);
-  expect(schemes("secureClientPort=2281\nssl.keyStore.location=/k.pem")).toEqual(["x509"]);
-  expect(schemes("client.portUnification=true\nssl.keyStore.location=/k.pem")).toEqual(["x509"]);
+  expect(schemes("secureClientPort=2281\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/ca.pem")).toEqual([
+    "x509",
+  ]);
+  expect(schemes("client.portUnification=true\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/ca.pem")).toEqual(
+    ["x509"],
+  );
   const provider = "authProvider.1=org.apache.zookeeper.server.auth";
   expect(schemes(`${provider}.X509AuthenticationProvider`)).toEqual(["x509"]);
   expect(schemes(`${provider}.EnsembleAuthenticationProvider`)).toEqual(["ensemble"]);
@@ -215,7 +219,9 @@ test("keys that need one another", () => {
   expect(complaint(`${MINIMAL}enforce.auth.enabled=true\nenforce.auth.schemes=sasl`)).toMatch(
     /enabled are ip, digest$/,
   );
-  expect(complaint(`${MINIMAL}secureClientPort=2181\nssl.keyStore.location=/k.pem`)).toMatch(/the same as clientPort/);
+  expect(
+    complaint(`${MINIMAL}secureClientPort=2181\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/ca.pem`),
+  ).toMatch(/the same as clientPort/);
 });
 
 test("a program gives the same keys", () => {
@@ -241,7 +247,7 @@ test("every row accepts its own example, and no key has two rows", () => {
     // These need a JAAS file: test/net/sasl.slow.test.ts.
     if (/login\.config|Require/.test(key)) continue;
     const written = key.replace("*", "1");
-    const text = `dataDir=/d\nclientPort=1\nsecureClientPort=2\nssl.keyStore.location=/k.pem\nenforce.auth.schemes=ip\n${written}=${example}`;
+    const text = `dataDir=/d\nclientPort=1\nsecureClientPort=2\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/ca.pem\nenforce.auth.schemes=ip\n${written}=${example}`;
     expect([key, complaint(text)]).toEqual([key, "accepted"]);
   }
 });

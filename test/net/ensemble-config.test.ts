@@ -228,11 +228,13 @@ test("a newer configuration that was proposed before counts, an older or torn on
   expect(proposed("")).toBeUndefined();
 });
 
-test("TLS between servers needs a key store", () => {
+test("TLS between servers needs a key store and a trust store", () => {
   const lines = [...LIMITS, ...THREE];
   const keyStore = "ssl.quorum.keyStore.location=/etc/zookeeper/server.pem";
   expect(complaint([...lines, "sslQuorum=true"])).toMatch(/^zoo\.cfg: ssl\.quorum\.keyStore\.location: is missing/);
   expect(complaint([...lines, "portUnification=true"])).toMatch(/^zoo\.cfg: ssl\.quorum\.keyStore\.location/);
+  expect(complaint([...lines, "sslQuorum=true", keyStore])).toMatch(/ssl\.quorum\.trustStore\.location: is missing/);
+  lines.push("ssl.quorum.trustSystemCAs=true");
   const { ensemble } = read([...lines, "portUnification=true", keyStore, "ssl.quorum.hostnameVerification=false"]);
   expect(ensemble).toMatchObject({ tlsOut: false, plainToo: true });
   expect(ensemble!.tls).toMatchObject({ keyStore: "/etc/zookeeper/server.pem", hostnameVerification: false });

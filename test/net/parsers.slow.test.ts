@@ -17,6 +17,7 @@ import { parseJaas } from "../../net/sasl/jaas.ts";
 import { parseNameRules } from "../../net/sasl/principals.ts";
 import { StartError } from "../../net/start-error.ts";
 import { decryptJksKey, readJks } from "../../net/tls/jks.ts";
+import { readPkcs12Certificates } from "../../net/tls/pkcs12.ts";
 import { mutate } from "../fuzz/mutate.ts";
 import { ADMIN, certificate, JAAS, PROMETHEUS } from "./site.ts";
 
@@ -53,6 +54,12 @@ test("JKS", () =>
     const entries = readJks(bytes, undefined);
     return typeof entries !== "string" && entries[0]?.key && decryptJksKey(entries[0].key, "secret");
   }));
+test("PKCS12", () =>
+  fuzz(
+    fs.readFileSync(certificate("unmarked.p12")),
+    (bytes) => readPkcs12Certificates(bytes, "secret").kind === "certificates",
+    1000,
+  ));
 test("uploaded snapshots", async () => {
   const valid = await buffer(encodeImage({ tree: emptyTree(CONFIG), sessions: new Map() }, CONFIG));
   await fuzz(valid, async (bytes) => typeof (await decodeImage(Readable.from([bytes]), CONFIG)) !== "string", 1000);
