@@ -40,7 +40,7 @@ export function adminHandler(instance: Instance, settings: AdminSettings, addres
     if (name === "") return reply(response, 200, index, "text/html; charset=utf-8");
     const send = (code: number, fields: Fields): void => reply(response, code, toJson(fields), "application/json");
     if (command === undefined) return send(200, { command: name, error: `Unknown command: ${name}` });
-    const call = { ...status, instance, caller: identifyCaller(auth, request), request, response, query };
+    const call = { ...status, instance, caller: identifyCaller(instance, auth, request), request, response, query };
     let result: "success" | "failure" = "failure";
     try {
       if (refusal !== undefined) throw new CommandError(403, refusal);

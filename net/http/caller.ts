@@ -1,11 +1,11 @@
 /** Who sent a request to the AdminServer, by its `Authorization` header. Java: Commands.handleAuthentication. */
 import type { IncomingMessage } from "node:http";
-import { TLSSocket } from "node:tls";
 import { mergeIds } from "../../core/auth/providers.ts";
 import type { AuthProviders } from "../../core/auth/providers.ts";
 import type { Id } from "../../core/protocol/data.ts";
 import { addressOf } from "../host/tcp.ts";
-import { subjectName } from "../tls/subject-name.ts";
+import type { Instance } from "../instance.ts";
+import { adminSubject } from "../tls/admin-identity.ts";
 
 export interface Caller {
   /** What the header proves. Empty if it is missing or not accepted. */
@@ -18,14 +18,17 @@ export interface Caller {
 }
 
 /** Call it when the request arrives: a closed socket has no address or certificate. */
-export function identifyCaller(auth: AuthProviders, { socket, headers }: IncomingMessage): Caller {
+export function identifyCaller(
+  { config, facts }: Instance,
+  auth: AuthProviders,
+  { socket, headers }: IncomingMessage,
+): Caller {
   const remote = addressOf(socket);
   if (remote === undefined) return { authenticated: [], ids: [], ip: undefined, user: "" };
   const [scheme = "", secret, extra] = headers.authorization?.split(" ") ?? [];
   const authenticate = (): readonly Id[] => {
     if (scheme === "x509") {
-      const subject =
-        socket instanceof TLSSocket && socket.authorized ? subjectName(socket.getPeerCertificate().raw) : undefined;
+      const subject = adminSubject(socket, config, facts);
       return subject === undefined ? [] : auth.x509Ids(subject);
     }
     // Node decodes headers as Latin-1, so this gives back the bytes that were sent.

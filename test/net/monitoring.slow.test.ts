@@ -69,6 +69,7 @@ test.each(["forceHttps", "portUnification"])("admin.%s, with x509 authentication
   const stores = [
     `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
     `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
+    `ssl.trustStore.location=${certificate("ca.pem")}`,
   ];
   const site = await new Site(...ADMIN, ...stores, `admin.${key}=true`, "admin.needClientAuth=true").start();
   await (await site.connect()).setACL("/", [{ perms: 31, scheme: "x509", id: "CN=localhost,O=Vivarium tests" }]);
