@@ -17,6 +17,7 @@ import { EPOCHS } from "./epochs.ts";
 import { HISTORIES } from "./histories.ts";
 import { READS } from "./reads.ts";
 import { RECONFIGURATION } from "./reconfiguration.ts";
+import { RESTORES } from "./restores.ts";
 import { SESSIONS } from "./sessions.ts";
 import { STORAGE } from "./storage.ts";
 import type { Story } from "./story.ts";
@@ -41,6 +42,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Leader loss during reconfiguration", stories: UNSETTLED },
   { title: "Power loss", stories: STORAGE },
   { title: "Disks", stories: DISKS },
+  { title: "Restores", stories: RESTORES },
   { title: "Sessions", stories: SESSIONS },
   { title: "Reads, watches and ordering", stories: READS },
   { title: "Observers, clocks and networks", stories: SURROUNDINGS },

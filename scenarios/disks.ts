@@ -247,4 +247,44 @@ export const DISKS: readonly Story[] = [
     told: ["client1 exists /a: OK"],
     historic: "ZOOKEEPER-2325",
   },
+  {
+    scenario: scenario({
+      name: "wiped-member-beside-a-lagging-one",
+      about:
+        "One of two copies of a write is wiped. The empty member elects no leader with the one that lacks the write.",
+      clients: [
+        clientAt("server3", [
+          { at: 400, op: "create", path: "/a" },
+          { at: 2800, op: "getChildren", path: "/" },
+        ]),
+      ],
+      faults: [
+        { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 400 } },
+        { when: { at: 500 }, fault: { kind: "loseDisk", host: "server1", down: 100 } },
+        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } },
+      ],
+    }),
+    shows: ["repaired from a leader"],
+    told: ["client1 getChildren /: a, zookeeper"],
+    mutant: "wiped-member-votes",
+  },
+  {
+    scenario: scenario({
+      name: "late-first-start",
+      about: "A member starts for the first time while another is down. No member knows it, so it votes at once.",
+      clients: [
+        clientAt("server2", [
+          { at: 400, op: "create", path: "/a" },
+          { at: 2000, op: "create", path: "/b" },
+        ]),
+      ],
+      faults: [
+        { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 700 } },
+        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 2400 } },
+      ],
+    }),
+    shows: ["epoch changed"],
+    never: ["repaired from a leader"],
+    told: ["client1 create /b: OK"],
+  },
 ];

@@ -13,7 +13,7 @@ import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-f
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
 export class JoinedMembers {
-  /** The set has grown since the other voters were last sent it. */
+  /** This server has seen a member join since it last sent the set to the other voters. */
   hasNews = false;
   readonly #view: QuorumView;
   readonly #disk: DiskRunner;
@@ -54,7 +54,7 @@ export class JoinedMembers {
     if (!this.#view.has(from)) return;
     if (report === undefined) return void this.#withoutReport.add(from);
     this.#withoutReport.delete(from);
-    this.add(cx, report.joined);
+    this.#addAll(cx, report.joined);
   }
 
   /** This server serves under `leader`. Voters that send no report cannot say that they have joined, so they count as such. */
@@ -66,11 +66,15 @@ export class JoinedMembers {
   }
 
   add(cx: Context, ids: readonly number[]): void {
+    if (this.#addAll(cx, ids)) this.hasNews = true;
+  }
+
+  /** True if the set has grown. */
+  #addAll(cx: Context, ids: readonly number[]): boolean {
     const { size } = this.#ids;
     for (const id of ids) this.#add(id);
-    if (this.#ids.size === size) return;
-    this.hasNews = true;
-    this.#store(cx);
+    if (this.#ids.size > size) this.#store(cx);
+    return this.#ids.size > size;
   }
 
   #add(id: number): void {

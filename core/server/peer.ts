@@ -650,7 +650,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   #onLearner(cx: Context, conn: ConnId, from: Address): void {
     if (this.#role?.kind === "leading") return this.#role.onAccepted(cx, conn, from);
-    if (this.#phase === "looking" && !this.#standsBack) this.#early.keep(cx, conn, from);
+    if (this.restore.expectsLead || (this.#phase === "looking" && !this.#standsBack)) this.#early.keep(cx, conn, from);
     else cx.close(conn);
   }
 

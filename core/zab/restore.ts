@@ -68,6 +68,10 @@ export class Restore {
   get isNew(): boolean {
     return this.#state?.phase === "new";
   }
+  /** The leader's handover may be on its way, and other servers may hear of it first. */
+  get expectsLead(): boolean {
+    return this.#state?.phase === "asked" || this.#state?.phase === "designated";
+  }
   /** The new epoch must exceed this one, so that every zxid in the restored tree lies in the past. */
   get epochFloor(): number {
     return this.#state?.phase === "designated" ? epochOf(this.#state.request.image.tree.lastProcessedZxid) : 0;

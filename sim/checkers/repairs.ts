@@ -12,7 +12,7 @@ import { showZxid } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 export class Repairs implements Checker {
-  readonly name = "R1 R2 R4";
+  readonly name = "R1 R2";
   readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
   premises = 0;
   /** Running servers that wait for a repair. */

@@ -99,6 +99,19 @@ const SAID: Partial<Record<MutantName, Said>> = {
   },
   "damage-taken-for-end": CORRUPT_LOG,
   "votes-before-repair": CORRUPT_LOG,
+  "wiped-member-votes": { faults: [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "server1", down: 100 } }] },
+  "restore-without-promise": {
+    clients: [
+      {
+        steps: [
+          { at: 0, op: "reconnect", to: "server1" },
+          { at: 500, op: "restore" },
+        ],
+      },
+      { steps: creates(1500, 1) },
+    ],
+    faults: [crash("server1", { host: "server1", disk: "rename", name: "snapshot.65", nth: 1 }, 2000)],
+  },
   "broken-snapshot-ignored": {
     ensemble: { forceSnapshotSync: true },
     clients: [{ steps: creates(300, 1) }],

@@ -59,9 +59,17 @@ test.each([
   ["rejoins under the same leader", [], false],
   ["elects a server that has every commit", [at(500, { kind: "crash", host: "server3", seed: 0, down: 400 })], false],
   [
-    "elects a server that lacks a commit",
+    "returns beside a server that lacks a commit",
     [
       at(100, { kind: "crash", host: "server2", seed: 0, down: 410 }),
+      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
+    ],
+    false,
+  ],
+  [
+    "elects a server that never learned that it had joined",
+    [
+      at(0, { kind: "crash", host: "server2", seed: 0, down: 510 }),
       at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
     ],
     true,

@@ -365,14 +365,22 @@ export class Learner implements Role {
       case PacketType.commitAndActivate:
       case PacketType.informAndActivate:
         return this.#onActivation(cx, packet);
+      case PacketType.requestLead:
       case PacketType.refuseLead:
-        return this.#host.restore.onRefused(cx, readTextData(data));
       case PacketType.handOver:
-        return isLive ? this.#host.handOver(cx, zxid) : this.#leave(cx, "the leader has handed over");
+        return this.#onExtension(cx, packet);
       default:
         if (type >= PacketType.request && type <= PacketType.informAndActivate) return this.#leaveForType(cx, packet);
         return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type });
     }
+  }
+
+  #onExtension(cx: Context, packet: PacketStream): void {
+    const { type, zxid, data } = packet;
+    if (!this.#leaderTakesExtensions || type === PacketType.requestLead) return this.#leaveForType(cx, packet);
+    if (type === PacketType.refuseLead) return this.#host.restore.onRefused(cx, readTextData(data));
+    if (this.#phase === "broadcasting") return this.#host.handOver(cx, zxid);
+    this.#leave(cx, "the leader has handed over");
   }
 
   #forgetsCommit(): boolean {

@@ -19,13 +19,13 @@ import {
   upToDate,
 } from "./scripted-leader.ts";
 
-test("a follower says what Java's says, and four bytes more about itself", () => {
+test("a follower says what Java's says, and eight bytes more about itself", () => {
   const bench = new LearnerBench();
   bench.begin();
   expect(bench.dialled).toEqual(["10.0.0.3:2888"]);
   bench.connected();
   expect(bench.heardBytes()).toBe(
-    "0000000b00000000000000000000001800000000000000010001000000000000000000005649" + "5641ffffffff",
+    "0000000b00000000000000000000001c00000000000000010001000000000000000000005649" + "564100000001ffffffff",
   );
   bench.say(leaderInfo(1));
   bench.run();

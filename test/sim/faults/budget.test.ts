@@ -79,7 +79,10 @@ test("drawn schedules stay within what an ensemble survives, nearly all of them"
   let beyond = 0;
   for (let seed = 0; seed < 1000; seed++) {
     const schedule = drawFaults(new Prng(seed), stage);
-    if (!isOwed(budgetOf(schedule, VOTERS), "C1")) beyond++;
+    // The others notice that one of three has lost its disk.
+    const wiped = new Set(schedule.flatMap(({ fault }) => (fault.kind === "loseDisk" ? [fault.host] : [])));
+    const counted = schedule.filter(({ fault }) => fault.kind !== "loseDisk" || wiped.size > 1);
+    if (!isOwed(budgetOf(counted, VOTERS), "C1")) beyond++;
   }
   expect(beyond).toBeGreaterThan(0);
   expect(beyond).toBeLessThan(30);

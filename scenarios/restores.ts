@@ -1,0 +1,92 @@
+/** Restores that meet crashes, partitions and each other (docs/internals/restore.md). */
+import { FAST_DISK } from "../sim/disk/disk.ts";
+import { scenario } from "../sim/scenario.ts";
+import type { Step } from "../sim/workload/steps.ts";
+import { clientAt } from "./client-at.ts";
+import type { Story } from "./story.ts";
+
+/** /kept is in the backup, and /undone is not. */
+const BACKUP: readonly Step[] = [
+  { at: 300, op: "create", path: "/kept" },
+  { at: 350, op: "backup" },
+  { at: 400, op: "create", path: "/undone" },
+];
+
+export const RESTORES: readonly Story[] = [
+  {
+    scenario: scenario({
+      name: "restore-at-a-follower",
+      about: "The leader hands over to the follower that has the backup, and all servers get the restored tree.",
+      clients: [
+        clientAt("server1", [...BACKUP, { at: 500, op: "restore" }]),
+        clientAt("server2", [{ at: 1500, op: "getChildren", path: "/" }]),
+      ],
+    }),
+    shows: ["restored", "SNAP"],
+    told: ["client2 getChildren /: kept, zookeeper"],
+  },
+  {
+    scenario: scenario({
+      name: "restore-returns-too-late",
+      about:
+        "A member dies with a restored tree on its disk. The others take writes, and it returns to lose that tree.",
+      clients: [
+        clientAt("server1", [...BACKUP, { at: 500, op: "restore" }]),
+        clientAt("server2", [
+          { at: 2000, op: "create", path: "/later" },
+          { at: 3900, op: "getChildren", path: "/" },
+        ]),
+      ],
+      faults: [
+        {
+          when: { host: "server1", nth: 1, disk: "remove", name: "rewriting.tmp" },
+          fault: { kind: "partition", groups: [["server1"], ["server2", "server3"]], oneWay: false, lasts: 2000 },
+        },
+        { when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 2000 } },
+      ],
+      calmAt: 4000,
+    }),
+    shows: ["SNAP"],
+    never: ["restored"],
+    told: ["client2 getChildren /: kept, later, undone, zookeeper"],
+    mutant: "restore-without-promise",
+  },
+  {
+    scenario: scenario({
+      name: "restore-outlives-its-leader",
+      about: "The followers store a restored tree and elect a leader of their own. The restore counts, once.",
+      clients: [
+        clientAt("server3", [...BACKUP, { at: 500, op: "restore" }]),
+        clientAt("server2", [
+          { at: 2500, op: "create", path: "/later" },
+          { at: 3900, op: "getChildren", path: "/" },
+        ]),
+      ],
+      disk: { ...FAST_DISK, sync: [5000, 8000] },
+      faults: [
+        {
+          when: { host: "server1", nth: 1, disk: "append", name: "snapshot.2" },
+          fault: { kind: "pause", host: "server3", lasts: 2500 },
+        },
+      ],
+      calmAt: 4000,
+    }),
+    shows: ["restored"],
+    told: ["client2 getChildren /: kept, later, zookeeper"],
+  },
+  {
+    scenario: scenario({
+      name: "two-restores-at-once",
+      about: "Two followers ask to restore at the same moment. The leader hands over to one, and the other's fails.",
+      clients: [
+        clientAt("server1", [...BACKUP, { at: 500, op: "restore" }]),
+        clientAt("server2", [
+          { at: 500, op: "restore" },
+          { at: 1500, op: "getChildren", path: "/" },
+        ]),
+      ],
+    }),
+    shows: ["restored"],
+    told: ["client2 getChildren /: kept, zookeeper"],
+  },
+];
