@@ -2,11 +2,11 @@
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
 import { readFailure } from "../../sim/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
-import { ADMIN, leaderFirst, Site, threeSites } from "../net/site.ts";
+import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { COMMAND } from "../support/project.ts";
 
 const fixture = (name: string) => path.join(import.meta.dirname, "fixtures/ed0b5ce", name);
@@ -73,4 +73,42 @@ test("a campaign report keeps every field through a merge", () => {
 test("a chaos schedule keeps every field", () => {
   const schedule = readSchedule(fixture("chaos-schedule.json"), {});
   expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
+});
+
+describe("a restore that was interrupted", () => {
+  const [LEFTOVER, MOVED] = ["data/restore.6500000001", "before-restore.6500000001"];
+  function move(site: Site, from: string, to: string) {
+    site.write(to, fs.readFileSync(site.path(from)));
+    fs.rmSync(site.path(from));
+  }
+  /** The steps of that release, in its order. */
+  const STEPS: ((site: Site) => void)[] = [
+    (site) => move(site, "data/version-2/snapshot.0", `data/${MOVED}/snapshot.0`),
+    (site) => move(site, "log/version-2/log.100000001", `log/${MOVED}/log.100000001`),
+    (site) => ["accepted", "current"].forEach((kind) => site.write(`data/version-2/${kind}Epoch`, "101")),
+    (site) => move(site, LEFTOVER, "data/version-2/snapshot.6500000001"),
+  ];
+  function interrupt(site: Site, steps: number) {
+    fs.cpSync(fixture("interrupted-restore"), site.root, { recursive: true });
+    for (const step of STEPS.slice(0, steps)) step(site);
+  }
+
+  test.each([0, 1, 2, 3, 4])("after %i steps undoes none of the other members' writes", async (steps) => {
+    const sites = await threeMembers();
+    interrupt(sites[2]!, steps);
+    // The highest id, and first to start: it wins any election that it may take part in.
+    for (const site of sites.toReversed()) await site.start();
+    await eventually(async () => {
+      await leaderFirst(sites);
+      for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
+    });
+    expect(fs.existsSync(sites[2]!.path(LEFTOVER))).toBe(false);
+  });
+
+  test.each([0, 1, 2, 3, 4])("after %i steps is finished by a single server", async (steps) => {
+    const site = new Site("dataLogDir=./log");
+    interrupt(site, steps);
+    expect(await nodesOf(await site.start())).toEqual(BEFORE);
+    expect(fs.readdirSync(site.path(`log/${MOVED}`))).toEqual(["log.100000001"]);
+  });
 });

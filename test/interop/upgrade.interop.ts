@@ -1,28 +1,21 @@
-/** A rolling upgrade from the last release and back. The release is built from this repository's history. */
-import { execFileSync } from "node:child_process";
+/** A rolling upgrade from each release and back. The releases are built from this repository's history. */
 import fs from "node:fs";
 import path from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { REPAIR_FINISHED } from "../../core/server/repair.ts";
 import { REPAIR_REQUESTED } from "../../core/storage/repair-files.ts";
 import { Load } from "../chaos/load.ts";
-import { COMMAND, ROOT } from "../support/project.ts";
+import { COMMAND } from "../support/project.ts";
+import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
-import { eventually, temporaryDirectory } from "./support/processes.ts";
+import { eventually } from "./support/processes.ts";
+import { buildRelease } from "./support/release.ts";
 
-const RELEASE = "9c2241f";
-const checkout = temporaryDirectory("release");
-const RELEASED = path.join(checkout, "dist/cli/main.js");
+const built = new Map<string, string>();
+beforeAll(() => ["9c2241f", "ed0b5ce"].forEach((commit) => built.set(commit, buildRelease(commit))), 300_000);
 
-beforeAll(() => {
-  const archive = path.join(checkout, "source.tar");
-  execFileSync("git", ["archive", "--output", archive, RELEASE], { cwd: ROOT });
-  execFileSync("tar", ["-xf", archive], { cwd: checkout });
-  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(checkout, "node_modules"));
-  execFileSync("npm", ["run", "build"], { cwd: checkout });
-});
-
-test("upgrading and downgrading one member at a time loses no write and no session", async () => {
+test.each(["9c2241f", "ed0b5ce"])("upgrading from %s and back loses no write and no session", async (release) => {
+  const RELEASED = built.get(release)!;
   const ensemble = await Ensemble.prepare({
     kinds: ["vivarium", "vivarium", "vivarium"],
     config: { ...QUICK, snapCount: 500 },
@@ -33,12 +26,14 @@ test("upgrading and downgrading one member at a time loses no write and no sessi
   const load = await Load.start(ensemble, { seed: 1 });
   onTestFinished(() => load.abort());
 
-  // The release refuses a directory in the middle of a repair, and its leader can finish that repair.
+  // The first release refuses a directory in the middle of a repair, and its leader can finish that repair.
   const first = ensemble.member(1);
   await first.stop();
   fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
-  first.launch("vivarium", RELEASED);
-  await eventually("the release refuses to start", 30_000, () => first.exitCode === 3);
+  if (release === "9c2241f") {
+    first.launch("vivarium", RELEASED);
+    await eventually("the release refuses to start", 30_000, () => first.exitCode === 3);
+  }
 
   for (const program of [COMMAND, RELEASED]) {
     for (const member of ensemble.members) {
@@ -54,4 +49,23 @@ test("upgrading and downgrading one member at a time loses no write and no sessi
   await load.stop();
   expect(first.log()).toContain(REPAIR_FINISHED);
   expect(ensemble.alarms()).toEqual([]);
+});
+
+test("a restore is refused until the last voter is upgraded, and ed0b5ce opens its result", async () => {
+  const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
+  onTestFinished(() => ensemble.close());
+  const { backup, restore } = await addAdminServers(ensemble);
+  const restartAll = async (programOf: (id: number) => string) => {
+    for (const member of ensemble.members) await member.stop();
+    for (const member of ensemble.members) member.launch("vivarium", programOf(member.id));
+    await ensemble.awaitServing(60_000);
+  };
+  const [ours, old] = [ensemble.member(1), built.get("ed0b5ce")!];
+  await restartAll((id) => (id === 2 ? old : COMMAND));
+  const image = await backup(ours);
+  expect((await restore(ours, image)).status).toBe(409);
+  await restartAll(() => COMMAND);
+  expect((await restore(ours, image)).status).toBe(200);
+  await restartAll(() => old);
+  expect(ensemble.members.map((member) => member.log()).join()).not.toContain("damaged");
 });
