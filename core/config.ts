@@ -229,6 +229,8 @@ export interface ServerDescription {
   readonly pendingHandshakes?: () => number;
   /** Whether the machine went down under a running server, and no recovery has finished since. */
   readonly lostPower?: () => boolean;
+  /** Whether snapshots and logs are read from two different directories, once links are resolved. */
+  readonly hasTwoDirectories?: () => boolean;
 }
 
 export const DEFAULT_SERVER_CONFIG: ServerConfig = Object.freeze<ServerConfig>({

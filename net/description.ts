@@ -1,15 +1,19 @@
 /** What a host knows about itself and four-letter words print. Java: Environment, Version. */
 import fs from "node:fs";
 import os from "node:os";
+import path from "node:path";
 import type { ServerDescription } from "../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../core/config.ts";
+import { isSameDirectory } from "./directories.ts";
 import { fileDescriptors } from "./host/file-descriptors.ts";
 
 export function describeServer(
   given: Omit<ServerDescription, "version" | "environment" | "fileDescriptors">,
 ): ServerDescription {
   const version = versionLine();
-  return { ...given, version, environment: environment(version), fileDescriptors };
+  const hasTwoDirectories = (): boolean =>
+    !isSameDirectory(path.join(given.dataDir, "version-2"), path.join(given.dataLogDir, "version-2"));
+  return { ...given, version, environment: environment(version), fileDescriptors, hasTwoDirectories };
 }
 
 /** `X.Y.Z-…, built on …`: tools read the numbers at its beginning as those of a ZooKeeper. */

@@ -32,6 +32,10 @@ export function makeDirectories(directory: string): void {
   syncDirectory(parent);
 }
 
+export function isSameDirectory(a: string, b: string): boolean {
+  return a === b || (fs.existsSync(a) && fs.existsSync(b) && fs.realpathSync(a) === fs.realpathSync(b));
+}
+
 export function syncDirectory(directory: string): void {
   // Windows cannot sync a directory.
   if (process.platform === "win32") return;
