@@ -1,14 +1,14 @@
 /**
- * The directories of one server: made, looked through and claimed before its actor starts, so that two servers never
+ * The directories of one server: made and claimed before its actor starts, so that two servers never
  * write into one. Java: FileTxnSnapLog's constructor; there nothing keeps a second server out.
  */
 import fs from "node:fs";
 import path from "node:path";
+import { printable } from "../core/base/printable.ts";
 import { EXTENDED_SERVER_ID_MAX } from "../core/session/tracker.ts";
+import { FILE_NAMES } from "../core/storage/stray-files.ts";
 import type { ServeConfig } from "./config/file.ts";
-import { Findings } from "./config/findings.ts";
-import { dataFiles, findStrayFiles, isSameDirectory } from "./stray-files.ts";
-import { claimDirectory, makeDirectories, REASONS, releaseDirectory } from "./directories.ts";
+import { claimDirectory, isSameDirectory, makeDirectories, REASONS, releaseDirectory } from "./directories.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
 export interface DataDirectories {
@@ -20,9 +20,7 @@ export interface DataDirectories {
 
 /** Throws {@link StartError}. */
 export function openDirectories(config: ServeConfig): DataDirectories {
-  const findings = new Findings();
-  findStrayFiles(config, findings);
-  findings.throwErrors(false, ExitCode.dataDirectory);
+  const warnings = newLogDirWarnings(config);
   const claims: string[] = [];
   const release = (): void => {
     for (const claim of claims.splice(0)) releaseDirectory(claim);
@@ -33,11 +31,10 @@ export function openDirectories(config: ServeConfig): DataDirectories {
       prepare(config[key], config.where(key), config.createDirectories);
       // Another directory would be an empty database.
       claims.push(claimDirectory(config[key], config.where(key), "stop that server first"));
-      if (key === "dataLogDir") moveInitializeMarker(config);
     }
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
-    return { serverId, release, warnings: findings.messages("warning") };
+    return { serverId, release, warnings };
   } catch (error) {
     release();
     throw error;
@@ -64,18 +61,27 @@ function prepare(directory: string, where: string, mayMake: boolean): void {
   }
 }
 
-/** Apache's server looks for the marker in dataLogDir, but its manual and zkServer-initialize.sh put it in dataDir. */
-export function hasMarkerInDataDir({ dataDir }: ServeConfig): boolean {
-  // Beside snapshots it is a leftover, and must not excuse a damaged database.
-  return (
-    fs.existsSync(path.join(dataDir, "initialize")) &&
+/** Call it before the directories are made. */
+function newLogDirWarnings({ dataDir, dataLogDir, where }: ServeConfig): string[] {
+  if (
+    fs.existsSync(path.join(dataLogDir, "version-2")) ||
     dataFiles(path.join(dataDir, "version-2"), "snapshot").length === 0
-  );
+  )
+    return [];
+  return [
+    printable(
+      `${where("dataLogDir")}: is new, but dataDir has snapshots; if the logs are elsewhere, writes since the last snapshot are missing`,
+    ),
+  ];
 }
 
-function moveInitializeMarker(config: ServeConfig): void {
-  if (hasMarkerInDataDir(config)) fs.writeFileSync(path.join(config.dataLogDir, "initialize"), "");
-  fs.rmSync(path.join(config.dataDir, "initialize"), { force: true });
+/** Empty if the directory cannot be listed. */
+export function dataFiles(directory: string, kind: "log" | "snapshot"): string[] {
+  try {
+    return fs.readdirSync(directory).filter((name) => FILE_NAMES[kind].test(name));
+  } catch {
+    return [];
+  }
 }
 
 /** Ephemeral nodes of this server's sessions would be none when its snapshot is read again. */

@@ -12,14 +12,14 @@ import type { ServerState } from "../pipeline/state.ts";
 import type { DiskIo, DiskJob, DiskRunner, RunningJob } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { displayName } from "../storage/files.ts";
-import { purge } from "../storage/purge.ts";
+import { autopurge } from "../storage/purge.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 
 export class Snapshots {
   readonly #state: ServerState;
   readonly #disk: DiskRunner;
   #current: { readonly writer: SnapshotWriter; readonly job: RunningJob } | undefined;
-  #isPurging = false;
+  #purging: { isAbandoned: boolean } | undefined;
   #purgeAt: Millis;
 
   constructor(state: ServerState, disk: DiskRunner, now: Millis) {
@@ -51,11 +51,12 @@ export class Snapshots {
   }
 
   /**
-   * Abandons the current snapshot, because the tree may be replaced. False while a file may still appear or disappear,
+   * Abandons the current snapshot and purge, because the tree may be replaced. False while a file may still appear or disappear,
    * which a TRUNC or SNAP must not race with: ask again after the next disk operation.
    */
   abandon(cx: Context): boolean {
-    if (this.#isPurging || this.#current?.writer.isFinishing) return false;
+    if (this.#purging !== undefined) this.#purging.isAbandoned = true;
+    if (this.#purging !== undefined || this.#current?.writer.isFinishing) return false;
     this.#current?.job.cancel();
     this.#current?.writer.abandon(cx);
     this.#current = undefined;
@@ -69,19 +70,14 @@ export class Snapshots {
   onDeadline(cx: Context): void {
     this.#current?.job.onDeadline(cx);
     if (cx.now < this.#purgeAt) return;
-    const { purgeInterval, snapRetainCount } = this.#state.config;
-    this.#purgeAt = cx.now + purgeInterval;
-    if (this.#isPurging) return;
-    this.#isPurging = true;
+    const { config } = this.#state;
+    this.#purgeAt = cx.now + config.purgeInterval;
+    if (this.#purging !== undefined) return;
+    const purging = (this.#purging = { isAbandoned: false });
     this.#disk.run(
       cx,
-      (io) => purge(io, snapRetainCount),
-      ({ facts }, result) => {
-        this.#isPurging = false;
-        const { removed, failure } = result instanceof StorageError ? { removed: 0, failure: result.message } : result;
-        if (failure !== undefined) facts.log("warn", "old snapshots and logs cannot be removed", { removed, failure });
-        else if (removed > 0) facts.log("info", "removed old snapshots and logs", { removed });
-      },
+      (io) => autopurge(io, config, { isAbandoned: () => purging.isAbandoned }),
+      () => (this.#purging = undefined),
     );
   }
 

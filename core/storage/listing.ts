@@ -1,15 +1,27 @@
 /** Lists the snapshots and logs of a server. */
-import type { DiskOutcome, FileEntry } from "../actor.ts";
+import type { DirectoryName, DiskOutcome, FileEntry } from "../actor.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { anyError, throwIf } from "./disk-runner.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY, logsIn, snapshotsIn } from "./files.ts";
+
+/** dataDir and dataLogDir themselves. */
+export const DATA_ROOT: DirectoryName = "data" as DirectoryName;
+export const LOG_ROOT: DirectoryName = "log" as DirectoryName;
 
 export interface HistoryFiles {
   /** Newest first. */
   readonly snapshots: readonly SnapshotFile[];
   /** Oldest first. */
   readonly logs: readonly LogFile[];
+}
+
+/** The history, and everything that is listed in both `version-2` directories and beside them. */
+export interface Layout extends HistoryFiles {
+  readonly data: readonly FileEntry[];
+  readonly log: readonly FileEntry[];
+  readonly dataRoot: readonly FileEntry[];
+  readonly logRoot: readonly FileEntry[];
 }
 
 /** `failFast`: do not wait for the other directory when one cannot be listed. */

@@ -5,7 +5,7 @@
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
-import { ZXID_ZERO, epochOf, formatZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, counterOf, epochOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
@@ -19,11 +19,12 @@ import type { DataTree } from "../tree/data-tree.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
-import { displayName, largerThanAllowed } from "./files.ts";
+import { SNAPSHOT_DIRECTORY, displayName, largerThanAllowed } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { progressLog } from "./progress.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
-import { cutTornTail, TORN_TAIL_CUT } from "./torn-tail.ts";
+import type { TornTail } from "./torn-tail.ts";
+import { findTornTail } from "./torn-tail.ts";
 import { TxnLogReader, zxidIn } from "./txn-log-reader.ts";
 
 /** A txn as it is in the log and on the quorum's wire: header, record, digest. */
@@ -73,6 +74,10 @@ export class LogReplay {
   firstMismatchAt: Zxid = ZXID_ZERO;
   /** Logs without a single entry. */
   readonly emptyLogs: LogFile[] = [];
+  /** Of the last entry read, even if the snapshot has it. */
+  lastLogged: Zxid | undefined;
+  /** The caller has to cut it off before it logs anything. */
+  tornTail: TornTail | undefined;
 
   readonly #config: ServerConfig;
   readonly #input: ReplayInput;
@@ -151,11 +156,9 @@ export class LogReplay {
     const { damage, damageOffset: offset } = reader;
     const next = this.#input.logs[this.#index + 1];
     if (reader.isContinuedBy(next) || this.#input.mutants.has("damage-taken-for-end")) return;
-    const { description } = this.#config;
-    const mayBeTorn = next === undefined && description.lostPower?.() === true;
-    const copy = mayBeTorn ? yield* explain(this.#name(), cutTornTail(io, this.#log.file, offset)) : undefined;
-    if (copy === undefined) throw this.#damageAt(damage, offset);
-    io.cx.facts.log("warn", TORN_TAIL_CUT, { file: this.#name(), offset, copy: displayName(copy, description) });
+    if (next === undefined && this.#config.description.lostPower?.() === true)
+      this.tornTail = yield* explain(this.#name(), findTornTail(io, this.#log.file, reader));
+    if (this.tornTail === undefined) throw this.#damageAt(damage, offset);
   }
 
   #onLogEnd(cx: Context, reader: TxnLogReader): void {
@@ -171,18 +174,8 @@ export class LogReplay {
   #onEntry(cx: Context, reader: TxnLogReader): void {
     const { bytes, start, end } = reader;
     const zxid = zxidIn(bytes, start);
-    if (this.#input.refuseEntries) {
-      const { incomplete } = this.#input;
-      if (incomplete !== undefined)
-        throw new DamageError(
-          `${displayName(incomplete.file, this.#config.description)} is cut short, and ${this.#name()} continues it`,
-        );
-      throw new StorageError(
-        `${this.#name()} holds transactions (${formatZxid(zxid)} is the first), but there is no snapshot in ` +
-          `${this.#config.description.dataDir}/version-2 that they could follow on. Put the snapshots back; or, if ` +
-          `the logs are known to begin with the first transaction of all, start once with snapshot.trust.empty=true`,
-      );
-    }
+    if (this.#input.refuseEntries) throw this.#withoutSnapshot(zxid);
+    this.lastLogged = zxid;
     if (zxid < this.#input.from) return;
     if (zxid <= this.#lastZxid) return this.#skipRepeated(cx, zxid);
     const entry = readTxnEntry(this.#entryReader.reset(bytes, start, end));
@@ -255,6 +248,24 @@ export class LogReplay {
     const offset = this.#reader!.entryOffset;
     const message = `transactions are missing: in ${this.#name()}, at offset ${offset}, ${formatZxid(zxid)} comes after ${formatZxid(last)}`;
     return new DamageError(message, { kind: "cut", file: this.#log.file, offset });
+  }
+
+  #withoutSnapshot(first: Zxid): DamageError {
+    const { incomplete } = this.#input;
+    const { description } = this.#config;
+    if (incomplete !== undefined)
+      return new DamageError(
+        `${displayName(incomplete.file, description)} is cut short, and ${this.#name()} continues it`,
+      );
+    // Logs that begin later lack what came before them, and snapshot.trust.empty would start without it.
+    const mayBeWhole = counterOf(first) === 1 && epochOf(first) <= 1;
+    return new DamageError(
+      `${this.#name()} holds transactions (${formatZxid(first)} is the first), but there is no snapshot in ` +
+        `${displayName(SNAPSHOT_DIRECTORY, description)} that they could follow on. Put the snapshots back` +
+        (mayBeWhole
+          ? "; or, if this server has never had one (as under ZooKeeper 3.4), start once with snapshot.trust.empty=true"
+          : ""),
+    );
   }
 
   /** Its checksum is right. */

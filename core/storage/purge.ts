@@ -1,37 +1,110 @@
 /**
  * Removes the snapshots and logs that recovery no longer needs (Java: PurgeTxnLog): those older than the oldest retained
  * snapshot, except the log that continues it.
+ *
+ * - Java retains snapshots that only look complete. Here one that is known to be intact always stays as well.
+ * - Snapshots go first, then logs from the oldest on, each removal durable before the next. A gap between two epochs
+ *   cannot be seen in the zxids, so a crash must not leave one behind a snapshot or between two logs.
  */
+import type { FileName } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import type { ServerConfig } from "../config.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { attempt } from "./disk-runner.ts";
+import { anyError, attempt, StorageError, throwIf, unlessMissing } from "./disk-runner.ts";
 import type { SnapshotFile } from "./files.ts";
-import { logsFrom } from "./files.ts";
-import { listHistory } from "./listing.ts";
-import { whyIncomplete } from "./snapshot-loading.ts";
+import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY, logsFrom, logsIn, snapshotsIn } from "./files.ts";
+import { hasRewriteNote } from "./history-rewrite.ts";
+import type { HistoryFiles } from "./listing.ts";
+import { entriesOf } from "./listing.ts";
+import { hasValidChecksum, whyIncomplete } from "./snapshot-loading.ts";
 
 /** Java: DatadirCleanupManager and PurgeTxnLog both insist on it. */
-const RETAINED_MIN = 3;
+export const RETAINED_MIN = 3;
+
+export interface PurgeOptions {
+  /** Of the snapshot that the caller has just loaded. Without it, checksums tell which one is intact. */
+  readonly loaded?: Zxid;
+  /** Once it is true, the purge ends before its next step. */
+  readonly isAbandoned?: () => boolean;
+}
 
 export interface Purged {
-  readonly removed: number;
-  /** Why a file could not be removed. It stays for the next run. */
+  readonly removed: readonly FileName[];
+  /** Why it stopped. The rest stays for the next run. */
   readonly failure?: string;
 }
 
-export function* purge(io: DiskIo, retain: number): DiskJob<Purged> {
-  const { snapshots, logs } = yield* listHistory(io);
-  const retained: SnapshotFile[] = [];
-  for (const snapshot of snapshots) {
-    if (retained.length >= Math.max(RETAINED_MIN, retain)) break;
-    if ((yield* attempt(whyIncomplete(io, snapshot))) === undefined) retained.push(snapshot);
+/** Writes nothing, so it works on a full disk. */
+export function* purge(io: DiskIo, retain: number, options: PurgeOptions = {}): DiskJob<Purged> {
+  const removed: FileName[] = [];
+  const error = yield* attempt(removeObsolete(io, retain, options, removed));
+  return error instanceof StorageError ? { removed, failure: error.message } : { removed };
+}
+
+/** A server's purge, which reports to the log. */
+export function* autopurge(io: DiskIo, config: ServerConfig, options: PurgeOptions): DiskJob {
+  const { removed, failure } = yield* purge(io, config.snapRetainCount, options);
+  const { facts } = io.cx;
+  if (failure !== undefined)
+    facts.log("warn", "old snapshots and logs cannot be removed", { removed: removed.length, failure });
+  else if (removed.length > 0) facts.log("info", "removed old snapshots and logs", { removed: removed.length });
+}
+
+function* removeObsolete(io: DiskIo, retain: number, options: PurgeOptions, removed: FileName[]): DiskJob {
+  const listings = yield* io.outcomes([io.cx.list(SNAPSHOT_DIRECTORY), io.cx.list(LOG_DIRECTORY)], anyError);
+  const [data = [], log = []] = listings.map(entriesOf);
+  if (hasRewriteNote(data)) throw new StorageError("a repair or another change to the history is not finished");
+  const files = { snapshots: snapshotsIn(data), logs: logsIn(log) };
+  const oldest = yield* oldestRetained(io, files.snapshots, Math.max(RETAINED_MIN, retain));
+  if (oldest === undefined || countOf(olderThan(files, oldest)) === 0) return;
+  const intact = options.loaded ?? (yield* newestIntact(io, files.snapshots, options));
+  if (options.isAbandoned?.() === true) return;
+  if (intact === undefined) throw new StorageError("no snapshot is intact");
+  const { snapshots, logs } = olderThan(files, Math.min(oldest, intact) as Zxid);
+  // A killed process may have left a retained snapshot whose name is not durable.
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  const steps = [
+    { directory: SNAPSHOT_DIRECTORY, batch: snapshots },
+    ...logs.map((one) => ({ directory: LOG_DIRECTORY, batch: [one] })),
+  ];
+  for (const { directory, batch } of steps) {
+    if (options.isAbandoned?.() === true) return;
+    const outcomes = yield* io.outcomes(batch.map(({ file }) => io.cx.remove(file)));
+    for (const [i, { file }] of batch.entries()) if (outcomes[i]!.kind === "removed") removed.push(file);
+    for (const outcome of outcomes) throwIf(outcome, unlessMissing);
+    yield* io.must(io.cx.syncDirectory(directory));
   }
-  const bound = retained.at(-1)?.zxid;
-  if (bound === undefined) return { removed: 0 };
-  const needed = logsFrom(logs, bound);
-  const obsolete = [...snapshots, ...logs].filter((one) => one.zxid < bound && !needed.includes(one));
-  const outcomes = yield* io.outcomes(obsolete.map(({ file }) => io.cx.remove(file)));
-  const removed = outcomes.filter(({ kind }) => kind === "removed").length;
-  for (const one of outcomes)
-    if (one.kind === "failed" && one.error !== "missing") return { removed, failure: one.detail };
-  return { removed };
+}
+
+function* oldestRetained(io: DiskIo, snapshots: readonly SnapshotFile[], count: number): DiskJob<Zxid | undefined> {
+  const retained: Zxid[] = [];
+  for (const snapshot of snapshots) {
+    if (retained.length >= count) break;
+    if ((yield* attempt(whyIncomplete(io, snapshot))) === undefined) retained.push(snapshot.zxid);
+  }
+  return retained.at(-1);
+}
+
+function* newestIntact(
+  io: DiskIo,
+  snapshots: readonly SnapshotFile[],
+  { isAbandoned }: PurgeOptions,
+): DiskJob<Zxid | undefined> {
+  for (const snapshot of snapshots) {
+    if (isAbandoned?.() === true) break;
+    if ((yield* attempt(hasValidChecksum(io, snapshot, isAbandoned))) === true) return snapshot.zxid;
+  }
+  return undefined;
+}
+
+/** What the snapshot of `bound` and later ones do not need. */
+function olderThan({ snapshots, logs }: HistoryFiles, bound: Zxid): HistoryFiles {
+  return {
+    snapshots: snapshots.filter(({ zxid }) => zxid < bound),
+    logs: logs.slice(0, logs.length - logsFrom(logs, bound).length),
+  };
+}
+
+function countOf({ snapshots, logs }: HistoryFiles): number {
+  return snapshots.length + logs.length;
 }

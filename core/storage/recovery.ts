@@ -1,43 +1,41 @@
 /**
- * From a data directory to a server's state: the newest snapshot that loads, and every logged txn after it (Java:
- * FileTxnSnapLog.restore). Files are read in chunks, so the tree bounds the memory needed.
+ * From a data directory to a server's state. A start finishes what a crash interrupted, reads the history, purges, and
+ * only then needs room on the disk.
  *
  * Where durable txns would be lost silently, recovery fails and says what is wrong, where, and what to do.
  */
 import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
-import { ZXID_ZERO, formatZxid, nextZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import { invariant } from "../invariant.ts";
 import type { Mutants } from "../mutants.ts";
 import { NO_MUTANTS } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError, unlessMissing } from "./disk-runner.ts";
-import { emptyTree } from "./empty-tree.ts";
 import {
-  INITIALIZE_MARKER,
   LOG_DIRECTORY,
-  MARKER_DIRECTORY,
   REWRITE_NOTE,
   SNAPSHOT_DIRECTORY,
   displayName,
-  logsFrom,
   logsIn,
   snapshotsIn,
   temporariesIn,
 } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
+import type { History } from "./history-reading.ts";
+import { readHistory } from "./history-reading.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
-import type { HistoryFiles } from "./listing.ts";
-import { entriesOf } from "./listing.ts";
-import { LogReplay } from "./log-replay.ts";
+import { findMarkers, removeMarkers } from "./initialize-marker.ts";
+import type { Layout } from "./listing.ts";
+import { DATA_ROOT, LOG_ROOT, entriesOf } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
-import type { LoadedSnapshot } from "./snapshot-loading.ts";
-import { loadSnapshot } from "./snapshot-loading.ts";
+import { autopurge } from "./purge.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
+import { checkStrayFiles } from "./stray-files.ts";
+import { cutTornTail } from "./torn-tail.ts";
 
 export interface Recovered {
   readonly tree: DataTree;
@@ -54,57 +52,48 @@ export interface Recovered {
   readonly digestMismatches: number;
 }
 
-/** Snapshots that are tried at most (Java: FileSnap.deserialize). */
-const SNAPSHOTS_MAX = 100;
+const UNUSABLE = "the data directory cannot be used";
 
+/** What a server does once, when it starts. */
 export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_MUTANTS): DiskJob<Recovered> {
-  const { snapshots, logs, isMarked } = yield* cleanUp(io, config);
-  const startedAt = io.cx.now;
-  const search = yield* loadNewest(io, config, snapshots, mutants);
-  const snapshotLoadTime = io.cx.now - startedAt;
-  const { loaded, broken, incomplete } = search;
-  const tree = loaded?.tree ?? emptyTree(config);
-  const sessions = loaded?.reader.sessions ?? new Map<SessionId, Millis>();
-  const from = loaded === undefined ? ZXID_ZERO : nextZxid(loaded.zxid);
-  const canBeRepaired = config.ensemble?.autoRepair === true;
-  const replay = new LogReplay(config, {
-    tree,
-    sessions,
-    from,
-    fuzzyUntil: loaded?.reader.writtenUntil ?? ZXID_ZERO,
-    logs: logsFrom(logs, from),
-    digest: loaded?.reader.digest,
-    // Without a snapshot the logs may begin in the middle of the history.
-    refuseEntries: loaded === undefined && !config.snapshotTrustEmpty,
-    followsSnapshot: loaded !== undefined,
-    // Java ignores an incomplete snapshot. A member that can be repaired does so only if its logs cover it.
-    mustReach: canBeRepaired && loaded !== undefined ? [...broken, ...incomplete] : broken,
-    incomplete: incomplete[0],
-    mutants,
-  });
-  const error = yield* attempt(replay.run(io));
-  if (error instanceof StorageError) throw unlessUnreadable(search, error);
-  invariant(tree.lastProcessedZxid >= (loaded?.zxid ?? ZXID_ZERO), "replay never goes behind its snapshot");
-  yield* makeDurable(io, config, logs, replay.emptyLogs, tree.lastProcessedZxid);
-
-  const { txnsReplayed, digestMismatches } = replay;
-  if (loaded === undefined && txnsReplayed === 0) {
+  const files = yield* cleanUp(io, config);
+  const markers = yield* explain(UNUSABLE, findMarkers(io, files));
+  const isMarked = markers.length > 0;
+  const history = yield* attempt(readHistory(io, config, files, mutants));
+  yield* checkStrayFiles(io, config, files, history, isMarked);
+  if (history instanceof StorageError) throw history;
+  const { tree, loaded, incomplete, isEmpty } = history;
+  if (config.purgeInterval > 0 && loaded !== undefined) yield* autopurge(io, config, { loaded: loaded.zxid });
+  yield* makeDurable(io, config, files.logs, history);
+  if (isEmpty) {
     if (isMarked || config.dbAutocreate) yield* createDatabase(io, config, tree, isMarked ? undefined : incomplete[0]);
     else tree.lastProcessedZxid = -1 as Zxid;
   }
-  if (isMarked) yield* complete(io, [io.cx.remove(INITIALIZE_MARKER)]);
+  yield* explain(UNUSABLE, removeMarkers(io, markers));
+  return recoveredFrom(io, history);
+}
+
+/** Reads the history again, after a running server has changed it. */
+export function* reload(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_MUTANTS): DiskJob<Recovered> {
+  const files = yield* cleanUp(io, config);
+  const history = yield* readHistory(io, config, files, mutants);
+  yield* makeDurable(io, config, files.logs, history);
+  return recoveredFrom(io, history);
+}
+
+function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, replay }: History): Recovered {
+  const { txnsReplayed, digestMismatches } = replay;
   if (digestMismatches > 0) {
     io.cx.facts.log("error", "the tree does not have the digest it had when its transactions were logged", {
       mismatches: digestMismatches,
       firstAt: formatZxid(replay.firstMismatchAt),
     });
   }
-  const committed = replay.takeCommitted();
   return {
     tree,
     sessions,
     lastZxid: tree.lastProcessedZxid,
-    committed,
+    committed: replay.takeCommitted(),
     snapshot: loaded?.file,
     snapshotLoadTime,
     txnsReplayed,
@@ -113,9 +102,9 @@ export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO
 }
 
 /** Finishes an interrupted TRUNC or SNAP, and removes unfinished snapshots and an empty newest log (as 3.9.3 does). */
-function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<HistoryFiles & { readonly isMarked: boolean }> {
-  const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY, MARKER_DIRECTORY].map((directory) => io.cx.list(directory));
-  const [data = [], log = [], markers = []] = (yield* complete(io, listings)).map(entriesOf);
+function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
+  const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY, DATA_ROOT, LOG_ROOT].map((directory) => io.cx.list(directory));
+  const [data = [], log = [], dataRoot = [], logRoot = []] = (yield* complete(io, listings)).map(entriesOf);
   if (hasRewriteNote(data)) {
     const error = yield* attempt(finishRewrite(io, config));
     if (!(error instanceof StorageError)) return yield* cleanUp(io, config);
@@ -134,80 +123,20 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<HistoryFiles & { re
     io,
     leftovers.map((file) => io.cx.remove(file)),
   );
-  return { snapshots: snapshotsIn(data), logs, isMarked: markers.some(({ name }) => name === "initialize") };
-}
-
-interface SnapshotSearch {
-  loaded: Pick<LoadedSnapshot & SnapshotFile, "tree" | "reader" | "file" | "zxid"> | undefined;
-  /** Newer snapshots that look complete and do not load. */
-  readonly broken: (SnapshotFile & { readonly error: StorageError })[];
-  /** Newer snapshots that are cut short. */
-  readonly incomplete: SnapshotFile[];
-}
-
-function* loadNewest(
-  io: DiskIo,
-  config: ServerConfig,
-  snapshots: readonly SnapshotFile[],
-  mutants: Mutants,
-): DiskJob<SnapshotSearch> {
-  const search: SnapshotSearch = { loaded: undefined, broken: [], incomplete: [] };
-  for (const snapshot of snapshots) {
-    if (search.broken.length >= SNAPSHOTS_MAX) break;
-    const file = displayName(snapshot.file, config.description);
-    const outcome = yield* loadSnapshot(io, snapshot, config);
-    const { facts } = io.cx;
-    if (outcome.kind === "loaded") {
-      outcome.tree.lastProcessedZxid = snapshot.zxid;
-      if (outcome.reader.isOldOrCut)
-        facts.log("debug", "the snapshot lacks sections that newer servers write", { file });
-      search.loaded = { tree: outcome.tree, reader: outcome.reader, file: snapshot.file, zxid: snapshot.zxid };
-      return search;
-    }
-    if (outcome.kind === "incomplete") {
-      facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason });
-      search.incomplete.push(snapshot);
-      continue;
-    }
-    const { message, code } = outcome.error;
-    facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message });
-    if (!mutants.has("broken-snapshot-ignored"))
-      search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
-  }
-  if (search.broken.length === 0) return search;
-  const reasons = search.broken.map(({ error }) => error.message).join("; ");
-  throw unlessUnreadable(
-    search,
-    new DamageError(`no snapshot can be loaded: ${reasons}. The transaction logs alone do not hold everything`),
-  );
-}
-
-/** A snapshot that could not be read may be intact, so what is missing without it does not count as damage. */
-function unlessUnreadable({ broken }: SnapshotSearch, error: StorageError): StorageError {
-  const code = broken.find((snapshot) => snapshot.error.code !== undefined)?.error.code;
-  if (code === undefined) return error;
-  const advice =
-    code === "denied"
-      ? "Let the user that this server runs as read the files in its directories"
-      : "A snapshot could not be read: check the disk";
-  return new StorageError(`${error.message}. ${advice}`, code);
+  return { snapshots: snapshotsIn(data), logs, data, log, dataRoot, logRoot };
 }
 
 /**
  * What a killed process wrote may be in the page cache only. New txns go into another file, so a power loss could keep
  * them and lose the older ones. Java builds on what it has read without a sync.
  */
-function* makeDurable(
-  io: DiskIo,
-  config: ServerConfig,
-  logs: readonly LogFile[],
-  empty: readonly LogFile[],
-  last: Zxid,
-): DiskJob {
+function* makeDurable(io: DiskIo, config: ServerConfig, logs: readonly LogFile[], { tree, replay }: History): DiskJob {
+  const { emptyLogs: empty, tornTail } = replay;
+  if (tornTail !== undefined) yield* cutTornTail(io, config.description, tornTail);
   const { cx } = io;
   const ops: DiskOp[] = [];
   // The next log is named after the next txn, so an empty log must not have that name.
-  for (const { file } of empty.filter(({ zxid }) => zxid > last)) {
+  for (const { file } of empty.filter(({ zxid }) => zxid > tree.lastProcessedZxid)) {
     cx.facts.log("warn", "removing a transaction log without a complete entry", {
       file: displayName(file, config.description),
     });
@@ -240,5 +169,5 @@ function* createDatabase(
 }
 
 function complete(io: DiskIo, ops: readonly DiskOp[]): DiskJob<DiskOutcome[]> {
-  return explain("the data directory cannot be used", io.outcomes(ops, unlessMissing));
+  return explain(UNUSABLE, io.outcomes(ops, unlessMissing));
 }

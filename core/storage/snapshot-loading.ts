@@ -3,6 +3,7 @@
  * snapshot-reader.ts parses the bytes.
  */
 import type { DiskOp } from "../actor.ts";
+import { adler32 } from "../base/checksums.ts";
 import type { ServerConfig } from "../config.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -10,8 +11,11 @@ import { attempt, StorageError } from "./disk-runner.ts";
 import { emptyTree } from "./empty-tree.ts";
 import type { SnapshotFile } from "./files.ts";
 import { displayName } from "./files.ts";
-import { GZIP_MAGIC, SNAPPY_MAGIC, SNAPSHOT_BYTES_MIN, SNAPSHOT_TAIL } from "./formats.ts";
+import { GZIP_MAGIC, SEAL_BYTES, SNAPPY_MAGIC, SNAPSHOT_BYTES_MIN, SNAPSHOT_TAIL } from "./formats.ts";
 import { progressLog } from "./progress.ts";
+import { intAt } from "./snapshot-body.ts";
+import type { ByteSink } from "./snapshot-codecs.ts";
+import { decoderFor, joined } from "./snapshot-codecs.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 
 /** One read: a few thousand nodes, some milliseconds of work. */
@@ -47,6 +51,30 @@ export function* whyIncomplete(io: DiskIo, { file, compression, size }: Snapshot
   const { bytes } = yield* io.bytes(io.cx.readAt(file, isPlain ? size - expected.length : 0, expected.length));
   if (expected.every((byte, i) => bytes[i] === byte)) return undefined;
   return isPlain ? "its end is missing" : "its magic number is wrong";
+}
+
+/** Whether it ends in the checksum of all before it. Reads the whole file, and builds no tree. */
+export function* hasValidChecksum(
+  io: DiskIo,
+  { file, compression }: SnapshotFile,
+  isAbandoned?: () => boolean,
+): DiskJob<boolean> {
+  const decoder = decoderFor(compression);
+  const chunk = compression === "none" ? CHUNK_BYTES : COMPRESSED_CHUNK_BYTES;
+  let sum = 1;
+  let seal: Uint8Array = new Uint8Array(0);
+  const add: ByteSink = (plain, start, end) => {
+    const bytes = joined(seal, plain.subarray(start, end));
+    const summed = Math.max(0, bytes.length - SEAL_BYTES);
+    sum = adler32(bytes, 0, summed, sum);
+    seal = bytes.slice(summed);
+  };
+  for (let offset = 0; ; offset += chunk) {
+    const { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, chunk));
+    const isLast = endOfFile || bytes.length < chunk;
+    if (isAbandoned?.() === true || !decoder.decode(bytes, isLast, add)) return false;
+    if (isLast) return seal.length === SEAL_BYTES && intAt(seal, 0) === 0 && intAt(seal, 4) >>> 0 === sum;
+  }
 }
 
 function* readWhole(

@@ -4,14 +4,17 @@
  */
 import type { FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
+import type { ServerDescription } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
 import { asideName } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { LOG_DIRECTORY } from "./files.ts";
+import { attempt, explain, StorageError } from "./disk-runner.ts";
+import { LOG_DIRECTORY, displayName, temporaryNameOf } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
 import { intactEntries } from "./log-scan.ts";
 import { replaceFile } from "./small-file.ts";
 import { intAt } from "./snapshot-body.ts";
+import type { TxnLogReader } from "./txn-log-reader.ts";
 
 export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
@@ -22,19 +25,39 @@ const UNSYNCED_TIME_MAX: Millis = 5000;
 /** Of the time in a txn header: after the session, the cxid and the zxid. */
 const TIME_OFFSET = 20;
 
-/** `offset` is where the first unreadable entry begins. Returns where the tail is kept, or undefined if it is damage. */
-export function* cutTornTail(io: DiskIo, file: FileName, offset: number): DiskJob<FileName | undefined> {
+export interface TornTail {
+  readonly file: FileName;
+  /** Where the first unreadable entry begins. */
+  readonly offset: number;
+  /** From there to the last byte that is not zero. */
+  readonly bytes: Uint8Array;
+}
+
+/** Only reads. Undefined if what `reader` has stopped at is damage. */
+export function* findTornTail(io: DiskIo, file: FileName, reader: TxnLogReader): DiskJob<TornTail | undefined> {
+  const offset = reader.damageOffset;
   const { bytes } = yield* io.bytes(io.cx.readAt(file, offset, 2 * UNSYNCED_BYTES_MAX));
   let length = bytes.length;
   while (length > 0 && bytes[length - 1] === 0) length--;
   const tail = bytes.subarray(0, length);
   if (length > UNSYNCED_BYTES_MAX || !lacksSector(tail, offset) || timeSpan(tail) > UNSYNCED_TIME_MAX) return undefined;
+  return { file, offset, bytes: tail };
+}
+
+/** Keeps a copy first. */
+export function* cutTornTail(io: DiskIo, description: ServerDescription, { file, offset, bytes }: TornTail): DiskJob {
   const copy = `${asideName(file, io.cx.wall)}-from-${offset}` as FileName;
-  yield* replaceFile(io, copy, tail);
-  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
-  yield* io.must(io.cx.truncate(file, offset));
-  yield* io.must(io.cx.sync(file));
-  return copy;
+  const name = displayName(file, description);
+  const error = yield* attempt(explain(`the unfinished end of ${name} cannot be copied`, replaceFile(io, copy, bytes)));
+  if (error instanceof StorageError) {
+    // Each attempt has another name, and would take more of a full disk.
+    yield* io.outcome(io.cx.remove(temporaryNameOf(copy)));
+    throw error;
+  }
+  yield* explain(name, io.must(io.cx.syncDirectory(LOG_DIRECTORY)));
+  yield* explain(name, io.must(io.cx.truncate(file, offset)));
+  yield* explain(name, io.must(io.cx.sync(file)));
+  io.cx.facts.log("warn", TORN_TAIL_CUT, { file: name, offset, copy: displayName(copy, description) });
 }
 
 /** Whether an unwritten sector explains the first entry of `tail`, which begins at `offset` of its file. */

@@ -9,7 +9,6 @@ import type { EffectSink } from "../../core/outbox.ts";
 import type { DiskIo, DiskJob, StorageError } from "../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../core/storage/disk-runner.ts";
 import type { ServeConfig } from "../config/file.ts";
-import { hasMarkerInDataDir } from "../data-directory.ts";
 import { BootMarker } from "../power-loss.ts";
 
 /** Changes that the host pretends have been made. */
@@ -127,16 +126,11 @@ function readOnlySink(
     list: (op, name) =>
       attempt(op, name, (directory) => {
         const names = fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [];
-        const files = names
-          .filter((each) => !removed.has(`${name}/${each}`))
-          .map((each) => ({
-            name: each,
-            size:
-              lengths.get(`${name}/${each}`) ??
-              fs.statSync(path.join(directory, each), { throwIfNoEntry: false })?.size ??
-              0,
-          }));
-        if (name === "log" && hasMarkerInDataDir(config)) files.push({ name: "initialize", size: 0 });
+        const files = names.flatMap((each) => {
+          const stat = fs.statSync(path.join(directory, each), { throwIfNoEntry: false });
+          if (stat?.isFile() !== true || removed.has(`${name}/${each}`)) return [];
+          return { name: each, size: lengths.get(`${name}/${each}`) ?? stat.size };
+        });
         return { kind: "listed", files };
       }),
     readAt: (op, name, offset, length) =>

@@ -8,6 +8,7 @@ import { configFromSettings, parseConfig } from "../../net/config/file.ts";
 import type { Settings } from "../../net/config/file.ts";
 import { openDirectories } from "../../net/data-directory.ts";
 import type { DataDirectories } from "../../net/data-directory.ts";
+import { startServer } from "../../net/server.ts";
 import { StartError } from "../../net/start-error.ts";
 import { until } from "../support/until.ts";
 
@@ -136,15 +137,25 @@ test.each<[string, Settings]>([
   expect(open({ dataDir, ...settings }).serverId).toBe(255);
 });
 
-test("logs among the snapshots, or the other way round, are noticed", () => {
+test("logs among the snapshots, or the other way round, are noticed", async () => {
   const [dataDir, dataLogDir] = [fresh(), fresh()];
-  open({ dataDir, dataLogDir });
-  opened.pop()!.release();
+  const start = () => startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, dataLogDir });
+  await (await start()).stop();
   fs.writeFileSync(path.join(dataDir, "version-2/log.1"), "");
-  expect(complaint({ dataDir, dataLogDir }).message).toMatch(/^dataDir: holds log\.1/);
+  await expect(start()).rejects.toThrow(/^dataDir: holds log\.1/);
   fs.rmSync(path.join(dataDir, "version-2/log.1"));
   fs.writeFileSync(path.join(dataLogDir, "version-2/snapshot.0"), "");
-  expect(complaint({ dataDir, dataLogDir }).message).toMatch(/^dataLogDir: holds snapshot\.0/);
+  await expect(start()).rejects.toThrow(/^dataLogDir: holds snapshot\.0/);
+});
+
+test("a dataLogDir that is a link to dataDir is one directory", async () => {
+  const [dataDir, dataLogDir] = [fresh(), fresh()];
+  fs.mkdirSync(dataDir, { recursive: true });
+  fs.symlinkSync(dataDir, dataLogDir);
+  for (let i = 0; i < 2; i++) {
+    const server = await startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, dataLogDir });
+    expect((await server.stop()).code).toBe(0);
+  }
 });
 
 test.runIf(process.platform === "linux")(

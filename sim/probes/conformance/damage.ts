@@ -101,7 +101,7 @@ const CASES: readonly Case[] = [
       bytes[0] === 0x5a ? flipped(bed, bytes, bytes.length - 13, bytes.length) : bytes.slice(1),
     ),
   ],
-  ["no snapshot", "refused", inSnapshots(() => undefined)],
+  ["no snapshot", "repaired", inSnapshots(() => undefined)],
   ["an unknown note", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
   ["no epoch files", "tolerated", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined })],
   ["epochs with line ends", "tolerated", ({ epoch }) => ({ [ACCEPTED]: `${epoch}\r\n`, [CURRENT]: `${epoch}\n` })],

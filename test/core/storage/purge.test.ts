@@ -1,9 +1,16 @@
 import { expect, test } from "vitest";
+import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { purge as purgeJob } from "../../../core/storage/purge.ts";
+import type { Purged } from "../../../core/storage/purge.ts";
+import { REPAIR_REQUESTED } from "../../../core/storage/repair-files.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { Files } from "../../support/sim-storage.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
+import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
 
-const VALID = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 0, 0, 0, 1, 0x2f);
+const VALID = new HistoryWriter().disk.read("data/version-2/snapshot.0");
+const AUTOPURGE = configWith({ purgeInterval: 1000 });
 
 function diskWith(snapshots: readonly string[], logs: readonly string[]): MemoryDisk {
   const disk = new MemoryDisk();
@@ -13,8 +20,8 @@ function diskWith(snapshots: readonly string[], logs: readonly string[]): Memory
 }
 function purge(disk: MemoryDisk, retain = 3) {
   const result = runJob(disk, (io) => purgeJob(io, retain));
-  expect(result).toEqual({ removed: expect.any(Number) });
-  return (result as { removed: number }).removed;
+  expect(result).toEqual({ removed: expect.any(Array) });
+  return (result as Purged).removed.length;
 }
 function left(disk: MemoryDisk): string[] {
   return disk.names().map((name) => name.slice(name.lastIndexOf("/") + 1));
@@ -62,4 +69,81 @@ test("compressed snapshots count by their first bytes, and other files are left 
 test("without any snapshot nothing is removed", () => {
   const disk = diskWith([], ["1", "5"]);
   expect(purge(disk)).toBe(0);
+});
+
+/** Six snapshots after snapshot.0, and an epoch in each log. */
+function longHistory(config = configWith()): { files: Map<string, Uint8Array>; zxids: number[] } {
+  const writer = new HistoryWriter(config);
+  for (let i = 0; i < 6; i++) {
+    writer.nextEpoch();
+    writer.writeMany(2);
+    writer.snapshot();
+  }
+  writer.writeMany(2);
+  return { files: new Map(writer.files()), zxids: writer.zxids };
+}
+const named = (files: Files, kind: string): string[] => [...files.keys()].filter((name) => name.includes(`/${kind}.`));
+
+test("a start purges before it needs room", () => {
+  const { files, zxids } = longHistory();
+  const disk = new MemoryDisk();
+  for (const [name, bytes] of files) disk.write(name, bytes);
+  // A torn tail, of which a start keeps a copy.
+  const newest = named(files, "log").at(-1)!;
+  disk.write(newest, files.get(newest)!.fill(0, 16, 40));
+  disk.capacity = disk.names().reduce((sum, name) => sum + disk.read(name).length, 0);
+  const description = { ...AUTOPURGE.description, lostPower: () => true };
+  const before = disk.names();
+  expect(recover(disk, configWith({ description }))).toEqual({ fatal: expect.stringContaining("cannot be copied") });
+  expect(disk.names()).toEqual(before);
+  expect(zxidsIn(recovered(disk, { ...AUTOPURGE, description }).tree)).toEqual(zxids.slice(0, -2));
+  expect(disk.names().filter((name) => name.includes("/snapshot.")).length).toBe(3);
+});
+
+test.each(["none", "gz", "snappy"] as const)(
+  "what recovery needs stays when the newest snapshots only look complete (%s)",
+  (snapshotCompression) => {
+    const { files, zxids } = longHistory(configWith({ snapshotCompression }));
+    const snapshots = named(files, "snapshot");
+    for (const name of snapshots.slice(-4)) files.get(name)![100]! ^= 1;
+    for (const run of [
+      (disk: SimStorage) => recovered(disk, AUTOPURGE),
+      (disk: SimStorage) => runJob(disk, (io) => purgeJob(io, 3)),
+    ]) {
+      const disk = new SimStorage(files);
+      run(disk);
+      expect(named(disk.files(), "snapshot")).toEqual(snapshots.slice(-5));
+      expect(zxidsIn(recovered(disk).tree)).toEqual(zxids);
+    }
+  },
+);
+
+test("nothing goes while the history is damaged or a repair is pending", () => {
+  const damaged = longHistory().files;
+  damaged.get(named(damaged, "log").at(-1)!)![50]! ^= 1;
+  const noted = longHistory().files.set(REWRITE_NOTE, new TextEncoder().encode(REPAIR_REQUESTED));
+  for (const files of [damaged, noted]) {
+    const disk = new SimStorage(files);
+    expect(recover(disk, AUTOPURGE)).toHaveProperty("fatal");
+    expect(disk.files().size).toBe(files.size);
+  }
+  expect(runJob(new SimStorage(noted), (io) => purgeJob(io, 3))).toEqual({
+    removed: [],
+    failure: expect.stringContaining("repair"),
+  });
+});
+
+test("a power loss at any operation leaves no gap between logs, nor behind a snapshot", () => {
+  const { files } = longHistory();
+  const logs = named(files, "log");
+  for (let operations = 0, isDone = false; !isDone; operations++) {
+    for (let seed = 0; seed < 12; seed++) {
+      const disk = new SimStorage(files, seed);
+      isDone = runJob(disk, (io) => purgeJob(io, 3), operations) !== "unfinished";
+      disk.crash("mixed", seed);
+      const kept = named(disk.files(), "log");
+      expect(kept).toEqual(logs.slice(-kept.length));
+      if (kept.length < logs.length) expect(named(disk.files(), "snapshot").length).toBe(3);
+    }
+  }
 });

@@ -297,6 +297,32 @@ test("logs without a snapshot are fatal unless snapshot.trust.empty says otherwi
   ]);
 });
 
+test("logs that begin in the middle of a history are damage, and nobody is told to trust them", () => {
+  const keeper = withSomeData();
+  const { file } = keeper.snapshot();
+  keeper.create("/later");
+  keeper.commit();
+  for (const name of [SNAPSHOT_0, LOG_1, file]) keeper.disk.delete(name);
+  expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
+});
+
+test("a marker in dataDir counts only where there is no snapshot, and is gone for good after one start", () => {
+  const config = configWith({ dbAutocreate: false });
+  const marker = ["data/initialize", new Uint8Array(0)] as const;
+  const cut = [["data/version-2/snapshot.4", Uint8Array.of(1)], marker] as const;
+  for (const [files, isFatal] of [
+    [[marker], false],
+    [cut, true],
+  ] as const) {
+    const disk = new MemoryDisk();
+    for (const [name, bytes] of files) disk.write(name, bytes);
+    const result = recover(disk, { ...config, dbAutocreate: isFatal });
+    expect(result).toMatchObject(isFatal ? { fatal: expect.stringContaining("cut short") } : { lastZxid: 0 });
+    disk.crash();
+    expect(disk.names()).not.toContain(marker[0]);
+  }
+});
+
 test("with db.autocreate off nothing is founded without the initialize marker", () => {
   const disk = new MemoryDisk();
   const config = configWith({ dbAutocreate: false });

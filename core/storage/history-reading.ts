@@ -1,0 +1,133 @@
+/**
+ * From snapshots and logs to a tree: the newest snapshot that loads, and every logged txn after it (Java:
+ * FileTxnSnapLog.restore). It changes no file. Files are read in chunks, so the tree bounds the memory needed.
+ */
+import type { Millis } from "../actor.ts";
+import type { SessionId } from "../base/ids.ts";
+import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
+import type { ServerConfig } from "../config.ts";
+import { invariant } from "../invariant.ts";
+import type { Mutants } from "../mutants.ts";
+import type { DataTree } from "../tree/data-tree.ts";
+import { DamageError } from "./damage.ts";
+import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { attempt, StorageError } from "./disk-runner.ts";
+import { emptyTree } from "./empty-tree.ts";
+import { displayName, logsFrom } from "./files.ts";
+import type { SnapshotFile } from "./files.ts";
+import type { HistoryFiles } from "./listing.ts";
+import { LogReplay } from "./log-replay.ts";
+import type { LoadedSnapshot } from "./snapshot-loading.ts";
+import { loadSnapshot } from "./snapshot-loading.ts";
+
+export interface History extends SnapshotSearch {
+  readonly tree: DataTree;
+  readonly sessions: Map<SessionId, Millis>;
+  readonly snapshotLoadTime: Millis;
+  /** Has run to its end. */
+  readonly replay: LogReplay;
+  /** There was no snapshot and no txn. */
+  readonly isEmpty: boolean;
+}
+
+/** Snapshots that are tried at most (Java: FileSnap.deserialize). */
+const SNAPSHOTS_MAX = 100;
+
+/** Throws where durable txns would be lost silently. */
+export function* readHistory(
+  io: DiskIo,
+  config: ServerConfig,
+  { snapshots, logs }: HistoryFiles,
+  mutants: Mutants,
+): DiskJob<History> {
+  const startedAt = io.cx.now;
+  const search = yield* loadNewest(io, config, snapshots, mutants);
+  const snapshotLoadTime = io.cx.now - startedAt;
+  const { loaded, broken, incomplete } = search;
+  const tree = loaded?.tree ?? emptyTree(config);
+  const sessions = loaded?.reader.sessions ?? new Map<SessionId, Millis>();
+  const from = loaded === undefined ? ZXID_ZERO : nextZxid(loaded.zxid);
+  const canBeRepaired = config.ensemble?.autoRepair === true;
+  const replay = new LogReplay(config, {
+    tree,
+    sessions,
+    from,
+    fuzzyUntil: loaded?.reader.writtenUntil ?? ZXID_ZERO,
+    logs: logsFrom(logs, from),
+    digest: loaded?.reader.digest,
+    // Without a snapshot the logs may begin in the middle of the history.
+    refuseEntries: loaded === undefined && !config.snapshotTrustEmpty,
+    followsSnapshot: loaded !== undefined,
+    // Java ignores an incomplete snapshot. A member that can be repaired does so only if its logs cover it.
+    mustReach: canBeRepaired && loaded !== undefined ? [...broken, ...incomplete] : broken,
+    incomplete: incomplete[0],
+    mutants,
+  });
+  const error = yield* attempt(replay.run(io));
+  if (error instanceof StorageError) throw unlessUnreadable(search, error);
+  invariant(tree.lastProcessedZxid >= (loaded?.zxid ?? ZXID_ZERO), "replay never goes behind its snapshot");
+  return {
+    ...search,
+    tree,
+    sessions,
+    snapshotLoadTime,
+    replay,
+    isEmpty: loaded === undefined && replay.txnsReplayed === 0,
+  };
+}
+
+interface SnapshotSearch {
+  loaded: Pick<LoadedSnapshot & SnapshotFile, "tree" | "reader" | "file" | "zxid"> | undefined;
+  /** Newer snapshots that look complete and do not load. */
+  readonly broken: (SnapshotFile & { readonly error: StorageError })[];
+  /** Newer snapshots that are cut short. */
+  readonly incomplete: SnapshotFile[];
+}
+
+function* loadNewest(
+  io: DiskIo,
+  config: ServerConfig,
+  snapshots: readonly SnapshotFile[],
+  mutants: Mutants,
+): DiskJob<SnapshotSearch> {
+  const search: SnapshotSearch = { loaded: undefined, broken: [], incomplete: [] };
+  for (const snapshot of snapshots) {
+    if (search.broken.length >= SNAPSHOTS_MAX) break;
+    const file = displayName(snapshot.file, config.description);
+    const outcome = yield* loadSnapshot(io, snapshot, config);
+    const { facts } = io.cx;
+    if (outcome.kind === "loaded") {
+      outcome.tree.lastProcessedZxid = snapshot.zxid;
+      if (outcome.reader.isOldOrCut)
+        facts.log("debug", "the snapshot lacks sections that newer servers write", { file });
+      search.loaded = { tree: outcome.tree, reader: outcome.reader, file: snapshot.file, zxid: snapshot.zxid };
+      return search;
+    }
+    if (outcome.kind === "incomplete") {
+      facts.log("warn", "ignoring an incomplete snapshot", { file, reason: outcome.reason });
+      search.incomplete.push(snapshot);
+      continue;
+    }
+    const { message, code } = outcome.error;
+    facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message });
+    if (!mutants.has("broken-snapshot-ignored"))
+      search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
+  }
+  if (search.broken.length === 0) return search;
+  const reasons = search.broken.map(({ error }) => error.message).join("; ");
+  throw unlessUnreadable(
+    search,
+    new DamageError(`no snapshot can be loaded: ${reasons}. The transaction logs alone do not hold everything`),
+  );
+}
+
+/** A snapshot that could not be read may be intact, so what is missing without it does not count as damage. */
+function unlessUnreadable({ broken }: SnapshotSearch, error: StorageError): StorageError {
+  const code = broken.find((snapshot) => snapshot.error.code !== undefined)?.error.code;
+  if (code === undefined) return error;
+  const advice =
+    code === "denied"
+      ? "Let the user that this server runs as read the files in its directories"
+      : "A snapshot could not be read: check the disk";
+  return new StorageError(`${error.message}. ${advice}`, code);
+}

@@ -1,0 +1,30 @@
+/**
+ * The empty file `initialize`, which allows one start from nothing. Apache's server looks for it in dataLogDir, but its
+ * manual and zkServer-initialize.sh put it in dataDir.
+ */
+import type { DirectoryName } from "../actor.ts";
+import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { fileIn } from "./files.ts";
+import type { Layout } from "./listing.ts";
+import { DATA_ROOT, LOG_ROOT } from "./listing.ts";
+
+const MARKER = "initialize";
+
+/** The directories whose marker counts. One in dataDir beside snapshots is a leftover, and is removed. */
+export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layout): DiskJob<DirectoryName[]> {
+  const [inData, inLog] = [dataRoot, logRoot].map((entries) => entries.some(({ name }) => name === MARKER));
+  const found = inLog ? [LOG_ROOT] : [];
+  if (!inData) return found;
+  // Both may be one file.
+  if (inLog || snapshots.length === 0) return [...found, DATA_ROOT];
+  yield* removeMarkers(io, [DATA_ROOT]);
+  return [];
+}
+
+/** Durably: a marker that came back would excuse a later loss of the data. */
+export function* removeMarkers(io: DiskIo, directories: readonly DirectoryName[]): DiskJob {
+  for (const directory of directories) {
+    yield* io.remove([fileIn(directory, MARKER)]);
+    yield* io.must(io.cx.syncDirectory(directory));
+  }
+}

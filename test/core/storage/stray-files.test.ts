@@ -1,0 +1,107 @@
+/** Files in the wrong places, on a simulated disk. Whatever a refusal advises is carried out word for word. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { NO_FACTS } from "../../../core/actor.ts";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
+import type { ServerConfig } from "../../../core/config.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
+import type { Files } from "../../support/sim-storage.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
+import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+
+const CONFIG = configWith({
+  description: { ...configWith().description, dataDir: "data", dataLogDir: "log", hasTwoDirectories: () => true },
+});
+const PLACES = ["data", "log", "data/version-2", "log/version-2"];
+
+/** snapshot.0, log.1, snapshot.3, log.4, log.7. */
+function history(padding = 0): Map<string, Uint8Array> {
+  const writer = new HistoryWriter();
+  for (let i = 1; i <= 9; i++) {
+    writer.write(padding);
+    if (i === 3) writer.snapshot();
+    if (i === 6) writer.roll();
+  }
+  return new Map(writer.files());
+}
+const ALL = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+const BACKUP = history().get("data/version-2/snapshot.3")!;
+const baseOf = (name: string): string => name.slice(name.lastIndexOf("/"));
+const without = (files: Files, part: string) => new Map([...files].filter(([name]) => !name.includes(part)));
+
+/** The txns that the server ends up with, or the refusal that advises no command. */
+function startAsAdvised(files: Files, config: ServerConfig = CONFIG): number[] | string {
+  const disk = new SimStorage(files);
+  const result = recover(disk, config);
+  if (!("fatal" in result)) return zxidsIn(result.tree);
+  expect(disk.files()).toEqual(new SimStorage(files).files());
+  const moves = [...result.fatal.matchAll(/mv -n (.*?) (\S+) &&/g)];
+  if (moves.length === 0) return result.fatal;
+  const moved = new Map(files);
+  for (const [, sources, target] of moves) {
+    for (const source of sources!.split(" ")) {
+      expect(moved.has(target + baseOf(source))).toBe(false);
+      moved.set(target + baseOf(source), moved.get(source)!).delete(source);
+    }
+  }
+  return startAsAdvised(moved, config);
+}
+
+test("wherever the files of a history lie, the server has all of it or does not start", () => {
+  const files = [...history()];
+  const places = fc.array(fc.constantFrom(...PLACES), { minLength: files.length, maxLength: files.length });
+  fc.assert(
+    fc.property(places, fc.option(fc.constantFrom("data", "log")), (chosen, backup) => {
+      const spread = new Map(files.map(([name, bytes], i) => [chosen[i] + baseOf(name), bytes]));
+      if (backup !== null) spread.set(`${backup}/snapshot.20260105`, BACKUP);
+      const result = startAsAdvised(spread);
+      if (typeof result !== "string") expect(result).toEqual(ALL);
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test.each(PLACES.flatMap((logs) => PLACES.map((snapshots) => [logs, snapshots])))(
+  "with the logs in %s and the snapshots in %s, the advice brings everything back",
+  (logs, snapshots) => {
+    const files = [...history()].map(
+      ([name, bytes]) => [(name.includes("/log.") ? logs : snapshots) + baseOf(name), bytes] as const,
+    );
+    expect(startAsAdvised(new Map(files))).toEqual(ALL);
+  },
+);
+
+test.each([
+  ["a dated backup", "data/snapshot.20260105", BACKUP],
+  ["a file that is no snapshot", "log/snapshot.ff", Uint8Array.of(1)],
+  ["a copy of a log", "data/log.7", history().get("log/version-2/log.7")!],
+  ["a dated copy of a log", "log/log.20260105", history().get("log/version-2/log.4")!],
+  ["a log of another history", "log/log.a", laterForeignLog()],
+])("%s beside a history is a warning", (_what, name, bytes) => {
+  const warnings: string[] = [];
+  const disk = new MemoryDisk({ ...NO_FACTS, log: (_level, message) => void warnings.push(message) });
+  for (const file of history().set(name, bytes)) disk.write(...file);
+  expect(zxidsIn(recovered(disk, CONFIG).tree)).toEqual(ALL);
+  expect(warnings).toContainEqual(expect.stringContaining(`holds ${baseOf(name).slice(1)} in`));
+});
+
+function laterForeignLog(): Uint8Array {
+  const writer = new HistoryWriter();
+  for (let i = 0; i < 9; i++) writer.write(5);
+  writer.roll();
+  writer.write();
+  return writer.files().get("log/version-2/log.a")!;
+}
+
+test("a backup is not offered in place of lost snapshots, nor to an empty member", () => {
+  const lost = without(history(), "snapshot").set("data/snapshot.20260105", BACKUP);
+  expect(startAsAdvised(lost)).toContain("Put the snapshots back");
+  const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
+  expect(startAsAdvised(new Map([["data/snapshot.3", BACKUP]]), member)).toContain("a copy, another history");
+});
+
+test("the initialize marker allows an empty start beside a backup", () => {
+  const files = new Map([["data/snapshot.3", BACKUP]]);
+  expect(startAsAdvised(files)).toEqual([1, 2, 3]);
+  expect(startAsAdvised(files.set("data/initialize", new Uint8Array(0)))).toEqual([]);
+});
