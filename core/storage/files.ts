@@ -9,10 +9,6 @@ import type { ServerConfig } from "../config.ts";
 
 export const SNAPSHOT_DIRECTORY: DirectoryName = "data/version-2" as DirectoryName;
 export const LOG_DIRECTORY: DirectoryName = "log/version-2" as DirectoryName;
-/** Where the `initialize` marker is looked for. */
-export const MARKER_DIRECTORY: DirectoryName = "log" as DirectoryName;
-/** An empty file that says: starting from nothing is what the operator wants. Deleted by the start that sees it. */
-export const INITIALIZE_MARKER: FileName = "log/initialize" as FileName;
 
 /** Says that a change to the history is unfinished: see history-rewrite.ts. */
 export const REWRITE_NOTE: FileName = "data/version-2/rewriting" as FileName;

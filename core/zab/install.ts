@@ -13,7 +13,7 @@ import type { MutantName } from "../mutants.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import { resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
-import { recover } from "../storage/recovery.ts";
+import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { setHistoryAside } from "../storage/repair-files.ts";
 import type { Image } from "../storage/restore-files.ts";
@@ -111,7 +111,7 @@ export function installTruncation(cx: Context, host: RoleHost, zxid: Zxid, done:
       const refusal = yield* cut;
       if (refusal !== undefined) return refusal;
     }
-    const recovered = yield* recover(io, config, mutants);
+    const recovered = yield* reload(io, config, mutants);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: UNCHECKED.some((name) => mutants.has(name)) ? recovered.lastZxid : zxid };
   });

@@ -13,7 +13,7 @@ import type { ConfigDraft, TlsSettings } from "./rows.ts";
 import { readServerId } from "../data-directory.ts";
 import { parseProperties } from "./properties.ts";
 import { ExitCode, StartError } from "../start-error.ts";
-import { shellQuote } from "../stray-files.ts";
+import { shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 
 /** What the host of a server of an ensemble does; what the server itself does is in core's EnsembleConfig. */

@@ -21,7 +21,7 @@ import { readMembership } from "./ensemble.ts";
 import type { ConfigSource, QuorumPorts, Membership } from "./ensemble.ts";
 import { parseProperties } from "./properties.ts";
 import type { Property } from "./properties.ts";
-import { shellQuote } from "../stray-files.ts";
+import { shellQuote } from "../../core/base/printable.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 
 /** The configuration of a server process. Paths are absolute. */

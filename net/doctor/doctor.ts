@@ -10,12 +10,11 @@ import { Findings } from "../config/findings.ts";
 import type { Finding } from "../config/findings.ts";
 import { readTextFile } from "../config/read-file.ts";
 import type { Environment } from "../config/system-properties.ts";
-import { checkServerId, readServerId } from "../data-directory.ts";
+import { checkServerId, dataFiles, readServerId } from "../data-directory.ts";
 import { bindAddress } from "../host/bind-address.ts";
 import type { Listener } from "../host/tcp.ts";
 import { openRootWarning } from "../http/open-root.ts";
 import { describeBindError, listenersOf } from "../server-listeners.ts";
-import { dataFiles, findStrayFiles } from "../stray-files.ts";
 import { tlsContext } from "../tls/context.ts";
 import { dryRunRecovery } from "./dry-run.ts";
 
@@ -57,7 +56,6 @@ function checkData(config: ServeConfig, findings: Findings): void {
         findings.add("error", `${config.where(key)}: ${each} is not a directory that this user can write to`);
     }
   }
-  findStrayFiles(config, findings);
   findings.attempt(() => checkServerId(readServerId(config.dataDir), config));
   if (findings.messages("error").length > 0) return;
   if (dataFiles(snapshots, "snapshot").length > 0 && dataFiles(logs, "log").length === 0) {
