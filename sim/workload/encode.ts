@@ -26,7 +26,7 @@ import {
 } from "../../core/protocol/requests.ts";
 import type { CreateRequest, SetDataRequest } from "../../core/protocol/requests.ts";
 import type { AclName, CreateStep, MultiStep, Request, SetDataStep, StepData } from "./steps.ts";
-import { allocateBytes } from "../../core/base/bytes.ts";
+import { generatedValue } from "./values.ts";
 
 /** What alice and bob prove with: `user:user`. */
 export function credentialsOf(user: string): string {
@@ -47,13 +47,10 @@ export const ACLS: Readonly<Record<AclName, readonly Acl[]>> = {
   creator: CREATOR_ALL_ACL,
 };
 
-/** A step's data as bytes; a number of bytes is that many of a pattern that a shift would break. */
+/** A step's data as bytes; a number is the length of a generated value. */
 export function bytesOf(data: StepData | undefined): Uint8Array | null {
   if (data === undefined) return null;
-  if (typeof data === "string") return encodeUtf8(data);
-  const bytes = allocateBytes(data);
-  for (let i = 0; i < data; i++) bytes[i] = i * 7 + data;
-  return bytes;
+  return typeof data === "string" ? encodeUtf8(data) : generatedValue(data);
 }
 
 /** ZooKeeper's type of a request, which for creates depends on what is created. */
