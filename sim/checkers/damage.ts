@@ -7,6 +7,7 @@ import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
+import { IMITATED_SESSION } from "../workload/values.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
@@ -60,6 +61,7 @@ function wholeFrom(bytes: Uint8Array, from: number): number | undefined {
     const start = at + ENTRY_PREFIX_BYTES;
     const end = start + length;
     if (length < HEADER_BYTES || end >= bytes.length || bytes[end] !== ENTRY_END) continue;
+    if (intAt(bytes, start) === IMITATED_SESSION) continue;
     if (adler32(bytes, start, end) === intAt(bytes, at + 4) >>> 0) return zxidIn(bytes, start);
   }
   return undefined;
