@@ -2,7 +2,7 @@
  * The two sums the disk format wants (Java: java.util.zip.Adler32 and CRC32). Both are running: the sum of two pieces
  * is the sum of the second, started from that of the first. They are on the path of every write.
  */
-const ADLER_BASE = 65521;
+export const ADLER_BASE = 65521;
 /** The longest run after which neither half can have passed 2^32, whatever the bytes. */
 const ADLER_RUN = 5552;
 const ADLER_BLOCK = 64;

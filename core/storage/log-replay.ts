@@ -25,6 +25,7 @@ import { progressLog } from "./progress.ts";
 import type { SnapshotDigest } from "./snapshot-reader.ts";
 import type { TornTail } from "./torn-tail.ts";
 import { findTornTail } from "./torn-tail.ts";
+import type { LogStep } from "./txn-log-reader.ts";
 import { TxnLogReader, zxidIn } from "./txn-log-reader.ts";
 
 /** A txn as it is in the log and on the quorum's wire: header, record, digest. */
@@ -91,6 +92,7 @@ export class LogReplay {
   /** Compared once replay has come to its zxid; until then no digest is, because the snapshot is fuzzy. */
   #expectedDigest: SnapshotDigest | undefined;
   #lastZxid: Zxid;
+  #lastTime: Millis | undefined;
   /** This file repeats what has been replayed, and that has been said. */
   #repeats = false;
   /** Holes inside epochs, and the one of which no digest has told yet whether txns are missing. */
@@ -156,9 +158,31 @@ export class LogReplay {
     const { damage, damageOffset: offset } = reader;
     const next = this.#input.logs[this.#index + 1];
     if (reader.isContinuedBy(next) || this.#input.mutants.has("damage-taken-for-end")) return;
-    if (next === undefined && this.#config.description.lostPower?.() === true)
-      this.tornTail = yield* explain(this.#name(), findTornTail(io, this.#log.file, reader));
-    if (this.tornTail === undefined) throw this.#damageAt(damage, offset);
+    const report = this.#damageAt(damage, offset);
+    if (next === undefined && this.#config.description.lostPower?.() === true) {
+      const before = { zxid: reader.lastZxid, time: this.#lastTime };
+      this.tornTail = yield* explain(this.#name(), findTornTail(io, this.#log.file, offset, before));
+      if (this.tornTail !== undefined) return;
+    }
+    // Other servers leave such remains of a torn tail where they are, and go on in a new epoch. The next digest tells.
+    if (reader.isFragment && next !== undefined && epochOf(next.zxid) > epochOf(reader.lastZxid)) {
+      if (!this.#suspectGap?.isBetweenFiles) this.#suspectGap = { report, isBetweenFiles: true };
+      return;
+    }
+    if (!(yield* explain(`${this.#name()} cannot be read`, this.#isInSnapshot(io, reader)))) throw report;
+    io.cx.facts.log("warn", "a log is damaged, but the snapshot has all of its transactions", {
+      file: this.#name(),
+      offset,
+    });
+  }
+
+  /** Reads past the damage, and applies nothing. */
+  *#isInSnapshot(io: DiskIo, reader: TxnLogReader): DiskJob<boolean> {
+    for (let step: LogStep = "damaged"; step !== "end"; step = reader.next()) {
+      if (reader.lastZxid >= this.#input.from || (step === "damaged" && !reader.skipDamage())) return false;
+      if (step === "more") yield* reader.readMore(io, this.#log.file);
+    }
+    return true;
   }
 
   #onLogEnd(cx: Context, reader: TxnLogReader): void {
@@ -182,6 +206,7 @@ export class LogReplay {
     if (entry === undefined) throw this.#unreadable(zxid, reader);
     this.#checkOrder(zxid, reader);
     const { header, txn, digest } = entry;
+    this.#lastTime = header.time;
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
     this.#input.tree.apply(header, this.#isMutant ? mutated(txn, this.#input.mutants) : txn, NO_LISTENER);

@@ -1,18 +1,29 @@
 /** Finds what is still readable in a damaged stretch of a log. txn-log-reader.ts reads healthy logs. */
 import { adler32 } from "../base/checksums.ts";
+import { Reader } from "../jute/reader.ts";
+import { OpCode } from "../protocol/op-codes.ts";
 import { TXN_DIGEST_BYTES, TXN_HEADER_BYTES, readTxn } from "../protocol/txns.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
 import { intAt } from "./snapshot-body.ts";
-import { Reader } from "../jute/reader.ts";
+import { firstFilled } from "./zeros.ts";
+
+const WITH_VALUE: readonly number[] = [
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTTL,
+  OpCode.setData,
+];
 
 export interface FoundEntry {
   readonly offset: number;
   readonly payload: Uint8Array;
 }
 
-/** Every entry whose length, checksum and end byte agree. */
-export function* intactEntries(bytes: Uint8Array): Generator<FoundEntry> {
-  for (let offset = 0; offset + ENTRY_OVERHEAD_BYTES + TXN_HEADER_BYTES <= bytes.length; offset++) {
+/** Every entry from `from` on whose length, checksum and end byte agree. */
+export function* intactEntries(bytes: Uint8Array, from: number = 0): Generator<FoundEntry> {
+  for (let offset = from; offset + ENTRY_OVERHEAD_BYTES + TXN_HEADER_BYTES <= bytes.length; offset++) {
+    offset = skipZeros(bytes, offset);
     const start = offset + ENTRY_PREFIX_BYTES;
     const end = start + intAt(bytes, offset + 8);
     if (end < start + TXN_HEADER_BYTES || end >= bytes.length || bytes[end] !== ENTRY_END) continue;
@@ -20,6 +31,33 @@ export function* intactEntries(bytes: Uint8Array): Generator<FoundEntry> {
     yield { offset, payload: bytes.subarray(start, end) };
     offset = end;
   }
+}
+
+/** The first place from `at` on where an entry could begin, going by its length, which is never zero. */
+export function skipZeros(bytes: Uint8Array, at: number): number {
+  return intAt(bytes, at + 8) === 0 ? Math.max(at, firstFilled(bytes, at + 8) - ENTRY_PREFIX_BYTES) : at;
+}
+
+/**
+ * Where the values end that clients supplied to the unreadable entry at `offset`, as far as its fields agree with its
+ * length. What looks like an entry before that is a part of a value.
+ */
+export function valuesEnd(bytes: Uint8Array, offset: number): number {
+  const end = offset + ENTRY_PREFIX_BYTES + intAt(bytes, offset + 8);
+  let at = offset + ENTRY_PREFIX_BYTES + TXN_HEADER_BYTES;
+  const type = intAt(bytes, at - 4);
+  const isMulti = type === OpCode.multi;
+  if (!isMulti && !WITH_VALUE.includes(type)) return offset;
+  // A path and a value, or the operations of a multi, each behind its type.
+  let buffers = isMulti ? intAt(bytes, at) : 2;
+  if (isMulti) at += 4;
+  for (; buffers > 0; buffers--) {
+    const start = at + (isMulti ? 8 : 4);
+    const length = intAt(bytes, start - 4);
+    if (length < 0 || start + length > end || start > bytes.length) break;
+    at = start + length;
+  }
+  return at <= end ? at : offset;
 }
 
 /**
@@ -35,6 +73,13 @@ export function hasDamagedFrame(bytes: Uint8Array, offset: number): boolean {
   const hasLength = bytes.subarray(start, start + TXN_HEADER_BYTES).some((byte) => byte !== 0);
   if (hasLength && claimed < bytes.length && bytes[claimed] !== 0) return true;
   if (hasLength && isCompleteTxn(bytes, start)) return true;
+  return hasIntactPayload(bytes, offset);
+}
+
+/** Whether the checksum at `offset` is that of the bytes up to some end byte, whatever the length says. */
+export function hasIntactPayload(bytes: Uint8Array, offset: number): boolean {
+  const stored = intAt(bytes, offset + 4) >>> 0;
+  const start = offset + ENTRY_PREFIX_BYTES;
   let [sum, summed] = [1, start];
   for (
     let end = bytes.indexOf(ENTRY_END, start + TXN_HEADER_BYTES);

@@ -99,6 +99,7 @@ export class LogTail {
     this.#index = 0;
     // This file may have grown between the last read and the start of the next file.
     this.#reader!.resume();
+    this.#reader!.isGrowing = this.#logs.length === 1;
     this.#atFileEnd = false;
     return this.#logs.length > 1;
   }
@@ -106,7 +107,7 @@ export class LogTail {
   #openLog(index: number): void {
     this.#index = index;
     this.#reader = new TxnLogReader(this.#logs[index]!.zxid, this.#lengthMax, this.#chunk);
-    this.#reader.isGrowing = true;
+    this.#reader.isGrowing = index === this.#logs.length - 1;
     this.#atFileEnd = false;
   }
 

@@ -3,18 +3,21 @@
  * order, so that end can have holes of zeros with intact entries behind them. docs/repair.md states the rule and its limit.
  */
 import type { FileName, Millis } from "../actor.ts";
-import { adler32 } from "../base/checksums.ts";
+import { ADLER_BASE, adler32 } from "../base/checksums.ts";
+import type { Zxid } from "../base/zxid.ts";
 import type { ServerDescription } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
+import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
 import { asideName } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, displayName, temporaryNameOf } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
-import { intactEntries } from "./log-scan.ts";
+import { hasIntactPayload, intactEntries, valuesEnd } from "./log-scan.ts";
 import { replaceFile } from "./small-file.ts";
 import { intAt } from "./snapshot-body.ts";
-import type { TxnLogReader } from "./txn-log-reader.ts";
+import { LOG_CHUNK_BYTES, zxidIn } from "./txn-log-reader.ts";
+import { filledEnd, firstFilled } from "./zeros.ts";
 
 export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
@@ -33,15 +36,28 @@ export interface TornTail {
   readonly bytes: Uint8Array;
 }
 
-/** Only reads. Undefined if what `reader` has stopped at is damage. */
-export function* findTornTail(io: DiskIo, file: FileName, reader: TxnLogReader): DiskJob<TornTail | undefined> {
-  const offset = reader.damageOffset;
-  const { bytes } = yield* io.bytes(io.cx.readAt(file, offset, 2 * UNSYNCED_BYTES_MAX));
-  let length = bytes.length;
-  while (length > 0 && bytes[length - 1] === 0) length--;
-  const tail = bytes.subarray(0, length);
-  if (length > UNSYNCED_BYTES_MAX || !lacksSector(tail, offset) || timeSpan(tail) > UNSYNCED_TIME_MAX) return undefined;
-  return { file, offset, bytes: tail };
+/** The last txn before the hole. */
+interface Before {
+  readonly zxid: Zxid;
+  readonly time: Millis | undefined;
+}
+
+/** Only reads. `offset` is where the first unreadable entry begins. Undefined if that is damage. */
+export function* findTornTail(
+  io: DiskIo,
+  file: FileName,
+  offset: number,
+  before: Before,
+): DiskJob<TornTail | undefined> {
+  let { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, UNSYNCED_BYTES_MAX));
+  const tail = bytes.subarray(0, filledEnd(bytes));
+  for (let at = offset + bytes.length; !endOfFile && bytes.length > 0; at += bytes.length) {
+    ({ bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, at, LOG_CHUNK_BYTES)));
+    if (firstFilled(bytes, 0) < bytes.length) return undefined;
+  }
+  return lacksSector(tail, offset) && timeSpan(tail, before) <= UNSYNCED_TIME_MAX
+    ? { file, offset, bytes: tail }
+    : undefined;
 }
 
 /** Keeps a copy first. */
@@ -66,30 +82,71 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   if (offset === 0) return tail[0] === 0;
   // The checksum is never zero.
   if (isZero(0, 8)) return true;
-  const length = intAt(tail, 8);
-  if (!isZero(0, 4) || length < 0) return false;
-  const end = length + ENTRY_OVERHEAD_BYTES;
-  // Where the payload is intact, only the beginning of the checksum can be missing. One missing bit is a flipped bit.
-  if (tail[end - 1] === ENTRY_END) {
-    const sum = adler32(tail, ENTRY_PREFIX_BYTES, end - 1);
-    const stored = intAt(tail, 4) >>> 0;
-    const missing = sum ^ stored;
-    if ([2 ** 8, 2 ** 16, 2 ** 24].some((kept) => sum % kept === stored)) return (missing & (missing - 1)) !== 0;
-  }
+  if (!isZero(0, 4) || intAt(tail, 8) < 0 || hasIntactPayload(tail, 0)) return false;
+  const sector = SECTOR_BYTES - (offset % SECTOR_BYTES);
+  // Nor is the txn header, so here the length is incomplete.
+  if (sector < ENTRY_PREFIX_BYTES && isZero(sector, ENTRY_PREFIX_BYTES + TXN_HEADER_BYTES)) return true;
+  const end = ENTRY_PREFIX_BYTES + intAt(tail, 8);
+  // Only these can be unwritten, but a value can have such sectors too.
+  const zeroSectors: number[] = [];
+  for (let at = sector; at <= Math.min(end, tail.length + SECTOR_BYTES); at += SECTOR_BYTES)
+    if (isZero(at, Math.min(at + SECTOR_BYTES, end + 1))) zeroSectors.push(at);
+  if (tail[end] === ENTRY_END) return checksumLacksSector(tail, end, zeroSectors);
+  if (!isZero(Math.max(0, end - ((offset + end) % SECTOR_BYTES)), end + 1)) return false;
   // A damaged length can reach over later entries and into the padding, whose zeros prove nothing.
-  const [next] = intactEntries(tail);
-  const limit = Math.min(end, next?.offset ?? tail.length);
-  for (let at = SECTOR_BYTES - (offset % SECTOR_BYTES); at < limit; at += SECTOR_BYTES) {
-    if (isZero(at, Math.min(at + SECTOR_BYTES, limit))) return true;
-  }
-  return false;
+  const [next] = intactEntries(tail, valuesEnd(tail, 0));
+  return zeroSectors.some((at) => at < (next?.offset ?? Infinity));
 }
 
-function timeSpan(tail: Uint8Array): Millis {
-  let [first, last] = [Infinity, -Infinity];
-  for (const { payload } of intactEntries(tail)) {
-    const time = new Reader(payload, TIME_OFFSET).long();
-    [first, last] = [Math.min(first, time), Math.max(last, time)];
+/** For an entry whose length and end byte agree. What one changed byte explains is damage, even if zeros explain it too. */
+function checksumLacksSector(tail: Uint8Array, end: number, zeroSectors: readonly number[]): boolean {
+  const sum = adler32(tail, ENTRY_PREFIX_BYTES, end);
+  const stored = intAt(tail, 4) >>> 0;
+  const changed = sum ^ stored;
+  // The payload is intact, and the beginning of the checksum is missing.
+  if ([2 ** 8, 2 ** 16, 2 ** 24].some((kept) => sum % kept === stored)) return !isOneBit(changed);
+  if (zeroSectors.length === 0 || [0, 8, 16, 24].some((shift) => (changed & ~(0xff << shift)) === 0)) return false;
+  // Adler-32 is the sum of the bytes, and their sum weighted by the distance from the end.
+  const lost = modulo((stored & 0xffff) - (sum & 0xffff) + 255) - 255;
+  const weighted = modulo((stored >>> 16) - (sum >>> 16));
+  for (let at = ENTRY_PREFIX_BYTES; lost !== 0 && lost <= 255 && at < end; at++) {
+    const original = tail[at]! + lost;
+    if (original < 0 || original > 255 || modulo(lost * (end - at)) !== weighted) continue;
+    if (isOneBit(original) || !zeroSectors.some((start) => start <= at && at < start + SECTOR_BYTES)) return false;
   }
-  return last - first;
+  return true;
+}
+
+function isOneBit(bits: number): boolean {
+  return (bits & (bits - 1)) === 0;
+}
+
+function modulo(n: number): number {
+  return ((n % ADLER_BASE) + ADLER_BASE) % ADLER_BASE;
+}
+
+/**
+ * For how long the log went on in `tail`. Where the beginning of an entry is lost, its value can pass for entries of an
+ * earlier time. So a txn that is older than the hole is compared only with those that adjoin it.
+ */
+function timeSpan(tail: Uint8Array, before: Before): Millis {
+  const own = tail.subarray(ENTRY_PREFIX_BYTES, ENTRY_PREFIX_BYTES + intAt(tail, 8));
+  // The type is the header's last field.
+  const hasHeader = intAt(tail, 4) !== 0 && intAt(own, TXN_HEADER_BYTES - 4) !== 0 && zxidIn(own, 0) > before.zxid;
+  const entries = [
+    ...(hasHeader ? [{ offset: 0, payload: own }] : []),
+    ...intactEntries(tail, Math.max(1, hasHeader ? valuesEnd(tail, 0) : 0)),
+  ];
+  const timeOf = (payload: Uint8Array): Millis => new Reader(payload, TIME_OFFSET).long();
+  const earliest = (hasHeader ? timeOf(own) : before.time) ?? Infinity;
+  let [span, adjoiningAt, adjoiningSince, since] = [0, -1, 0, Infinity];
+  for (const { offset, payload } of entries) {
+    if (zxidIn(payload, 0) <= before.zxid) continue;
+    const time = timeOf(payload);
+    if (offset !== adjoiningAt) adjoiningSince = time;
+    adjoiningAt = offset + payload.length + ENTRY_OVERHEAD_BYTES;
+    if (time >= earliest) since = Math.min(since, time);
+    span = Math.max(span, Math.abs(time - adjoiningSince), time - since);
+  }
+  return span;
 }

@@ -19,8 +19,9 @@ import {
   LOG_MAGIC,
   logHeader,
 } from "./formats.ts";
-import { hasDamagedFrame } from "./log-scan.ts";
+import { hasDamagedFrame, skipZeros, valuesEnd } from "./log-scan.ts";
 import { intAt } from "./snapshot-body.ts";
+import { filledEnd, firstFilled } from "./zeros.ts";
 
 /** How much of a log is read at once. */
 export const LOG_CHUNK_BYTES: number = 1024 * 1024;
@@ -29,8 +30,8 @@ export const LOG_CHUNK_BYTES: number = 1024 * 1024;
  * the session's ephemerals. Here a length is believed up to this, if checksum and end byte confirm it.
  */
 const OVERSIZED_MAX: number = 256 * 1024 * 1024;
-/** How far past an unreadable entry, or past where zeros begin, an intact one is looked for. */
-const SEARCH_BYTES = 4 * 1024 * 1024;
+/** How far from an unreadable entry its real end is looked for. */
+const FRAME_SEARCH_BYTES = 4 * 1024 * 1024;
 
 /**
  * - `entry`: {@link TxnLogReader.start} and {@link TxnLogReader.end} bound its payload in {@link TxnLogReader.bytes};
@@ -54,6 +55,8 @@ export class TxnLogReader {
   endedCleanly = true;
   /** The damage could be mistaken for an interrupted write. */
   isTorn = false;
+  /** Of the entries behind the damage, only the end of the last one is left. */
+  isFragment = false;
   /** The header was never written out: the file is what a crash left of a new one, and holds nothing. */
   isStillborn = false;
   /** The file is being written: zeros are where it ends for now, and what comes behind them may come any moment. */
@@ -69,8 +72,13 @@ export class TxnLogReader {
   #isHeaderless = false;
   /** Where an unreadable entry, or zeros, begin, while an intact entry is looked for behind them. */
   #tornAt = -1;
-  /** So far there have been zeros only. */
-  #isPadding = false;
+  /** Where the unreadable entry says that it ends. */
+  #claimedEnd = 0;
+  /** The last byte so far from {@link #tornAt} on that is not zero, and its offset; -1 if there is none. */
+  #lastByte = 0;
+  #lastByteAt = -1;
+  /** Where the intact entry behind the damage begins; -1 if there is none. */
+  #intactAt = -1;
   /** The unreadable entry was complete once. */
   #hasDamagedFrame = false;
   #previousZxid: number;
@@ -116,8 +124,8 @@ export class TxnLogReader {
     const length = intAt(bytes, at + 8);
     if (length === 0) {
       // Padding, or a page that the disk has lost. A sum without a payload is neither.
-      this.#isPadding = intAt(bytes, at) === 0 && intAt(bytes, at + 4) === 0;
-      return this.#isPadding && this.isGrowing ? this.#finish(true) : this.#torn();
+      const isPadding = intAt(bytes, at) === 0 && intAt(bytes, at + 4) === 0;
+      return isPadding && this.isGrowing ? this.#finish(true) : this.#torn(isPadding);
     }
     const isOversized = length > this.#payloadMax;
     if (length < 0 || length > OVERSIZED_MAX) return this.#oversized(at, length);
@@ -143,12 +151,21 @@ export class TxnLogReader {
   resume(): void {
     const offset = this.#tornAt >= 0 ? this.#tornAt : this.#base + this.#at;
     this.#tornAt = -1;
-    this.#isPadding = false;
     this.#inHeader = offset < FILE_HEADER_BYTES;
     this.wantedOffset = this.#inHeader ? 0 : offset;
     this.wantedLength = this.#chunk;
     this.endedCleanly = true;
     this.isStillborn = false;
+  }
+
+  /** After `damaged`: goes on at the intact entry behind the damage. False if none was found. */
+  skipDamage(): boolean {
+    if (this.#intactAt < 0) return false;
+    this.#at = this.#intactAt - this.#base;
+    this.#tornAt = this.#intactAt = -1;
+    this.damage = "";
+    this.isTorn = false;
+    return true;
   }
 
   /** Where the entry last returned begins in the file. */
@@ -224,32 +241,32 @@ export class TxnLogReader {
 
   /**
    * The entry here was not written to its end. After a crash that is how a log ends, and the entry was acknowledged to
-   * nobody. But an intact entry behind it shows that this one had been complete once: then it was damaged later, and
-   * everything from here on would be lost without a word.
+   * nobody. But an intact entry behind it, however far, shows that this one had been complete once: then it was damaged
+   * later, and everything from here on would be lost without a word. So does the end of an entry behind it.
    */
-  #torn(): LogStep {
+  #torn(isPadding: boolean = false): LogStep {
+    const { bytes } = this;
+    const at = this.#at;
     // A length that has shrunk shows only at the entry's real end, which may be in the next piece.
-    const longest = Math.min(this.#payloadMax, SEARCH_BYTES) + ENTRY_OVERHEAD_BYTES;
-    if (!this.#isPadding && !this.#endOfFile && this.bytes.length - this.#at < longest) return this.#short(longest);
-    this.#hasDamagedFrame = hasDamagedFrame(this.bytes, this.#at);
-    this.#tornAt = this.#base + this.#at;
-    this.#at++;
-    return this.#search();
+    const longest = Math.min(this.#payloadMax, FRAME_SEARCH_BYTES) + ENTRY_OVERHEAD_BYTES;
+    if (!isPadding && !this.#endOfFile && bytes.length - at < longest) return this.#short(longest);
+    this.#hasDamagedFrame = hasDamagedFrame(bytes, at);
+    this.#tornAt = this.#base + at;
+    this.#claimedEnd = this.#tornAt + ENTRY_PREFIX_BYTES + intAt(bytes, at + 8);
+    this.#lastByteAt = -1;
+    const isOwnHeader = !this.#hasDamagedFrame && zxidIn(bytes, at + ENTRY_PREFIX_BYTES) > this.#previousZxid;
+    return this.#search(Math.max(at + 1, isOwnHeader ? valuesEnd(bytes, at) : 0));
   }
 
-  #search(): LogStep {
+  /** Looks for an intact entry from `from` to the end of the file. */
+  #search(from: number = this.#at): LogStep {
     const { bytes } = this;
-    const bound = this.#tornAt + SEARCH_BYTES - this.#base;
-    const last = Math.min(bytes.length - ENTRY_PREFIX_BYTES - TXN_HEADER_BYTES, bound);
-    let at = this.#at;
-    if (this.#isPadding) {
-      const filled = firstFilled(bytes, at);
-      this.#isPadding = filled === bytes.length;
-      // The first bytes of an entry are zeros as well.
-      at = Math.max(at, filled - ENTRY_PREFIX_BYTES);
-    }
-    for (; at < last; at++) {
-      if (intAt(bytes, at) !== 0) continue;
+    const filled = filledEnd(bytes, this.#at);
+    if (filled > this.#at) [this.#lastByte, this.#lastByteAt] = [bytes[filled - 1]!, this.#base + filled - 1];
+    const undecided = bytes.length - ENTRY_PREFIX_BYTES - TXN_HEADER_BYTES;
+    for (let at = from; at < Math.min(undecided, filled); at++) {
+      at = skipZeros(bytes, at);
+      if (at >= undecided || intAt(bytes, at) !== 0) continue;
       const length = intAt(bytes, at + 8);
       const start = at + ENTRY_PREFIX_BYTES;
       if (length < TXN_HEADER_BYTES || length > this.#payloadMax || !this.#followsTorn(zxidIn(bytes, start), at))
@@ -260,16 +277,22 @@ export class TxnLogReader {
         continue;
       }
       if (bytes[end] !== ENTRY_END || intAt(bytes, at + 4) >>> 0 !== adler32(bytes, start, end)) continue;
-      this.isTorn = true;
-      return this.#damaged(
-        this.#tornAt - this.#base,
-        `an entry is unreadable, but an intact one (zxid ${formatZxid(zxidIn(bytes, start))}) follows at offset ${this.#base + at}`,
+      this.#intactAt = this.#base + at;
+      return this.#notTheEnd(
+        `an entry is unreadable, but an intact one (zxid ${formatZxid(zxidIn(bytes, start))}) follows at offset ${this.#intactAt}`,
       );
     }
-    if (!this.#endOfFile && at < bound) return this.#searchFrom(at, ENTRY_OVERHEAD_BYTES + TXN_HEADER_BYTES);
-    if (!this.#hasDamagedFrame) return this.#finish(this.#isPadding);
+    if (!this.#endOfFile)
+      return this.#searchFrom(Math.max(from, undecided), ENTRY_OVERHEAD_BYTES + TXN_HEADER_BYTES + 1);
+    if (this.#hasDamagedFrame) return this.#notTheEnd("the length or the end byte of the last entry has changed");
+    if (this.#lastByte !== ENTRY_END || this.#lastByteAt < this.#claimedEnd) return this.#finish(this.#lastByteAt < 0);
+    this.isFragment = true;
+    return this.#notTheEnd(`an entry is unreadable, but the log goes on to offset ${this.#lastByteAt + 1}`);
+  }
+
+  #notTheEnd(damage: string): LogStep {
     this.isTorn = true;
-    return this.#damaged(this.#tornAt - this.#base, "the length or the end byte of the last entry has changed");
+    return this.#damaged(this.#tornAt - this.#base, damage);
   }
 
   #searchFrom(at: number, needed: number): LogStep {
@@ -304,12 +327,6 @@ export class TxnLogReader {
     this.damageOffset = this.#base + at;
     return "damaged";
   }
-}
-
-/** Where the first byte stands, from `at` on, that is not zero; the length when there is none. */
-function firstFilled(bytes: Uint8Array, at: number): number {
-  while (at < bytes.length && bytes[at] === 0) at++;
-  return at;
 }
 
 /** Of a serialised txn: after clientId (long) and cxid (int). */

@@ -73,8 +73,8 @@ export class HistoryWriter {
     this.log = new TxnLog(config, lastZxid);
   }
 
-  /** The next txn, logged and applied. `padding` makes it larger. */
-  write(padding = 0): Zxid {
+  /** The next txn, logged and applied. `padding` is its value, or the length of one. */
+  write(padding: number | Uint8Array = 0): Zxid {
     const zxid = (this.last + 1) as Zxid;
     const payload = this.payload(zxid, padding);
     this.disk.event((cx) => this.log.append(cx, zxid, payload));
@@ -86,11 +86,11 @@ export class HistoryWriter {
     for (let i = 0; i < count; i++) this.write();
   }
 
-  payload(zxid: Zxid, padding = 0): Uint8Array {
+  payload(zxid: Zxid, padding: number | Uint8Array = 0): Uint8Array {
     const txn: Txn = {
       type: OpCode.create,
       path: `/z${zxid}`,
-      data: new Uint8Array(padding).fill(zxid % 251),
+      data: typeof padding === "number" ? new Uint8Array(padding).fill(zxid % 251) : padding,
       acl: OPEN_ACL_UNSAFE,
       ephemeral: false,
       parentCVersion: this.tree.cversion(this.tree.find("/")) + 1,

@@ -61,6 +61,11 @@ const CASES: readonly Case[] = [
   ["a zeroed header", "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 16))],
   ["a zeroed entry", "repaired", zeroedEntry],
   ["a zeroed sector", "repaired", zeroedSector],
+  [
+    "zeros that reach into the last entry",
+    "repaired",
+    inLog(({ bytes, entry }) => bytes.fill(0, entry(3), entry(5) + 50)),
+  ],
   [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, TORN_TAIL_CUT],
   [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, TORN_TAIL_CUT],
   [`a zeroed first sector ${POWER}`, "tolerated", inLog(({ bytes }) => bytes.fill(0, 0, 512)), TORN_TAIL_CUT],

@@ -1,0 +1,225 @@
+/** Properties of the log reader and the torn-tail rule, for values with zeros and values that look like log entries. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { adler32 } from "../../../core/base/checksums.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { intactEntries } from "../../../core/storage/log-scan.ts";
+import { LogTail } from "../../../core/storage/log-tail.ts";
+import { planTruncation } from "../../../core/storage/truncation.ts";
+import { filledEnd, firstFilled } from "../../../core/storage/zeros.ts";
+import { generatedValue } from "../../../sim/workload/values.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
+import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
+
+const LOG = "log/version-2/log.1";
+const MiB = 2 ** 20;
+const RUNS = { numRuns: Number(process.env["LOG_DAMAGE_RUNS"] ?? 200) };
+const DAMAGED = { fatal: expect.stringContaining("is damaged at offset") };
+
+const configFor = (lostPower: boolean, batchBytes = MiB) =>
+  configWith({
+    description: { ...configWith().description, lostPower: () => lostPower },
+    sizes: { batchBytes, queueBytes: 1000, snapshotNodes: 9, committedTxns: 9 },
+  });
+
+function written(
+  values: readonly (Uint8Array | number)[],
+  preAllocSize = 0,
+  writer = new HistoryWriter(configWith({ preAllocSize })),
+) {
+  for (const one of values) writer.write(one);
+  const files = writer.files();
+  const log = files.get(LOG)!;
+  const ends = [16, ...[...intactEntries(log)].map(({ offset, payload }) => offset + payload.length + 13)];
+  const diskWith = (changed: Uint8Array): MemoryDisk => {
+    const disk = new MemoryDisk();
+    for (const [name, bytes] of files) disk.write(name, name === LOG ? changed : bytes);
+    return disk;
+  };
+  return { log, ends, diskWith };
+}
+
+/** Entries with the zxids of the log that they are stored in. */
+const OTHER_LOG = written([0, 9, 600, 0, 0, 40, 0, 700, 0, 0]).log;
+const piece = fc.oneof(
+  fc.nat(1500).map((length) => new Uint8Array(length)),
+  fc.nat(700).map((length) => new Uint8Array(length).fill(0x42)),
+  fc.uint8Array({ maxLength: 40 }),
+  // Apart from other pieces: entries that adjoin over more than five seconds are evidence of damage.
+  fc.nat(2000).map((length) => Uint8Array.of(1, ...generatedValue(length), 1)),
+  fc.nat(OTHER_LOG.length).map((from) => OTHER_LOG.subarray(from)),
+);
+const value = fc.array(piece, { maxLength: 3 }).map((pieces) => new Uint8Array(Buffer.concat(pieces)));
+const logs = fc
+  .tuple(fc.array(value, { minLength: 1, maxLength: 6 }), fc.constantFrom(0, 8192))
+  .map(([values, preAllocSize]) => written(values, preAllocSize));
+const chunks = fc.constantFrom(128, 1000, MiB);
+/** Uniform, where fast-check's integers prefer the bounds. */
+const anyIndex = fc.noBias(fc.nat());
+/** Half of them near the frame of an entry. */
+const places = fc.tuple(anyIndex, fc.option(fc.integer({ min: -2, max: 60 }), { freq: 2 }));
+const placeIn = (ends: number[], [index, near]: [number, number | null]): number =>
+  near === null ? index % ends.at(-1)! : Math.min(ends[index % ends.length]! + near, ends.at(-1)! - 1);
+
+function expectDamageOrAll(disk: MemoryDisk, config: ReturnType<typeof configFor>, count: number): void {
+  const result = recover(disk, config);
+  if ("fatal" in result) expect(result).toEqual(DAMAGED);
+  else expect(result.lastZxid).toBe(count);
+}
+
+test("a flipped bit is damage, also after a power loss", () => {
+  fc.assert(
+    fc.property(
+      logs,
+      places,
+      fc.nat(7),
+      fc.boolean(),
+      chunks,
+      ({ log, ends, diskWith }, place, bit, lostPower, chunk) => {
+        const at = placeIn(ends, place);
+        expectDamageOrAll(diskWith(log.with(at, log[at]! ^ (1 << bit))), configFor(lostPower, chunk), ends.length - 1);
+      },
+    ),
+    RUNS,
+  );
+});
+
+test("a byte that changes to anything but zero is damage, also after a power loss", () => {
+  fc.assert(
+    fc.property(logs, places, fc.integer({ min: 1, max: 255 }), ({ log, ends, diskWith }, place, byte) => {
+      expectDamageOrAll(diskWith(log.with(placeIn(ends, place), byte)), configFor(true), ends.length - 1);
+    }),
+    RUNS,
+  );
+});
+
+test("a zeroed extent before the last byte is damage to a start and to a TRUNC", () => {
+  fc.assert(
+    fc.property(logs, places, places, chunks, ({ log, ends, diskWith }, a, b, chunk) => {
+      const [from, to] = [placeIn(ends, a), placeIn(ends, b)].sort((x, y) => x - y);
+      const changed = log.slice().fill(0, from, to);
+      const last = (ends.length - 1) as Zxid;
+      expectDamageOrAll(diskWith(changed), configFor(false, chunk), last);
+      const plan = runJob(diskWith(changed), (io) => planTruncation(io, configWith(), last, NO_MUTANTS));
+      expect(plan instanceof Error).toBe("fatal" in recover(diskWith(changed)));
+    }),
+    RUNS,
+  );
+});
+
+test("a write that stops at any byte is no damage", () => {
+  fc.assert(
+    fc.property(logs, places, fc.boolean(), chunks, ({ log, ends, diskWith }, place, isPadded, chunk) => {
+      const at = placeIn(ends, place);
+      const disk = diskWith(isPadded ? log.slice().fill(0, at) : log.slice(0, at));
+      expect(recovered(disk, configFor(false, chunk)).lastZxid).toBe(ends.slice(1).filter((end) => end <= at).length);
+    }),
+    RUNS,
+  );
+});
+
+/** By trying: the exception that docs/repair.md states. */
+function isOneByteFromIntact(entry: Uint8Array): boolean {
+  const view = new DataView(entry.buffer, entry.byteOffset);
+  const sumOf = (bytes: Uint8Array): number => adler32(bytes, 12, bytes.length - 1);
+  const [stored, sum] = [view.getUint32(4), sumOf(entry)];
+  if ([0, 8, 16, 24].some((shift) => ((stored ^ sum) & ~(0xff << shift)) === 0)) return true;
+  const lost = (((stored & 0xffff) - (sum & 0xffff) + 65_521 + 255) % 65_521) - 255;
+  return entry.some((byte, at) => at >= 12 && sumOf(entry.with(at, byte + lost)) === stored);
+}
+
+test("whichever unsynced sectors a power loss keeps, the server starts with every synced entry", () => {
+  const lostSectors = fc.noBias(fc.array(fc.boolean(), { minLength: 64, maxLength: 64 }));
+  fc.assert(
+    fc.property(logs, anyIndex, lostSectors, chunks, ({ log, ends, diskWith }, index, lost, chunk) => {
+      const synced = index % (ends.length - 1);
+      const durable = synced === 0 ? 0 : ends[synced]!;
+      const changed = log.slice();
+      for (let at = 0; at < log.length; at += 512)
+        if (lost[(at / 512) % 64]!) changed.fill(0, Math.max(at, durable), at + 512);
+      const first = changed.findIndex((byte, at) => byte !== log[at]);
+      const whole = ends.slice(1).filter((end) => first < 0 || end <= first).length;
+      const disk = diskWith(changed);
+      const result = recover(disk, configFor(true, chunk));
+      if ("fatal" in result)
+        return expect(isOneByteFromIntact(changed.subarray(ends[whole], ends[whole + 1]))).toBe(true);
+      expect(result.lastZxid).toBe(whole);
+      disk.crash();
+      expect(recovered(disk).lastZxid).toBe(whole);
+    }),
+    RUNS,
+  );
+});
+
+test.each([5, 20, 70])(
+  "a hole of %i MiB is damage, and after a power loss too if it is longer than unsynced writes are",
+  (size) => {
+    const { log, ends, diskWith } = written([0, 0, 0]);
+    const changed = new Uint8Array(size * MiB + log.length);
+    changed.set(log.subarray(0, ends[1]));
+    changed.set(log.subarray(ends[2]), size * MiB + ends[2]!);
+    expect(recover(diskWith(changed), configFor(size > 16))).toEqual(DAMAGED);
+  },
+);
+
+test("the time of the unreadable entry shows that it had been synced", () => {
+  const writer = new HistoryWriter();
+  writer.write(2000);
+  writer.time += 6000;
+  const { log, diskWith } = written([0], 0, writer);
+  expect(recover(diskWith(log.slice().fill(0, 512, 1024)), configFor(true))).toEqual(DAMAGED);
+});
+
+test("a hole is harmless if the snapshot has the whole log, and only then", () => {
+  for (const later of [0, 1]) {
+    const writer = new HistoryWriter();
+    writer.writeMany(4);
+    const { log, ends } = written([], 0, writer);
+    writer.snapshot();
+    writer.writeMany(later);
+    const next = writer.files().get("log/version-2/log.5")?.subarray(16) ?? new Uint8Array(0);
+    writer.disk.delete("log/version-2/log.5");
+    writer.disk.write(LOG, new Uint8Array(Buffer.concat([log, next])).fill(0, ends[1], ends[2]));
+    expect(recover(writer.disk)).toMatchObject(later === 0 ? { lastZxid: 4 } : DAMAGED);
+  }
+});
+
+/** Three txns in log.1, and one in the next epoch. */
+function twoEpochs(): { disk: MemoryDisk; log: Uint8Array; ends: number[] } {
+  const writer = new HistoryWriter();
+  const { log, ends } = written([0, 0, 0], 0, writer);
+  writer.roll();
+  writer.nextEpoch();
+  writer.write();
+  writer.commit();
+  return { disk: writer.disk, log, ends };
+}
+
+test("the end of an entry in an older log is a torn tail only if the next epoch went on without it", () => {
+  const { disk, log, ends } = twoEpochs();
+  disk.write(LOG, new Uint8Array(Buffer.concat([log, new Uint8Array(50), log.subarray(-50)])));
+  expect(recovered(disk).txnsReplayed).toBe(4);
+  disk.write(LOG, log.slice().fill(0, ends[2], ends[2]! + 50));
+  expect(recover(disk)).toEqual(DAMAGED);
+});
+
+test("a learner is sent nothing across a hole in an older log", () => {
+  const { disk, log, ends } = twoEpochs();
+  disk.write(LOG, log.slice().fill(0, ends[1], ends[2]));
+  const tail = new LogTail(configWith(), 1 as Zxid);
+  runJob(disk, (io) => tail.open(io));
+  expect(runJob(disk, (io) => tail.next(io))).toMatchObject({ message: DAMAGED.fatal });
+});
+
+test("runs of zeros are measured exactly, at any alignment", () => {
+  fc.assert(
+    fc.property(value, fc.nat(9), fc.nat(99), (whole, skipped, from) => {
+      const bytes = whole.subarray(skipped);
+      const first = bytes.findIndex((byte, at) => at >= from && byte !== 0);
+      expect(firstFilled(bytes, from)).toBe(first < 0 ? bytes.length : first);
+      expect(filledEnd(bytes)).toBe(bytes.findLastIndex((byte) => byte !== 0) + 1);
+    }),
+  );
+});
