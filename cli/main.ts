@@ -22,7 +22,11 @@ const SUBCOMMANDS: readonly Subcommand[] = [
     load: () => import("./chaos/command.ts"),
   },
   { name: "doctor", summary: "check a zoo.cfg and its data before a migration", load: () => import("./doctor.ts") },
-  { name: "data", summary: "verify, print and repair logs and snapshots", load: () => import("./data/command.ts") },
+  {
+    name: "data",
+    summary: "verify, print, repair and purge logs and snapshots",
+    load: () => import("./data/command.ts"),
+  },
   { name: "ensemble", summary: "run a local ensemble", load: () => import("./ensemble.ts") },
   {
     name: "explore",

@@ -6,8 +6,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { printable } from "../core/base/printable.ts";
 import { EXTENDED_SERVER_ID_MAX } from "../core/session/tracker.ts";
+import { purge } from "../core/storage/purge.ts";
 import { FILE_NAMES } from "../core/storage/stray-files.ts";
 import type { ServeConfig } from "./config/file.ts";
+import { runJobWriting } from "./data/writing-host.ts";
 import { claimDirectory, isSameDirectory, makeDirectories, REASONS, releaseDirectory } from "./directories.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
@@ -23,14 +25,13 @@ export function openDirectories(config: ServeConfig): DataDirectories {
   const warnings = newLogDirWarnings(config);
   const claims: string[] = [];
   const release = (): void => {
-    for (const claim of claims.splice(0)) releaseDirectory(claim);
+    for (const file of claims.splice(0)) releaseDirectory(file);
   };
   try {
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
       prepare(config[key], config.where(key), config.createDirectories);
-      // Another directory would be an empty database.
-      claims.push(claimDirectory(config[key], config.where(key), "stop that server first"));
+      claims.push(claim(config, key));
     }
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
@@ -38,6 +39,20 @@ export function openDirectories(config: ServeConfig): DataDirectories {
   } catch (error) {
     release();
     throw error;
+  }
+}
+
+/** A disk can be too full for an empty file. A purge needs no claim, since it is safe beside a running server. */
+function claim(config: ServeConfig, key: "dataDir" | "dataLogDir"): string {
+  // Another directory would be an empty database.
+  const attempt = (): string => claimDirectory(config[key], config.where(key), "stop that server first");
+  try {
+    return attempt();
+  } catch (error) {
+    const { purgeInterval, snapRetainCount } = config.server;
+    if (purgeInterval <= 0 || !(error as Error).message.endsWith(`(${REASONS["ENOSPC"]!})`)) throw error;
+    runJobWriting(config, (io) => purge(io, snapRetainCount));
+    return attempt();
   }
 }
 

@@ -12,6 +12,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   ENOTDIR: "part of the path is a file",
   EEXIST: "part of the path is a file",
   ENOSPC: "the disk is full",
+  EDQUOT: "the disk is full",
 };
 
 /**

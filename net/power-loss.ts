@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { syncDirectory } from "./directories.ts";
 
 export const BOOT_FILE = ".vivarium.boot";
 
@@ -25,13 +26,15 @@ export class BootMarker {
     this.lostPower = false;
     if (this.#boot === "") return;
     try {
-      fs.writeFileSync(this.#file, this.#boot, { flush: true });
-      const directory = fs.openSync(path.dirname(this.#file), "r");
+      // In place, which needs no room on a full disk.
+      const fd = fs.openSync(this.#file, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o644);
       try {
-        fs.fsyncSync(directory);
+        fs.ftruncateSync(fd, fs.writeSync(fd, this.#boot));
+        fs.fsyncSync(fd);
       } finally {
-        fs.closeSync(directory);
+        fs.closeSync(fd);
       }
+      syncDirectory(path.dirname(this.#file));
     } catch {
       // A server on a full disk still serves reads. Without the file a torn log counts as damaged, which loses nothing.
     }
@@ -42,6 +45,7 @@ export class BootMarker {
     if (this.lostPower) return;
     try {
       fs.rmSync(this.#file, { force: true });
+      syncDirectory(path.dirname(this.#file));
     } catch {
       // The file system is read-only. The file means nothing until the next boot.
     }

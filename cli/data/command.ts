@@ -1,16 +1,18 @@
-/** `vivarium data`: verify, print and repair logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter). */
+/** `vivarium data`: verify, print, repair and purge logs and snapshots (Java: TxnLogToolkit, SnapshotFormatter, PurgeTxnLog). */
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
+import { RETAINED_MIN } from "../../core/storage/purge.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
-import { hasEpochs, historyOf } from "../../net/data/salvage.ts";
+import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { print, RECORD_BYTES_MAX, verify } from "./inspect.ts";
+import { purgeFiles } from "./purge.ts";
 import type { RepairOptions } from "./repair.ts";
 import { repair } from "./repair.ts";
 
@@ -24,7 +26,7 @@ on as few as a quorum needs, choosing those that keep the highest zxid. The othe
 are then repaired from the leader. Acknowledged writes may be lost.`;
 
 interface Place {
-  readonly logDir?: string;
+  readonly logDir?: string | undefined;
 }
 
 export function register(command: Command): void {
@@ -64,6 +66,21 @@ export function register(command: Command): void {
       run(() => {
         const config = configOf(server, options);
         return repair(config, hasPeers(config), options);
+      }),
+    );
+  ofServer("purge", "remove old snapshots and logs, also of a running server")
+    .argument("[snapDir]", "as in zkCleanup.sh: the dataDir, after the dataLogDir")
+    .option("-n, --count <count>", `snapshots to keep, at least ${RETAINED_MIN} (default: autopurge.snapRetainCount)`)
+    .action((server: string, snapDir: string | undefined, { logDir, count }: Place & { count?: string }) =>
+      run(() => {
+        if (count !== undefined && !(/^\d+$/.test(count) && Number(count) >= RETAINED_MIN))
+          refuse(`-n ${count}: expected a number of snapshots, at least ${RETAINED_MIN}`);
+        if (snapDir !== undefined && (logDir !== undefined || statOf(server).isFile() || statOf(snapDir).isFile()))
+          refuse("name a zoo.cfg, a data directory, or the dataLogDir and then the dataDir");
+        // Unlike the other commands, it does no harm without the logs.
+        const place = statOf(server).isFile() ? { logDir } : { logDir: logDir ?? server };
+        const config = configOf(snapDir ?? server, place);
+        return purgeFiles(config, Number(count ?? config.server.snapRetainCount));
       }),
     );
 }

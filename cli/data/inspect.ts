@@ -2,11 +2,12 @@
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { startFailure } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
+import type { LogFile } from "../../core/storage/files.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { kindOfFile, readLog, readSnapshot } from "../../net/data/read-files.ts";
-import { pathOf } from "../../net/data/read-only-host.ts";
-import { historyOf, tryStart } from "../../net/data/salvage.ts";
+import { noChanges, pathOf } from "../../net/data/read-only-host.ts";
+import { historyOf, tryStart } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { DataRecord } from "./records.ts";
 import { hex, recordLine, say, snapshotRecords, txnRecord } from "./records.ts";
@@ -16,11 +17,19 @@ export const RECORD_BYTES_MAX: number = 256 * 1024 * 1024;
 
 export async function verify(config: ServeConfig, json: boolean): Promise<boolean> {
   const { snapshots, logs } = historyOf(config);
-  const files = [
-    ...snapshots.toReversed().map(({ file }) => verifySnapshot(pathOf(config, file), config)),
-    ...logs.map(({ file }) => verifyLog(pathOf(config, file), config)),
+  const changes = noChanges();
+  const outlook = tryStart(config, changes);
+  // What a start discards is no damage: a torn tail, and what an interrupted TRUNC or SNAP has left.
+  const files: DataRecord[] = [
+    ...snapshots.toReversed().map(({ file }) => {
+      const { damage, ...record } = verifySnapshot(pathOf(config, file), config);
+      return { ...record, [changes.removed.has(file) ? "discarded" : "damage"]: damage };
+    }),
+    ...logs.map(({ file }, i) => {
+      const kept = changes.removed.has(file) ? 0 : (changes.lengths.get(file) ?? Infinity);
+      return verifyLog(pathOf(config, file), config, kept, logs[i + 1]);
+    }),
   ];
-  const outlook = tryStart(config);
   const recovery =
     outlook instanceof StorageError ? { error: startFailure(outlook) } : { ...outlook, zxid: hex(outlook.zxid) };
   const ok = !("error" in recovery) && files.every((file) => file["damage"] === undefined);
@@ -45,9 +54,12 @@ function verifySnapshot(file: string, { server }: ServeConfig): DataRecord {
   };
 }
 
-function verifyLog(file: string, { server }: ServeConfig): DataRecord {
+/** `kept`: how many of its bytes a start would leave. */
+function verifyLog(file: string, { server }: ServeConfig, kept: number, next: LogFile | undefined): DataRecord {
   const found: { transactions: number; first?: string; last?: string; damage?: string } = { transactions: 0 };
-  for (const entry of readLog(file, server)) {
+  for (const entry of readLog(file, server, next)) {
+    if ("damage" in entry && (entry.offset >= kept || entry.isContinued))
+      return { type: "log", file, ...found, discarded: entry.damage };
     if ("damage" in entry) found.damage = entry.damage;
     else {
       const zxid = hex(zxidIn(entry.payload, 0));

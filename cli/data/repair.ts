@@ -2,13 +2,17 @@
 import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
-import { UnfinishedRepair } from "../../core/storage/repair-files.ts";
+import { REWRITE_NOTE } from "../../core/storage/files.ts";
+import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
+import { salvage } from "../../core/storage/salvage.ts";
+import { writeSmallFile } from "../../core/storage/small-file.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readLog } from "../../net/data/read-files.ts";
 import { pathOf } from "../../net/data/read-only-host.ts";
-import type { SalvagePlan } from "../../net/data/salvage.ts";
-import { applySalvage, historyOf, planSalvage, requestRepair, tryStart } from "../../net/data/salvage.ts";
+import type { SalvagePlan } from "../../net/data/dry-runs.ts";
+import { historyOf, planSalvage, recoveryOf, tryStart } from "../../net/data/dry-runs.ts";
+import { runJobWriting } from "../../net/data/writing-host.ts";
 import { claimDirectory, releaseDirectory } from "../../net/directories.ts";
 import { hex, recordLine, say, txnRecord } from "./records.ts";
 
@@ -34,7 +38,7 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
     await say(`Recovery fails: ${outlook.message}.`);
     return await (hasPeers && !options.local
       ? fromLeader(config, outlook, options)
-      : salvage(config, outlook, hasPeers, options));
+      : locally(config, hasPeers, options));
   } finally {
     for (const claim of claims) releaseDirectory(claim);
   }
@@ -45,19 +49,14 @@ async function fromLeader(config: ServeConfig, damage: DamageError, options: Rep
   await say('If too many members are damaged to elect a leader, see "vivarium data repair --help".');
   if (!(damage instanceof UnfinishedRepair)) {
     if (!(await confirm("Have the next start ask a leader for a repair?", options))) return false;
-    requestRepair(config);
+    runJobWriting(config, (io) => writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));
   }
   await say("Start the server. It keeps its damaged files, and does not vote until it is repaired.");
   return true;
 }
 
-async function salvage(
-  config: ServeConfig,
-  damage: DamageError,
-  hasPeers: boolean,
-  options: RepairOptions,
-): Promise<boolean> {
-  const plan = planSalvage(config, damage);
+async function locally(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
+  const plan = planSalvage(config);
   const { after, removed, lengths } = plan;
   if (after === undefined && !hasPeers) {
     await say("No part of the history is usable. Restore a backup. Nothing was changed.");
@@ -75,7 +74,7 @@ async function salvage(
     await say("It would vote without those writes. The ensemble keeps only those that its next leader has.");
   if (!(await confirm("Give these writes up?", options))) return false;
   const now = Date.now();
-  applySalvage(config, plan, now);
+  runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
   await say(`Repaired. The original files are kept in version-2 as damaged-${now}-*. Start the server.`);
   return true;
 }

@@ -4,9 +4,10 @@ import path from "node:path";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
+import type { LogFile } from "../../core/storage/files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
 import type { FoundEntry } from "../../core/storage/log-scan.ts";
-import { intactEntries } from "../../core/storage/log-scan.ts";
+import { intactEntries, valuesEnd } from "../../core/storage/log-scan.ts";
 import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
 import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
 import { LOG_CHUNK_BYTES, TxnLogReader } from "../../core/storage/txn-log-reader.ts";
@@ -15,11 +16,17 @@ export interface Damage {
   readonly damage: string;
 }
 
+export interface LogDamage extends Damage {
+  readonly offset: number;
+  /** The next log has used the zxids from here on again. */
+  readonly isContinued: boolean;
+}
+
 /** Behind damage a log is searched in windows that overlap by half. A txn longer than that half may be missed. */
 const WINDOW_BYTES: number = 32 * 1024 * 1024;
 
 /** The entries of a log. After the first damage come the entries that are still intact. */
-export function* readLog(file: string, config: ServerConfig): Generator<FoundEntry | Damage> {
+export function* readLog(file: string, config: ServerConfig, next?: LogFile): Generator<FoundEntry | LogDamage> {
   const first = logsIn([{ name: originalName(file), size: 0 }])[0]?.zxid ?? ZXID_ZERO;
   const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
   for (let step = reader.next(); step !== "damaged"; step = reader.next()) {
@@ -31,11 +38,15 @@ export function* readLog(file: string, config: ServerConfig): Generator<FoundEnt
       reader.feed(bytes, bytes.length < reader.wantedLength);
     }
   }
-  yield { damage: `at offset ${reader.damageOffset}: ${reader.damage}` };
+  yield {
+    damage: `at offset ${reader.damageOffset}: ${reader.damage}`,
+    offset: reader.damageOffset,
+    isContinued: reader.isContinuedBy(next),
+  };
   for (let from = reader.damageOffset; ;) {
     const bytes = readPart(file, from, WINDOW_BYTES);
     let searched = WINDOW_BYTES / 2;
-    for (const { offset, payload } of intactEntries(bytes)) {
+    for (const { offset, payload } of intactEntries(bytes, from === reader.damageOffset ? valuesEnd(bytes, 0) : 0)) {
       yield { offset: from + offset, payload };
       searched = Math.max(searched, offset + payload.length);
     }

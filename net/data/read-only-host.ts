@@ -8,7 +8,9 @@ import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import type { DiskIo, DiskJob, StorageError } from "../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../core/storage/disk-runner.ts";
+import { fileIn } from "../../core/storage/files.ts";
 import type { ServeConfig } from "../config/file.ts";
+import { diskError } from "../host/disk-calls.ts";
 import { BootMarker } from "../power-loss.ts";
 
 /** Changes that the host pretends have been made. */
@@ -17,9 +19,14 @@ export interface Changes {
   readonly lengths: Map<FileName, number>;
 }
 
+type Done = (op: DiskOp, outcome: DiskOutcome) => void;
+
 export interface ReadOnlyOptions {
   readonly facts?: Facts;
+  /** Receives the changes. */
   readonly changes?: Changes;
+  /** For writing-host.ts: effects that are carried out after all. */
+  readonly writes?: (done: Done) => Partial<EffectSink>;
   readonly halt?: EffectSink["halt"];
   readonly isFinished?: () => boolean;
 }
@@ -52,7 +59,8 @@ export function runReadOnly(
 ): void {
   const { facts = NO_FACTS, changes = noChanges(), halt = () => {}, isFinished } = options;
   const outcomes: [DiskOp, DiskOutcome][] = [];
-  const sink = readOnlySink(config, changes, (...outcome) => void outcomes.push(outcome), halt);
+  const done: Done = (...outcome) => void outcomes.push(outcome);
+  const sink = { ...readOnlySink(config, changes, done, halt), ...options.writes?.(done) };
   const cx = new Outbox(facts, () => 0);
   cx.begin(0, Date.now());
   actor.onStarted(cx);
@@ -82,26 +90,26 @@ export function runJobReadOnly<Result>(
   return result;
 }
 
+/** An error of the file system becomes a failed outcome. */
+export function outcomeOf(operation: () => DiskOutcome): DiskOutcome {
+  try {
+    return operation();
+  } catch (error) {
+    return { kind: "failed", error: diskError(error as NodeJS.ErrnoException), detail: (error as Error).message };
+  }
+}
+
 function readOnlySink(
   config: ServeConfig,
-  changes: Changes,
-  done: (op: DiskOp, outcome: DiskOutcome) => void,
+  { removed, lengths }: Changes,
+  done: Done,
   halt: EffectSink["halt"],
 ): EffectSink {
-  const removed = new Set<string>(changes.removed);
-  const lengths = new Map<string, number>(changes.lengths);
-  const attempt = (op: DiskOp, name: string, read: (file: string) => DiskOutcome): void => {
-    try {
-      done(op, read(pathOf(config, name)));
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      done(op, {
-        kind: "failed",
-        error: code === "ENOENT" ? "missing" : code === "EACCES" ? "denied" : "io",
-        detail: message,
-      });
-    }
-  };
+  const attempt = (op: DiskOp, name: string, read: (file: string) => DiskOutcome): void =>
+    done(
+      op,
+      outcomeOf(() => read(pathOf(config, name))),
+    );
   const discard = (): void => {};
   return {
     connect: discard,
@@ -114,7 +122,10 @@ function readOnlySink(
     halt,
     sync: (op) => done(op, { kind: "synced" }),
     syncDirectory: (op) => done(op, { kind: "synced" }),
-    rename: (op) => done(op, { kind: "renamed" }),
+    rename(op, from) {
+      removed.add(from);
+      done(op, { kind: "renamed" });
+    },
     truncate(op, name, length) {
       lengths.set(name, length);
       done(op, { kind: "truncated" });
@@ -128,8 +139,10 @@ function readOnlySink(
         const names = fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [];
         const files = names.flatMap((each) => {
           const stat = fs.statSync(path.join(directory, each), { throwIfNoEntry: false });
-          if (stat?.isFile() !== true || removed.has(`${name}/${each}`)) return [];
-          return { name: each, size: lengths.get(`${name}/${each}`) ?? stat.size };
+          const file = fileIn(name, each);
+          return stat?.isFile() !== true || removed.has(file)
+            ? []
+            : { name: each, size: lengths.get(file) ?? stat.size };
         });
         return { kind: "listed", files };
       }),

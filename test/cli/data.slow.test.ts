@@ -126,9 +126,68 @@ test("an unwritten sector is cut off only if the machine went down under the ser
   await expect(serve()).rejects.toThrow("damaged at offset 190");
   fs.writeFileSync(marker, "an earlier boot");
   if (process.platform !== "linux") return expect(serve()).rejects.toThrow("damaged at offset 190");
+  const verified = data(["verify", dataDir, "--json"]);
+  expect([verified.status, JSON.parse(verified.text).files[3]]).toEqual([
+    0,
+    expect.objectContaining({ last: "0x9", discarded: expect.stringContaining("offset 190") }),
+  ]);
   await (await serve()).kill();
   expect(fs.statSync(file("log.8")).size).toBe(190);
   expect(fs.readFileSync(marker, "utf8")).toBe(fs.readFileSync("/proc/sys/kernel/random/boot_id", "utf8"));
   await (await serve()).stop();
   expect(fs.existsSync(marker)).toBe(false);
+});
+
+test.each(["keep snapshot.7", "truncate 9"])("verify agrees with a start that finishes the note %s", async (note) => {
+  const { dataDir, file, overwrite, contents, serve } = directory();
+  overwrite("log.8", 220);
+  fs.writeFileSync(file("rewriting"), note);
+  const before = contents();
+  expect(data(["verify", dataDir])).toEqual({ status: 0, text: expect.stringContaining("discarded=") });
+  expect(contents()).toEqual(before);
+  expect((await (await serve()).stop()).code).toBe(0);
+});
+
+test("verify fails where a member's epoch file would stop its start", () => {
+  const { dataDir, file } = directory();
+  fs.writeFileSync(file("acceptedEpoch"), "x");
+  expect(data(["verify", dataDir])).toEqual({ status: 1, text: expect.stringContaining("acceptedEpoch is unusable") });
+});
+
+test("purge takes zkCleanup.sh's arguments, and works beside a running server", async () => {
+  const { dataDir, contents, serve } = directory();
+  const snapshots = () => Object.keys(contents()).filter((name) => /^snapshot\.\w+$/.test(name));
+  const config = path.join(dataDir, "zoo.cfg");
+  fs.writeFileSync(config, `dataDir=${dataDir}\nclientPort=0\nautopurge.snapRetainCount=4\n`);
+  const server = await startServer({
+    clientPort: 0,
+    clientPortAddress: "127.0.0.1",
+    dataDir,
+    preAllocSize: 4,
+    snapCount: 4,
+  });
+  const zk = await connect(`127.0.0.1:${server.clientPort}`);
+  let writes = 0;
+  while (snapshots().length < 8) await zk.create(`/n${writes++}`, "");
+  expect(data(["purge", dataDir, dataDir, "-n", "6"])).toEqual({
+    status: 0,
+    text: expect.stringMatching(/^Removed .*log\.1$/m),
+  });
+  await zk.create(`/n${writes++}`, "");
+  await zk.close();
+  await server.stop();
+  for (const [args, status, left] of [
+    [[dataDir, "-n", "5"], 0, 5],
+    [[dataDir, "-n", "2"], 2, 5],
+    [[config, dataDir], 2, 5],
+    [[config], 0, 4],
+    [[config, "-n", "3"], 0, 3],
+  ] as const) {
+    expect([data(["purge", ...args]).status, snapshots().length]).toEqual([status, left]);
+  }
+  const again = await serve();
+  const reader = await connect(`127.0.0.1:${again.clientPort}`);
+  expect((await reader.getChildren("/")).filter((name) => /^n\d/.test(name)).length).toBe(writes);
+  await reader.close();
+  await again.stop();
 });

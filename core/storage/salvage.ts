@@ -1,0 +1,76 @@
+/**
+ * Makes a stopped server start from what is left of its own files, by giving up what recovery objects to until it
+ * succeeds. Nothing is deleted: files are renamed or copied. On a host that discards writes, the result is a plan.
+ *
+ * Each step is durable before the next, and the damage itself goes last, so an interrupted run can be repeated.
+ */
+import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import { asideName, DamageError } from "./damage.ts";
+import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { attempt, StorageError } from "./disk-runner.ts";
+import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import { entriesOf, listHistory } from "./listing.ts";
+import type { Recovered } from "./recovery.ts";
+import { LOG_CHUNK_BYTES } from "./txn-log-reader.ts";
+
+const CURRENT_EPOCH: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
+
+export interface Salvaged {
+  /** Set aside. */
+  readonly removed: ReadonlySet<FileName>;
+  /** Copied, and cut to these lengths. */
+  readonly lengths: ReadonlyMap<FileName, number>;
+  /** Undefined: no part of the history is usable, and all of it is set aside. */
+  readonly recovered: Recovered | undefined;
+}
+
+/** `when` goes into the names of the files that are kept. */
+export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: Millis): DiskJob<Salvaged> {
+  const removed = new Set<FileName>();
+  const lengths = new Map<FileName, number>();
+  function* setAside(files: readonly FileName[]): DiskJob {
+    for (const file of files) {
+      // A log that has been cut has its copy already.
+      yield* io.must(lengths.delete(file) ? io.cx.remove(file) : io.cx.rename(file, asideName(file, when)));
+      yield* io.must(io.cx.syncDirectory(file.slice(0, file.lastIndexOf("/")) as DirectoryName));
+      removed.add(file);
+    }
+  }
+  for (;;) {
+    const result = yield* attempt(recovery());
+    if (!(result instanceof StorageError)) return { removed, lengths, recovered: result };
+    if (!(result instanceof DamageError)) throw result;
+    // The shorter history must not win an election by the epoch of the longer one. A start derives the file from the log.
+    if (yield* exists(io, CURRENT_EPOCH)) yield* setAside([CURRENT_EPOCH]);
+    const history = yield* listHistory(io);
+    const logs = history.logs.map(({ file }) => file);
+    const loss = result.salvage;
+    if (loss?.kind === "cut") {
+      const { file, offset } = loss;
+      yield* setAside(logs.slice(logs.indexOf(file) + 1).toReversed());
+      if (!lengths.has(file)) yield* copyLog(io, file, asideName(file, when));
+      yield* io.must(io.cx.truncate(file, offset));
+      yield* io.must(io.cx.sync(file));
+      lengths.set(file, offset);
+    } else if (loss !== undefined) yield* setAside(loss.files);
+    else if (yield* exists(io, REWRITE_NOTE)) yield* setAside([REWRITE_NOTE]);
+    else {
+      yield* setAside([...logs.toReversed(), ...history.snapshots.map(({ file }) => file)]);
+      return { removed, lengths, recovered: undefined };
+    }
+  }
+}
+
+function* exists(io: DiskIo, file: FileName): DiskJob<boolean> {
+  return entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))).some(({ name }) => name === baseNameOf(file));
+}
+
+function* copyLog(io: DiskIo, file: FileName, copy: FileName): DiskJob {
+  for (let offset = 0; ; offset += LOG_CHUNK_BYTES) {
+    const { bytes, endOfFile } = yield* io.bytes(io.cx.readAt(file, offset, LOG_CHUNK_BYTES));
+    io.cx.append(copy, bytes);
+    if (endOfFile || bytes.length < LOG_CHUNK_BYTES) break;
+  }
+  yield* io.must(io.cx.sync(copy));
+  yield* io.must(io.cx.syncDirectory(LOG_DIRECTORY));
+}

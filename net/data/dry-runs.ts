@@ -1,0 +1,84 @@
+/** What a start or a salvage would come to, found by running it on a host that changes nothing. */
+import fs from "node:fs";
+import type { Facts } from "../../core/actor.ts";
+import { NO_FACTS } from "../../core/actor.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
+import { DiskRunner, StorageError } from "../../core/storage/disk-runner.ts";
+import { Epochs } from "../../core/storage/epochs.ts";
+import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import type { HistoryFiles } from "../../core/storage/listing.ts";
+import { listHistory } from "../../core/storage/listing.ts";
+import type { Recovered } from "../../core/storage/recovery.ts";
+import { recover } from "../../core/storage/recovery.ts";
+import type { Salvaged } from "../../core/storage/salvage.ts";
+import { salvage } from "../../core/storage/salvage.ts";
+import type { ServeConfig } from "../config/file.ts";
+import type { Changes } from "./read-only-host.ts";
+import { noChanges, pathOf, runJobReadOnly, startConfig } from "./read-only-host.ts";
+
+/** What a start would come to. */
+export interface Outlook {
+  readonly zxid: Zxid;
+  readonly nodes: number;
+  readonly warnings: readonly string[];
+}
+
+export interface SalvagePlan extends Omit<Salvaged, "recovered"> {
+  /** Undefined: no part of the history is usable, and the plan sets all of it aside. */
+  readonly after: Outlook | undefined;
+}
+
+export function historyOf(config: ServeConfig): HistoryFiles {
+  const files = runJobReadOnly(config, listHistory);
+  if (files instanceof StorageError) throw files;
+  return files;
+}
+
+/** Only members of an ensemble have epoch files. */
+export function hasEpochs(config: ServeConfig): boolean {
+  return fs.existsSync(pathOf(config, `${SNAPSHOT_DIRECTORY}/acceptedEpoch`));
+}
+
+/** The recovery of a start, without its purge. */
+export function recoveryOf(io: DiskIo, config: ServeConfig): DiskJob<Recovered> {
+  return recover(io, { ...startConfig(config), purgeInterval: 0 });
+}
+
+/** `changes` receives what the start would remove and cut. */
+export function tryStart(config: ServeConfig, changes: Changes = noChanges()): Outlook | StorageError {
+  const warnings: string[] = [];
+  const { ensemble, description } = config.server;
+  const job = (io: DiskIo): DiskJob<Recovered> =>
+    ensemble === undefined
+      ? recoveryOf(io, config)
+      : new Epochs(new DiskRunner(), description).load(io, recoveryOf(io, config));
+  const result = runJobReadOnly(config, job, { facts: collecting(warnings), changes });
+  if (result instanceof StorageError) return result;
+  if (result.lastZxid < 0 && ensemble === undefined)
+    return new StorageError("there is no database, and db.autocreate is false");
+  return outlookOf(result, warnings);
+}
+
+export function planSalvage(config: ServeConfig): SalvagePlan {
+  const warnings: string[] = [];
+  const recovery = (io: DiskIo): DiskJob<Recovered> => {
+    warnings.length = 0;
+    return recoveryOf(io, config);
+  };
+  const result = runJobReadOnly(config, (io) => salvage(io, () => recovery(io), 0), { facts: collecting(warnings) });
+  if (result instanceof StorageError) throw result;
+  const { removed, lengths, recovered } = result;
+  return { removed, lengths, after: recovered && outlookOf(recovered, warnings) };
+}
+
+function outlookOf({ lastZxid, tree }: Recovered, warnings: readonly string[]): Outlook {
+  return { zxid: lastZxid, nodes: tree.nodeCount, warnings };
+}
+
+function collecting(warnings: string[]): Facts {
+  return {
+    ...NO_FACTS,
+    log: (level, message) => void ((level === "warn" || level === "error") && warnings.push(message)),
+  };
+}

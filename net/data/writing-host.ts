@@ -1,0 +1,52 @@
+/** A synchronous host for disk jobs that change a server's directories from outside the server. */
+import fs from "node:fs";
+import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
+import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
+import { StorageError } from "../../core/storage/disk-runner.ts";
+import type { ServeConfig } from "../config/file.ts";
+import { syncDirectory } from "../directories.ts";
+import type { ReadOnlyOptions } from "./read-only-host.ts";
+import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
+
+/** Throws the job's error. */
+export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => DiskJob<Result>): Result {
+  const at = (name: string): string => pathOf(config, name);
+  /** Of appends, for the next sync to report. */
+  const failures = new Map<string, DiskOutcome>();
+  const writes: ReadOnlyOptions["writes"] = (done) => {
+    const act = (op: DiskOp, kind: "synced" | "renamed" | "removed" | "truncated", action: () => void): void =>
+      done(
+        op,
+        outcomeOf(() => (action(), { kind })),
+      );
+    return {
+      append(name, bytes, start, end) {
+        if (failures.has(name)) return;
+        const outcome = outcomeOf(() => (fs.appendFileSync(at(name), bytes.subarray(start, end)), { kind: "synced" }));
+        if (outcome.kind === "failed") failures.set(name, outcome);
+      },
+      sync(op, name) {
+        const failure = failures.get(name);
+        failures.delete(name);
+        if (failure === undefined) act(op, "synced", () => syncFile(at(name)));
+        else done(op, failure);
+      },
+      syncDirectory: (op, name) => act(op, "synced", () => syncDirectory(at(name))),
+      rename: (op, from, to) => act(op, "renamed", () => fs.renameSync(at(from), at(to))),
+      remove: (op, name) => act(op, "removed", () => fs.unlinkSync(at(name))),
+      truncate: (op, name, length) => act(op, "truncated", () => fs.truncateSync(at(name), length)),
+    };
+  };
+  const result = runJobReadOnly(config, job, { writes });
+  if (result instanceof StorageError) throw result;
+  return result;
+}
+
+function syncFile(file: string): void {
+  const fd = fs.openSync(file, "r");
+  try {
+    fs.fsyncSync(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}

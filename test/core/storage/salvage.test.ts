@@ -1,0 +1,55 @@
+import { expect, test } from "vitest";
+import { recover as recoveryJob } from "../../../core/storage/recovery.ts";
+import { salvage } from "../../../core/storage/salvage.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { SimStorage } from "../../support/sim-storage.ts";
+import { configWith, HistoryWriter, recover, recovered, zxidsIn } from "../../support/storage-history.ts";
+
+const CURRENT_EPOCH = "data/version-2/currentEpoch";
+
+/** snapshot.0, log.1, snapshot.3, log.4, log.7; the bytes at these offsets are changed. */
+function damaged(offsets: Record<string, number>): Map<string, Uint8Array> {
+  const writer = new HistoryWriter();
+  for (let i = 1; i <= 9; i++) {
+    writer.write();
+    if (i === 3) writer.snapshot();
+    if (i === 6) writer.roll();
+  }
+  const files = new Map(writer.files()).set(CURRENT_EPOCH, Uint8Array.of(0x30));
+  for (const [name, bytes] of files) {
+    const offset = offsets[name.slice(name.lastIndexOf("/") + 1)];
+    if (offset !== undefined) bytes[offset]! ^= 1;
+  }
+  return files;
+}
+
+const run = (disk: SimStorage, when: number, operations?: number) =>
+  runJob(disk, (io) => salvage(io, () => recoveryJob(io, configWith()), when), operations);
+const hex = (files: ReadonlyMap<string, Uint8Array>): string[] =>
+  [...files.values()].map((bytes) => Buffer.from(bytes).toString("hex"));
+
+test.each([
+  ["a log", { "log.4": 160 }, [1, 2, 3, 4]],
+  ["a snapshot and the log before it", { "snapshot.3": 100, "log.1": 160 }, [1]],
+])(
+  "a salvage of %s can lose power at any operation and be repeated, and every file is kept",
+  (_what, offsets, kept) => {
+    const files = damaged(offsets);
+    for (let operations = 0, isDone = false; !isDone; operations++) {
+      const disk = new SimStorage(files, operations);
+      isDone = run(disk, 1, operations) !== "unfinished";
+      disk.crash("mixed", operations);
+      if (isDone || !("fatal" in recover(disk))) expect(disk.files().has(CURRENT_EPOCH)).toBe(false);
+      run(disk, 2);
+      expect(zxidsIn(recovered(disk).tree)).toEqual(kept);
+      expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
+    }
+  },
+);
+
+test("a history without a usable snapshot is set aside whole", () => {
+  const files = damaged({ "snapshot.0": 100, "snapshot.3": 100 });
+  const disk = new SimStorage(files);
+  expect(run(disk, 1)).toEqual({ removed: new Set(files.keys()), lengths: new Map(), recovered: undefined });
+  expect(hex(disk.files()).toSorted()).toEqual(hex(files).toSorted());
+});
