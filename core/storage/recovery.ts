@@ -103,8 +103,14 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
 
 /** Finishes an interrupted TRUNC or SNAP, and removes unfinished snapshots and an empty newest log (as 3.9.3 does). */
 function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
-  const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY, DATA_ROOT, LOG_ROOT].map((directory) => io.cx.list(directory));
-  const [data = [], log = [], dataRoot = [], logRoot = []] = (yield* complete(io, listings)).map(entriesOf);
+  const roots = [DATA_ROOT, LOG_ROOT].map((directory) => io.track(io.cx.list(directory)));
+  const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.list(directory));
+  const [data = [], log = []] = (yield* complete(io, listings)).map(entriesOf);
+  const snapshots = snapshotsIn(data);
+  // Whatever lies beside a history, even if it cannot be listed, does not stop a start.
+  const [dataRoot = [], logRoot = []] = (yield* snapshots.length > 0 ? io.outcomes(roots) : complete(io, roots)).map(
+    entriesOf,
+  );
   if (hasRewriteNote(data)) {
     const error = yield* attempt(finishRewrite(io, config));
     if (!(error instanceof StorageError)) return yield* cleanUp(io, config);
@@ -123,7 +129,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
     io,
     leftovers.map((file) => io.cx.remove(file)),
   );
-  return { snapshots: snapshotsIn(data), logs, data, log, dataRoot, logRoot };
+  return { snapshots, logs, data, log, dataRoot, logRoot };
 }
 
 /**

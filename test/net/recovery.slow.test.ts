@@ -1,0 +1,79 @@
+/** Real servers on damaged, cluttered and full disks. */
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { BOOT_FILE } from "../../net/power-loss.ts";
+import { COMMAND } from "../support/project.ts";
+import { leaderFirst, Site, startThree } from "./site.ts";
+
+const MiB = 2 ** 20;
+
+async function write(site: Site, prefix: string, count: number, value: string | Uint8Array = "x"): Promise<void> {
+  const zk = await site.connect();
+  for (let i = 0; i < count; i++) await zk.create(`/${prefix}${i}`, value);
+  await zk.close();
+}
+async function countOf(site: Site, prefix: string): Promise<number> {
+  const zk = await site.connect();
+  await zk.sync("/");
+  const names = await zk.getChildren("/");
+  await zk.close();
+  return names.filter((name) => name.startsWith(prefix)).length;
+}
+function filesOf(site: Site, kind: string): string[] {
+  const names = fs.readdirSync(site.path("data/version-2")).filter((name) => name.startsWith(`${kind}.`));
+  return names.map((name) => site.path(`data/version-2/${name}`));
+}
+function editLog(site: Site, change: (bytes: Buffer) => unknown): void {
+  const [file] = filesOf(site, "log");
+  const bytes = fs.readFileSync(file!);
+  change(bytes);
+  fs.writeFileSync(file!, bytes);
+}
+const verify = (site: Site): number | null =>
+  spawnSync(process.execPath, [COMMAND, "data", "verify", site.file]).status;
+
+test("a flipped bit beside zeros is damage after a power loss, to the server and to verify", async () => {
+  const site = await new Site("preAllocSize=64").start();
+  await write(site, "bitmap", 1, Buffer.concat([Buffer.from("HEADER"), Buffer.alloc(1024)]));
+  await write(site, "acked", 50);
+  await site.server.kill();
+  editLog(site, (bytes) => (bytes[bytes.indexOf("HEADER")]! ^= 1));
+  site.write(`data/${BOOT_FILE}`, "an earlier boot");
+  expect(verify(site)).toBe(1);
+  await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("is damaged") });
+});
+
+test("a long hole is damage, to the server and to verify", async () => {
+  const site = await new Site().start();
+  await write(site, "acked", 120, "x".repeat(100_000));
+  await site.server.stop();
+  editLog(site, (bytes) => bytes.fill(0, 4 * MiB, 8 * MiB));
+  expect(verify(site)).toBe(1);
+  await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("is damaged") });
+});
+
+test("a dated backup beside version-2 is a warning, and a link that cannot be followed is harmless", async () => {
+  const site = await new Site().start();
+  await write(site, "acked", 50);
+  await site.server.stop();
+  fs.copyFileSync(filesOf(site, "snapshot")[0]!, site.path("data/snapshot.20260105"));
+  expect(verify(site)).toBe(0);
+  expect(await countOf(await site.start(), "acked")).toBe(50);
+  expect(site.log).toContain("warn dataDir: holds snapshot.20260105");
+  await site.server.stop();
+  fs.symlinkSync("loop", site.path("data/loop"));
+  expect(await countOf(await site.start(), "acked")).toBe(50);
+});
+
+test("a member without its snapshots is repaired from the leader", async () => {
+  const sites = await startThree();
+  const member = sites[1]!;
+  await write(member, "acked", 5);
+  await member.server.stop();
+  for (const file of filesOf(member, "snapshot")) fs.rmSync(file);
+  await member.start();
+  await leaderFirst(sites);
+  expect(await countOf(member, "acked")).toBe(5);
+  expect(member.log).toContain("repaired from the leader");
+});
