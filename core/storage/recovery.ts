@@ -103,12 +103,14 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
 
 /** Finishes an interrupted TRUNC or SNAP, and removes unfinished snapshots and an empty newest log (as 3.9.3 does). */
 function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
-  const roots = [DATA_ROOT, LOG_ROOT].map((directory) => io.track(io.cx.list(directory)));
   const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.list(directory));
+  // On a host that does not tell its directories apart, one listing stands for both.
+  const rootNames = config.description.hasTwoDirectories === undefined ? [LOG_ROOT] : [LOG_ROOT, DATA_ROOT];
+  const roots = rootNames.map((directory) => io.track(io.cx.list(directory)));
   const [data = [], log = []] = (yield* complete(io, listings)).map(entriesOf);
   const snapshots = snapshotsIn(data);
   // Whatever lies beside a history, even if it cannot be listed, does not stop a start.
-  const [dataRoot = [], logRoot = []] = (yield* snapshots.length > 0 ? io.outcomes(roots) : complete(io, roots)).map(
+  const [logRoot = [], dataRoot = []] = (yield* snapshots.length > 0 ? io.outcomes(roots) : complete(io, roots)).map(
     entriesOf,
   );
   if (hasRewriteNote(data)) {

@@ -307,7 +307,7 @@ test("logs that begin in the middle of a history are damage, and nobody is told 
 });
 
 test("a marker in dataDir counts only where there is no snapshot, and is gone for good after one start", () => {
-  const config = configWith({ dbAutocreate: false });
+  const config = configWith({ description: { ...configWith().description, hasTwoDirectories: () => true } });
   const marker = ["data/initialize", new Uint8Array(0)] as const;
   const cut = [["data/version-2/snapshot.4", Uint8Array.of(1)], marker] as const;
   for (const [files, isFatal] of [
