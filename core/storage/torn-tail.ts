@@ -25,6 +25,13 @@ const SECTOR_BYTES = 512;
 /** More than this, or txns further apart, cannot all have been waiting for a sync. */
 const UNSYNCED_BYTES_MAX: number = 16 * 1024 * 1024;
 const UNSYNCED_TIME_MAX: Millis = 5000;
+/** Small changes to the sum of an entry's bytes: up by four bytes, or down by two bits. */
+const GAINED_MAX: number = 4 * 255;
+const LOST_MAX: number = 2 * 128;
+/** Data this near to a sector adjoins it: numbers have leading zeros. */
+const EDGE_BYTES = 8;
+/** One or two bytes among this many zeros are no data: they may be the damage. */
+const DATA_BYTES = 32;
 /** Of the time in a txn header: after the session, the cxid and the zxid. */
 const TIME_OFFSET = 20;
 
@@ -98,7 +105,7 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   return zeroSectors.some((at) => at < (next?.offset ?? Infinity));
 }
 
-/** For an entry whose length and end byte agree. What one changed byte explains is damage, even if zeros explain it too. */
+/** For an entry whose length and end byte agree. What a small change explains is damage, even if zeros explain it too. */
 function checksumLacksSector(tail: Uint8Array, end: number, zeroSectors: readonly number[]): boolean {
   const sum = adler32(tail, ENTRY_PREFIX_BYTES, end);
   const stored = intAt(tail, 4) >>> 0;
@@ -107,12 +114,22 @@ function checksumLacksSector(tail: Uint8Array, end: number, zeroSectors: readonl
   if ([2 ** 8, 2 ** 16, 2 ** 24].some((kept) => sum % kept === stored)) return !isOneBit(changed);
   if (zeroSectors.length === 0 || [0, 8, 16, 24].some((shift) => (changed & ~(0xff << shift)) === 0)) return false;
   // Adler-32 is the sum of the bytes, and their sum weighted by the distance from the end.
-  const lost = modulo((stored & 0xffff) - (sum & 0xffff) + 255) - 255;
+  const lost = modulo((stored & 0xffff) - (sum & 0xffff) + GAINED_MAX) - GAINED_MAX;
   const weighted = modulo((stored >>> 16) - (sum >>> 16));
-  for (let at = ENTRY_PREFIX_BYTES; lost !== 0 && lost <= 255 && at < end; at++) {
+  // An unwritten sector cuts through data. A value's own zeros begin and end anywhere.
+  const filled = (from: number, to: number): number =>
+    tail.subarray(Math.max(0, from), to).filter((byte) => byte !== 0).length;
+  const cutsBefore = zeroSectors.some((at) => filled(at - EDGE_BYTES, at) > 0 && filled(at - DATA_BYTES, at) > 2);
+  const cutsAfter = zeroSectors
+    .map((at) => at + SECTOR_BYTES)
+    .some((at) => filled(at, at + EDGE_BYTES) > 0 && filled(at, at + DATA_BYTES) > 2);
+  const cutsBoth = cutsBefore && cutsAfter;
+  if (!cutsBoth && lost <= (cutsBefore || cutsAfter ? 0 : LOST_MAX)) return false;
+  for (let at = ENTRY_PREFIX_BYTES; lost !== 0 && Math.abs(lost) <= 255 && at < end; at++) {
     const original = tail[at]! + lost;
     if (original < 0 || original > 255 || modulo(lost * (end - at)) !== weighted) continue;
-    if (isOneBit(original) || !zeroSectors.some((start) => start <= at && at < start + SECTOR_BYTES)) return false;
+    if (isOneBit(original ^ tail[at]!)) return false;
+    if (!cutsBoth && !zeroSectors.some((start) => start <= at && at < start + SECTOR_BYTES)) return false;
   }
   return true;
 }

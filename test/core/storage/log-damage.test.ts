@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
+import { Prng } from "../../../core/base/prng.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { NO_MUTANTS } from "../../../core/mutants.ts";
 import { intactEntries } from "../../../core/storage/log-scan.ts";
@@ -89,11 +90,21 @@ test("a flipped bit is damage, also after a power loss", () => {
 test("a byte that changes to anything but zero is damage, also after a power loss", () => {
   fc.assert(
     fc.property(logs, places, fc.integer({ min: 1, max: 255 }), ({ log, ends, diskWith }, place, byte) => {
-      expectDamageOrAll(diskWith(log.with(placeIn(ends, place), byte)), configFor(true), ends.length - 1);
+      const changed = log.with(placeIn(ends, place), byte);
+      fc.pre(!hasAlignedZeros(changed));
+      expectDamageOrAll(diskWith(changed), configFor(true), ends.length - 1);
     }),
     RUNS,
   );
 });
+
+/** Whether zeros begin at a sector and end at one, as unwritten sectors do. */
+function hasAlignedZeros(log: Uint8Array): boolean {
+  const isZero = (from: number, length: number): boolean =>
+    log.subarray(from, from + length).every((byte) => byte === 0);
+  const sectors = Array.from({ length: log.length >> 9 }, (_, i) => 512 * i).filter((at) => isZero(at, 512));
+  return sectors.some((at) => !isZero(at - 8, 8)) && sectors.some((at) => !isZero(at + 512, 8));
+}
 
 test("a zeroed extent before the last byte is damage to a start and to a TRUNC", () => {
   fc.assert(
@@ -120,15 +131,37 @@ test("a write that stops at any byte is no damage", () => {
   );
 });
 
-/** By trying: the exception that docs/repair.md states. */
-function isOneByteFromIntact(entry: Uint8Array): boolean {
-  const view = new DataView(entry.buffer, entry.byteOffset);
-  const sumOf = (bytes: Uint8Array): number => adler32(bytes, 12, bytes.length - 1);
-  const [stored, sum] = [view.getUint32(4), sumOf(entry)];
+/** The exception that docs/repair.md states: the unwritten sectors have changed the checksum only a little. */
+function isSmallChange(entry: Uint8Array): boolean {
+  const stored = new DataView(entry.buffer, entry.byteOffset).getUint32(4);
+  const sum = adler32(entry, 12, entry.length - 1);
   if ([0, 8, 16, 24].some((shift) => ((stored ^ sum) & ~(0xff << shift)) === 0)) return true;
-  const lost = (((stored & 0xffff) - (sum & 0xffff) + 65_521 + 255) % 65_521) - 255;
-  return entry.some((byte, at) => at >= 12 && sumOf(entry.with(at, byte + lost)) === stored);
+  return entry.at(-1) === 0x42 && ((stored & 0xffff) - (sum & 0xffff) + 65_521 + 1020) % 65_521 <= 1020 + 256;
 }
+
+test("a sector of random data that is lost is a torn tail, although it has nearly the sum of zeros", () => {
+  const prng = new Prng(1);
+  const { log, diskWith } = written([Uint8Array.from({ length: 40_000 }, () => prng.below(256)), 0]);
+  for (let at = 512; at < 39_000; at += 512)
+    expect(recovered(diskWith(log.slice().fill(0, at, at + 512)), configFor(true)).lastZxid).toBe(0);
+});
+
+test("two flipped bits in an entry with a value of zeros are damage, also after a power loss", () => {
+  const { log, ends, diskWith } = written([0, 0, new Uint8Array(1900)]);
+  // Behind the length and before the end byte; half of them in the txn header.
+  const offsets = fc.oneof(
+    anyIndex.map((n) => n % 32),
+    anyIndex.map((n) => n % (ends[3]! - ends[2]! - 13)),
+  );
+  fc.assert(
+    fc.property(fc.array(fc.tuple(offsets, fc.nat(7)), { minLength: 2, maxLength: 2 }), (flips) => {
+      const changed = log.slice();
+      for (const [offset, bit] of flips) changed[ends[2]! + 12 + offset]! ^= 1 << bit;
+      expectDamageOrAll(diskWith(changed), configFor(true), 3);
+    }),
+    RUNS,
+  );
+});
 
 test("whichever unsynced sectors a power loss keeps, the server starts with every synced entry", () => {
   const lostSectors = fc.noBias(fc.array(fc.boolean(), { minLength: 64, maxLength: 64 }));
@@ -143,8 +176,10 @@ test("whichever unsynced sectors a power loss keeps, the server starts with ever
       const whole = ends.slice(1).filter((end) => first < 0 || end <= first).length;
       const disk = diskWith(changed);
       const result = recover(disk, configFor(true, chunk));
-      if ("fatal" in result)
-        return expect(isOneByteFromIntact(changed.subarray(ends[whole], ends[whole + 1]))).toBe(true);
+      if ("fatal" in result) {
+        expect(isSmallChange(changed.subarray(ends[whole], ends[whole + 1]))).toBe(true);
+        return;
+      }
       expect(result.lastZxid).toBe(whole);
       disk.crash();
       expect(recovered(disk).lastZxid).toBe(whole);
