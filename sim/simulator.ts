@@ -31,6 +31,8 @@ export interface SimulatorOptions {
   /** Any safe integer. There is no unseeded mode. */
   readonly seed: number;
   readonly network?: NetworkProfile;
+  /** Another number gives other network latencies, and leaves everything else that the seed decides. */
+  readonly latencies?: number | undefined;
   /** Told of every fact of every host. */
   readonly listeners?: readonly FactListener[];
   readonly faults?: readonly ScheduledFault[];
@@ -85,7 +87,8 @@ export class Simulator implements Subject, FaultWorld {
   constructor(options: SimulatorOptions) {
     this.seed = options.seed;
     this.#prng = new Prng(options.seed);
-    this.network = new Network(this.#agenda, options.network ?? FAST_NETWORK, this.#prng.fork("network"));
+    const latencies = this.#prng.fork(`network${options.latencies ?? ""}`);
+    this.network = new Network(this.#agenda, options.network ?? FAST_NETWORK, latencies);
     this.#triggers = new Triggers(this.network);
     for (const listener of [this.#triggers, ...(options.listeners ?? [])]) this.hear(listener);
     this.#onExit = options.onExit;

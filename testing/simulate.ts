@@ -21,7 +21,10 @@ import { currentTest, readSettings } from "./settings.ts";
 import { isPrecondition } from "./violation.ts";
 import type { World } from "./world.ts";
 
-export interface SimulateOptions<Values = unknown> extends Omit<RunPlan, "seed" | "listeners" | "drawn" | "jobsOnly"> {
+export interface SimulateOptions<Values = unknown> extends Omit<
+  RunPlan,
+  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly"
+> {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
   /** The number of seeds. Default 100. `VIVARIUM_RUNS` overrides any value but 1. */

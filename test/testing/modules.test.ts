@@ -230,8 +230,10 @@ test("and can be connected again, and given up by a signal", async () => {
       const answers: string[] = [];
       for (let i = 0; i < 2; i++) {
         socket.connect(2181, "server1").end("srvr");
-        socket.once("data", (bytes: Buffer) => answers.push(bytes.toString("utf8", 0, 9)));
+        let answer = "";
+        socket.removeAllListeners("data").on("data", (bytes: Buffer) => (answer += bytes.toString()));
         await once(socket, "close");
+        answers.push(answer.slice(0, 9));
       }
       const abandoned = net.connect({ port: 2181, host: "server1", signal: AbortSignal.timeout(50) } as ConnectOptions);
       const [error] = (await once(abandoned, "error")) as [Error];

@@ -42,6 +42,8 @@ export interface BackendOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Aliases for servers and processes: `{ "zk1.example.com": "server1" }`. */
   readonly names?: Readonly<Record<string, string>>;
+  /** Another number gives other network latencies, and leaves everything else that the seed decides. */
+  readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
 }
 
@@ -57,9 +59,10 @@ export class SimulatedBackend implements Backend {
     () => this.onChange(),
   );
 
-  constructor({ seed, servers = 3, config, ensemble, names, listeners = [] }: BackendOptions) {
+  constructor({ seed, latencies, servers = 3, config, ensemble, names, listeners = [] }: BackendOptions) {
     this.#ensemble = new Ensemble({
       seed,
+      latencies,
       servers,
       listeners,
       ...(config && { config }),

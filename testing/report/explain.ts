@@ -7,9 +7,11 @@ import type { RunningTest } from "../settings.ts";
 import { isPrecondition } from "../violation.ts";
 import { Recorder } from "./recorder.ts";
 import { commandFor } from "./replay-command.ts";
-import { compareWithSaved, failureOf, pathOf, saveRun } from "./saved-run.ts";
+import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
 import type { SavedRun } from "./saved-run.ts";
 import { SimulationError } from "./simulation-error.ts";
+
+const LATENCIES_TRIED = 20;
 
 export interface FailedTest {
   readonly name: string;
@@ -23,8 +25,13 @@ export interface FailedTest {
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
 export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
   const recorder = new Recorder();
-  const outcome = await runOnce(plan, body, recorder);
+  const latencies = isOfOtherBuild(plan) ? await findLatencies(plan, body) : undefined;
+  const outcome = await runOnce({ ...plan, latencies }, body, recorder);
   const { violation, coverage } = outcome;
+  if (latencies !== undefined)
+    coverage.notes.add(
+      "Another build saved this run. Its failure needs other network latencies here, which this replay uses.",
+    );
   if (isPrecondition(violation?.error)) throw violation!.error;
   const page = recorder.draw(`${pathOf(plan)}-replay.html`, name, outcome);
   const text = [...coverage.notes, recorder.tell(name, outcome), `${compareWithSaved(plan, outcome)}\n${page}`].join(
@@ -33,6 +40,16 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
   console.log(text);
   return coverage;
+}
+
+/** Undefined if the saved run fails as it is, or under none of the latencies tried. */
+async function findLatencies(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
+  if ((await runOnce(plan, body)).violation !== undefined) return undefined;
+  for (let latencies = 1; latencies <= LATENCIES_TRIED; latencies++) {
+    const { violation } = await runOnce({ ...plan, latencies }, body);
+    if (violation?.property === plan.property) return latencies;
+  }
+  return undefined;
 }
 
 /** Saves a failure and builds its report. */

@@ -104,6 +104,11 @@ export function readRun(file: string): SavedRun {
   return read(SCHEMA, input, (complaints) => new Error(`${file}: ${complaints}`));
 }
 
+/** Its servers may have sent other messages, so the seed alone does not repeat its races. */
+export function isOfOtherBuild({ failure }: SavedRun): boolean {
+  return failure?.build !== build();
+}
+
 /** Says whether the saved failure reproduced, and whether and why the run differs. */
 export function compareWithSaved({ property, failure }: SavedRun, { violation, hash }: Outcome): string {
   const outcome = `The recorded failure ${violation?.property === property ? "reproduced" : "did NOT reproduce"}: ${property}.`;
