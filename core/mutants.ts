@@ -88,7 +88,7 @@ const ENSEMBLE = [
   {
     name: "restore-without-promise",
     what: "A member stores a restored tree in an epoch that no quorum has promised.",
-    breaks: "D1",
+    breaks: "Q2 D1",
   },
   {
     name: "damage-taken-for-end",

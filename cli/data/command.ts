@@ -20,8 +20,8 @@ const REPAIR_HELP = `
 A single server gives up the damaged part of its history and everything after it.
 A member of an ensemble is marked for a repair from the leader, which loses nothing.
 
-If all members are running and too many are damaged to elect a leader, stop the
-damaged ones and run this command with --local on each, without confirming. Confirm
+If all members are running and too many are damaged or empty to elect a leader,
+stop those and run this command with --local on each, without confirming. Confirm
 on as few as a quorum needs, choosing those that keep the highest zxid. The others
 are then repaired from the leader. Acknowledged writes may be lost.`;
 

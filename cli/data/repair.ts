@@ -4,12 +4,12 @@ import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import { REPAIR_REQUESTED, UnfinishedRepair } from "../../core/storage/repair-files.ts";
-import { salvage } from "../../core/storage/salvage.ts";
+import { letVote, salvage } from "../../core/storage/salvage.ts";
 import { writeSmallFile } from "../../core/storage/small-file.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readLog } from "../../net/data/read-files.ts";
-import { pathOf } from "../../net/data/read-only-host.ts";
+import { pathOf, startConfig } from "../../net/data/read-only-host.ts";
 import type { SalvagePlan } from "../../net/data/dry-runs.ts";
 import { historyOf, planSalvage, recoveryOf, tryStart } from "../../net/data/dry-runs.ts";
 import { runJobWriting } from "../../net/data/writing-host.ts";
@@ -71,10 +71,14 @@ async function locally(config: ServeConfig, hasPeers: boolean, options: RepairOp
   for (const warning of after?.warnings ?? []) await say(`It would log: ${warning}`);
   await sayLost(config, plan);
   if (hasPeers)
-    await say("It would vote without those writes. The ensemble keeps only those that its next leader has.");
+    await say(
+      "It would vote without those writes. The ensemble keeps only those that its next leader has: a write that is " +
+        "now only on a member that is down would be lost, also when that member returns.",
+    );
   if (!(await confirm("Give these writes up?", options))) return false;
   const now = Date.now();
   runJobWriting(config, (io) => salvage(io, () => recoveryOf(io, config), now));
+  if (hasPeers) runJobWriting(config, (io) => letVote(io, startConfig(config)));
   await say(`Repaired. The original files are kept in version-2 as damaged-${now}-*. Start the server.`);
   return true;
 }

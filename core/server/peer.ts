@@ -406,7 +406,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   *#recover(io: DiskIo): DiskJob<Recovered> {
-    yield* resolveLeftoverRestore(io, this.config, this.view.isAlone);
+    yield* resolveLeftoverRestore(io, this.config);
     const recovered = yield* this.epochs.load(io, this.repair.recover(io, this.view));
     // The configuration in the tree is the one that this directory last ran with.
     const { voters } = configIn(recovered.tree) ?? this.view.current;

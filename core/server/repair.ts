@@ -2,7 +2,7 @@
  * Repair from peers (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). A member whose
  * history is damaged may have lost txns that it acknowledged. It keeps its epochs and reports the zxid -1, which our
  * servers and Apache's count neither in an election nor in the quorum for a new epoch. It gets a snapshot from a leader,
- * and votes again once that leader's history up to NEWLEADER is durable. docs/repair.md has the safety argument.
+ * and votes again once that leader's history up to NEWLEADER is durable. docs/internals/repair.md has the safety argument.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -16,7 +16,6 @@ import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { emptyTree } from "../storage/empty-tree.ts";
 import { SNAPSHOT_DIRECTORY } from "../storage/files.ts";
-import { isUnconfirmedRestore } from "../storage/leftover-restore.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
@@ -59,8 +58,8 @@ export class Repair implements RoleRepair {
 
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
   *recover(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
-    const { config } = this.#parts;
-    const result = yield* attempt(this.#recoverConfirmed(io, view));
+    const { config, mutants } = this.#parts;
+    const result = yield* attempt(recover(io, config, mutants));
     if (!(result instanceof StorageError)) return result;
     const isWanted =
       result instanceof UnfinishedRepair || (result instanceof DamageError && config.ensemble!.autoRepair);
@@ -72,14 +71,6 @@ export class Repair implements RoleRepair {
     const tree = emptyTree(config);
     tree.lastProcessedZxid = ZXID_NONE;
     return databaseOf(tree, new Map());
-  }
-
-  *#recoverConfirmed(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
-    const recovered = yield* recover(io, this.#parts.config, this.#parts.mutants);
-    if (view.isAlone || !(yield* isUnconfirmedRestore(io, recovered))) return recovered;
-    throw new UnfinishedRepair(
-      "an earlier release restored a snapshot here, and no quorum is known to have adopted it",
-    );
   }
 
   /** The server `witness` lists this one as joined, or else keeps no such list and has a history. */

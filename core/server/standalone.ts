@@ -128,7 +128,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     disk.run(
       cx,
       function* (io) {
-        yield* resolveLeftoverRestore(io, config, true);
+        yield* resolveLeftoverRestore(io, config);
         return yield* recover(io, config, mutants);
       },
       (then, result) => this.#onRecovered(then, result),

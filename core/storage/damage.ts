@@ -7,7 +7,8 @@ import { baseNameOf, fileIn } from "./files.ts";
 export type Salvage =
   /** The log from `offset` on, and all later logs. */
   | { readonly kind: "cut"; readonly file: FileName; readonly offset: number }
-  | { readonly kind: "snapshots"; readonly files: readonly FileName[] };
+  /** Snapshots that do not load, or files that show a loss. */
+  | { readonly kind: "files"; readonly files: readonly FileName[] };
 
 export class DamageError extends StorageError {
   /** Undefined: no part of the history is usable. */

@@ -221,6 +221,22 @@ export function* raiseAcceptedEpoch(io: DiskIo, epoch: number): DiskJob {
   yield* writeSmallFile(io, ACCEPTED, `${epoch}`);
 }
 
+/** 0 if the file is missing or unusable. */
+export function* storedCurrentEpoch(io: DiskIo): DiskJob<number> {
+  const found = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, CURRENT))));
+  return typeof found === "number" ? found : 0;
+}
+
+/**
+ * For a stopped member whose operator has accepted its losses. One that has never adopted an epoch does not vote once
+ * another member knows it (server/rejoin.ts), so it gets the lowest epoch that there is.
+ */
+export function* adoptFirstEpoch(io: DiskIo): DiskJob {
+  const accepted = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));
+  if (accepted === undefined || accepted === 0) yield* writeSmallFile(io, ACCEPTED, "1");
+  yield* writeSmallFile(io, CURRENT, "1");
+}
+
 /** Java reads the first line, and may have written -1 where a server had no data at all. */
 function parse(text: string | undefined | { readonly error: string }): Found {
   if (typeof text !== "string") return text;

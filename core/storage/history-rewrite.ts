@@ -16,6 +16,7 @@ import { NO_MUTANTS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import { markReached, removeMarks } from "./history-marks.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
@@ -71,6 +72,7 @@ export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
   if (restored !== undefined) {
     // After a kill, the snapshot's name may not be durable yet.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+    yield* removeMarks(io);
     yield* moveAway(io, history, restored.zxid);
   }
   yield* removeNote(io);
@@ -122,7 +124,8 @@ function writeNote(io: DiskIo, text: string): DiskJob {
   return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, text));
 }
 
-function* carryOut(io: DiskIo, { snapshots, logs, cuts }: RewritePlan): DiskJob {
+function* carryOut(io: DiskIo, { snapshots, logs, cuts, last }: RewritePlan): DiskJob {
+  yield* removeMarks(io);
   yield* io.remove(snapshots.map(({ file }) => file));
   yield* io.all([io.cx.syncDirectory(SNAPSHOT_DIRECTORY)]);
   yield* io.all([
@@ -130,6 +133,7 @@ function* carryOut(io: DiskIo, { snapshots, logs, cuts }: RewritePlan): DiskJob 
     ...cuts.map(({ file, length }) => io.cx.truncate(file, length)),
   ]);
   yield* io.all([...cuts.map(({ file }) => io.cx.sync(file)), io.cx.syncDirectory(LOG_DIRECTORY)]);
+  if (last !== undefined) yield* markReached(io, [], last);
   yield* removeNote(io);
 }
 

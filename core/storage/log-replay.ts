@@ -130,7 +130,7 @@ export class LogReplay {
     const missing = this.#input.mustReach.filter(({ zxid }) => zxid > this.#lastZxid);
     if (missing.length > 0) {
       const message = `the snapshot of ${formatZxid(missing[0]!.zxid)} cannot be loaded, and without it there is nothing after ${formatZxid(this.#lastZxid)}`;
-      throw new DamageError(message, { kind: "snapshots", files: missing.map(({ file }) => file) });
+      throw new DamageError(message, { kind: "files", files: missing.map(({ file }) => file) });
     }
     if (this.#suspectGap?.isBetweenFiles) throw this.#suspectGap.report;
     this.#warn(io.cx);

@@ -27,6 +27,9 @@ import {
 import type { LogFile, SnapshotFile } from "./files.ts";
 import type { History } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
+import { storedCurrentEpoch } from "./epochs.ts";
+import { checkMarks, markReached } from "./history-marks.ts";
+import { checkRestoreConfirmed } from "./leftover-restore.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
 import type { Layout } from "./listing.ts";
@@ -63,12 +66,14 @@ export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO
   yield* checkStrayFiles(io, config, files, history, isMarked);
   if (history instanceof StorageError) throw history;
   const { tree, loaded, incomplete, isEmpty } = history;
+  if (!(isEmpty && isMarked)) yield* checkComplete(io, config, files, history);
   if (config.purgeInterval > 0 && loaded !== undefined) yield* autopurge(io, config, { loaded: loaded.zxid });
   yield* makeDurable(io, config, files.logs, history);
   if (isEmpty) {
     if (isMarked || config.dbAutocreate) yield* createDatabase(io, config, tree, isMarked ? undefined : incomplete[0]);
     else tree.lastProcessedZxid = -1 as Zxid;
   }
+  yield* markReached(io, files.data, tree.lastProcessedZxid);
   yield* explain(UNUSABLE, removeMarkers(io, markers));
   return recoveredFrom(io, history);
 }
@@ -78,7 +83,19 @@ export function* reload(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_
   const files = yield* cleanUp(io, config);
   const history = yield* readHistory(io, config, files, mutants);
   yield* makeDurable(io, config, files.logs, history);
+  yield* markReached(io, files.data, history.tree.lastProcessedZxid);
   return recoveredFrom(io, history);
+}
+
+/** Throws if other files show that a history which reads well is not the one that this server had. */
+function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
+  checkMarks(config.description, data, logs, history.tree.lastProcessedZxid);
+  if (config.ensemble === undefined) return;
+  yield* checkRestoreConfirmed(io, config, history);
+  // ZooKeeper 3.4 wrote no first snapshot.
+  if (!history.isEmpty || config.snapshotTrustEmpty || !data.some(({ name }) => name === "currentEpoch")) return;
+  if ((yield* storedCurrentEpoch(io)) > 0)
+    throw new DamageError("there is no snapshot and no log, but currentEpoch shows that this server had a history");
 }
 
 function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, replay }: History): Recovered {
@@ -104,9 +121,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
 /** Finishes an interrupted TRUNC or SNAP, and removes unfinished snapshots and an empty newest log (as 3.9.3 does). */
 function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   const listings = [SNAPSHOT_DIRECTORY, LOG_DIRECTORY].map((directory) => io.cx.list(directory));
-  // On a host that does not tell its directories apart, one listing stands for both.
-  const rootNames = config.description.hasTwoDirectories === undefined ? [LOG_ROOT] : [LOG_ROOT, DATA_ROOT];
-  const roots = rootNames.map((directory) => io.track(io.cx.list(directory)));
+  const roots = [LOG_ROOT, DATA_ROOT].map((directory) => io.track(io.cx.list(directory)));
   const [data = [], log = []] = (yield* complete(io, listings)).map(entriesOf);
   const snapshots = snapshotsIn(data);
   // Whatever lies beside a history, even if it cannot be listed, does not stop a start.

@@ -7,6 +7,7 @@ import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY } from "./files.ts";
+import { removeMarks } from "./history-marks.ts";
 import { listHistory } from "./listing.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 
@@ -16,8 +17,8 @@ export const REPAIR_REQUESTED = "repair requested";
 export const REPAIR_RECEIVING = "repair receiving";
 
 export class UnfinishedRepair extends DamageError {
-  constructor(message: string = "a repair from the leader is not finished") {
-    super(message);
+  constructor() {
+    super("a repair from the leader is not finished");
   }
 }
 
@@ -35,6 +36,7 @@ export function* setHistoryAside(io: DiskIo): DiskJob {
   yield* writeSmallFile(io, REWRITE_NOTE, isRetry ? note : REPAIR_REQUESTED);
   const { snapshots, logs } = yield* listHistory(io);
   const files = [...snapshots, ...logs].map(({ file }) => file);
+  yield* removeMarks(io);
   const { wall } = io.cx;
   for (const file of files) yield* io.must(isRetry ? io.cx.remove(file) : io.cx.rename(file, asideName(file, wall)));
   for (const directory of [SNAPSHOT_DIRECTORY, LOG_DIRECTORY]) yield* io.must(io.cx.syncDirectory(directory));

@@ -5,12 +5,17 @@
  * Each step is durable before the next, and the damage itself goes last, so an interrupted run can be repeated.
  */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import { epochOf } from "../base/zxid.ts";
+import type { ServerConfig } from "../config.ts";
+import { marksIn } from "./history-marks.ts";
+import { adoptFirstEpoch } from "./epochs.ts";
 import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { Recovered } from "./recovery.ts";
+import { recover } from "./recovery.ts";
 import { LOG_CHUNK_BYTES } from "./txn-log-reader.ts";
 
 const CURRENT_EPOCH: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
@@ -55,10 +60,17 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
     } else if (loss !== undefined) yield* setAside(loss.files);
     else if (yield* exists(io, REWRITE_NOTE)) yield* setAside([REWRITE_NOTE]);
     else {
-      yield* setAside([...logs.toReversed(), ...history.snapshots.map(({ file }) => file)]);
+      const marks = marksIn(entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY))));
+      yield* setAside([...logs.toReversed(), ...[...history.snapshots, ...marks].map(({ file }) => file)]);
       return { removed, lengths, recovered: undefined };
     }
   }
+}
+
+/** After {@link salvage} of a member: it votes with what it has, even if that is nothing. */
+export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
+  const { lastZxid } = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
+  if (epochOf(lastZxid) === 0) yield* adoptFirstEpoch(io);
 }
 
 function* exists(io: DiskIo, file: FileName): DiskJob<boolean> {

@@ -25,6 +25,8 @@ import { TxnLogReader } from "./txn-log-reader.ts";
 /** The snapshots and logs to remove, and the logs to shorten. */
 export interface RewritePlan extends HistoryFiles {
   readonly cuts: readonly Cut[];
+  /** The last txn that stays, if logs stay. */
+  readonly last?: Zxid;
 }
 
 interface Cut {
@@ -96,5 +98,5 @@ function* planLogs(
   if (last !== zxid && counterOf(zxid) !== 0) {
     throw new StorageError(`there is no ${formatZxid(zxid)} here to go back to, ${formatZxid(last)} is the last`);
   }
-  return { cuts, logs: logs.filter((log) => log.zxid > zxid).slice(keepsNext && cuts.length === 0 ? 1 : 0) };
+  return { last, cuts, logs: logs.filter((log) => log.zxid > zxid).slice(keepsNext && cuts.length === 0 ? 1 : 0) };
 }

@@ -17,6 +17,7 @@ import type { Mutants } from "../mutants.ts";
 import { NO_MUTANTS } from "../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
+import { makeMark, markName } from "./history-marks.ts";
 
 export type TxnLogConfig = Pick<
   ServerConfig,
@@ -41,7 +42,7 @@ const FRAME_KEPT_BYTES = 256 * 1024;
 /** An entry on its way to the host, which copies it at once. */
 let frame = new Uint8Array(4096);
 
-type Activity = "idle" | "syncing" | "cutting" | "settling-cut";
+type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut";
 
 export class TxnLog {
   readonly #config: TxnLogConfig;
@@ -55,6 +56,9 @@ export class TxnLog {
   #durablePosition = 0;
   #padded = 0;
   #nameDurable = true;
+  /** See history-marks.ts: the mark that {@link #file} needs once it has a durable txn, and the last one made. */
+  #dueMark: FileName | undefined;
+  #lastMark: FileName | undefined;
   /** The zxid of the last entry in {@link #file}. */
   #filedZxid: Zxid;
   #rolled = false;
@@ -163,6 +167,7 @@ export class TxnLog {
 
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): LogProgress {
     if (!take(this.#ops, op)) return "not-mine";
+    if (this.#activity === "marking") return this.#onMarking(cx, outcome);
     // A file that is already gone is as good as removed.
     if (
       outcome.kind === "failed" &&
@@ -179,8 +184,21 @@ export class TxnLog {
       this.#worst = undefined;
       return this.#failed;
     }
-    if (this.#activity === "syncing") return this.#onSynced(cx);
-    return this.#onCut(cx);
+    if (this.#activity !== "syncing") return this.#onCut(cx);
+    if (this.#dueMark === undefined) return this.#onSynced(cx);
+    this.#activity = "marking";
+    this.#ops.push(...makeMark(cx, this.#dueMark));
+    return "waiting";
+  }
+
+  #onMarking(cx: Context, outcome: DiskOutcome): LogProgress {
+    if (outcome.kind === "failed") this.#dueMark = undefined;
+    if (this.#ops.length > 0) return "waiting";
+    if (this.#dueMark !== undefined) {
+      if (this.#lastMark !== undefined) cx.remove(this.#lastMark);
+      [this.#lastMark, this.#dueMark] = [this.#dueMark, undefined];
+    }
+    return this.#onSynced(cx);
   }
 
   /**
@@ -219,6 +237,7 @@ export class TxnLog {
     this.#position = 0;
     this.#durablePosition = 0;
     this.#nameDurable = false;
+    this.#dueMark = markName("newestLog", zxid);
     const header = logHeader();
     cx.append(this.#file, header);
     this.#position = header.length;

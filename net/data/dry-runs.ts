@@ -7,6 +7,7 @@ import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
 import { DiskRunner, StorageError } from "../../core/storage/disk-runner.ts";
 import { Epochs } from "../../core/storage/epochs.ts";
 import { SNAPSHOT_DIRECTORY } from "../../core/storage/files.ts";
+import { resolveLeftoverRestore } from "../../core/storage/leftover-restore.ts";
 import type { HistoryFiles } from "../../core/storage/listing.ts";
 import { listHistory } from "../../core/storage/listing.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
@@ -49,10 +50,11 @@ export function recoveryOf(io: DiskIo, config: ServeConfig): DiskJob<Recovered> 
 export function tryStart(config: ServeConfig, changes: Changes = noChanges()): Outlook | StorageError {
   const warnings: string[] = [];
   const { ensemble, description } = config.server;
-  const job = (io: DiskIo): DiskJob<Recovered> =>
-    ensemble === undefined
-      ? recoveryOf(io, config)
-      : new Epochs(new DiskRunner(), description).load(io, recoveryOf(io, config));
+  function* job(io: DiskIo): DiskJob<Recovered> {
+    yield* resolveLeftoverRestore(io, config.server);
+    const recovery = recoveryOf(io, config);
+    return yield* ensemble === undefined ? recovery : new Epochs(new DiskRunner(), description).load(io, recovery);
+  }
   const result = runJobReadOnly(config, job, { facts: collecting(warnings), changes });
   if (result instanceof StorageError) return result;
   if (result.lastZxid < 0 && ensemble === undefined)

@@ -195,7 +195,7 @@ test("a snapshot that finds no room is given up, and costs nothing else", () => 
   const client = new RawClient(bench, { timeout: 60_000 });
   for (let i = 0; i < 5; i++) client.created(`/big${i}`, "x".repeat(10_000));
   bench.pass(100);
-  const snapshots = (): string[] => bench.names().filter((name) => name.startsWith("data/"));
+  const snapshots = (): string[] => bench.names().filter((name) => name.includes("/snapshot."));
   const before = snapshots();
   // Room for the log's entries, not for a copy of the tree.
   bench.capacity = used(bench) + 30_000;

@@ -162,6 +162,16 @@ export class MemoryDisk implements EffectSink {
     return [...this.files.keys()].sort((a, b) => (a < b ? -1 : 1));
   }
 
+  /** Without the marks of history-marks.ts. */
+  historyNames(): string[] {
+    return this.names().filter((name) => !isMark(name));
+  }
+  /** As in a directory of Apache's, or before the first txn of the newest log was durable. */
+  withoutMarks(): this {
+    for (const name of this.names()) if (isMark(name)) this.delete(name);
+    return this;
+  }
+
   append(name: FileName, bytes: Uint8Array, start: number, end: number): void {
     const file = this.#fileFor(name);
     const used = this.#used();
@@ -318,4 +328,8 @@ function failed(error: DiskError): DiskOutcome {
 
 function directoryOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/"));
+}
+
+export function isMark(name: string): boolean {
+  return /\/(newestLog|reached)\./.test(name);
 }

@@ -107,5 +107,5 @@ test("a disk that fails on the way says so, and the next start finishes it", () 
   expect(reset(storage, zxid)).toMatchObject({ code: "io" });
   storage.crash(undefined, 1);
   expect(zxidsIn(recovered(storage).tree)).toEqual(zxids);
-  expect([...storage.files().keys()]).toEqual([name]);
+  expect([...storage.files().keys()]).toEqual(["data/version-2/reached.400000003", name]);
 });

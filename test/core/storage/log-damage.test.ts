@@ -37,7 +37,7 @@ function written(
   const diskWith = (changed: Uint8Array): MemoryDisk => {
     const disk = new MemoryDisk();
     for (const [name, bytes] of files) disk.write(name, name === LOG ? changed : bytes);
-    return disk;
+    return disk.withoutMarks();
   };
   return { log, ends, diskWith };
 }

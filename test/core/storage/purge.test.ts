@@ -91,6 +91,7 @@ test("a start purges before it needs room", () => {
   // A torn tail, of which a start keeps a copy.
   const newest = named(files, "log").at(-1)!;
   disk.write(newest, files.get(newest)!.fill(0, 16, 40));
+  disk.withoutMarks();
   disk.capacity = disk.names().reduce((sum, name) => sum + disk.read(name).length, 0);
   const description = { ...AUTOPURGE.description, lostPower: () => true };
   const before = disk.names();

@@ -209,7 +209,7 @@ test("a snapshot replaces the logs before it, and later logs are replayed on it"
   keeper.create("/b/d");
   keeper.commit();
   keeper.disk.crash();
-  expect(keeper.disk.names()).toEqual([SNAPSHOT_0, writer.file, LOG_1, "log/version-2/log.5"]);
+  expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, writer.file, LOG_1, "log/version-2/log.5"]);
   const again = recovered(keeper.disk);
   expect(again.snapshot).toBe(writer.file);
   expect(again.txnsReplayed).toBe(1);
@@ -415,7 +415,7 @@ test("the newest log is removed if it is empty, an older empty one is passed ove
   keeper.disk.write("log/version-2/log.0", new Uint8Array(0));
   keeper.disk.write("log/version-2/log.5", new Uint8Array(0));
   expect(recovered(keeper.disk).lastZxid).toBe(4);
-  expect(keeper.disk.names()).toEqual([SNAPSHOT_0, "log/version-2/log.0", LOG_1]);
+  expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, "log/version-2/log.0", LOG_1]);
 });
 
 test("a file that is no log, or an older one without its header, is fatal", () => {
@@ -465,7 +465,8 @@ test("zxids that no transaction has are no loss, wherever Apache's leader passed
   // Without digests nothing tells about a hole between two files. Within one there is no file that could be missing.
   expect(fatal(disk, configWith({ digestEnabled: false }))).toMatch(/log\.9, at offset 16, 0x9 comes after 0x6/);
   disk.delete("log/version-2/log.9");
-  expect(recovered(disk, configWith({ digestEnabled: false })).lastZxid).toBe(6);
+  expect(fatal(disk)).toMatch(/the history ends with 0x6, but this server had reached 0x9/);
+  expect(recovered(disk.withoutMarks(), configWith({ digestEnabled: false })).lastZxid).toBe(6);
 });
 
 test("a hole within one file is a loss when the tree was another one behind it", () => {
@@ -532,7 +533,7 @@ test("where the only snapshot is cut short nothing is founded in its place", () 
   for (const name of keeper.disk.names()) keeper.disk.delete(name);
   keeper.disk.write(file, whole.slice(0, -7));
   expect(fatal(keeper.disk)).toMatch(/^data\/version-2\/snapshot\.4 is cut short, .*vivarium data repair/);
-  expect(keeper.disk.names()).toEqual([file]);
+  expect(keeper.disk.historyNames()).toEqual([file]);
   // The operator may want it nevertheless.
   keeper.disk.write("log/initialize", new Uint8Array(0));
   expect(recovered(keeper.disk).lastZxid).toBe(0);
@@ -558,9 +559,10 @@ test("a newest log whose beginning is lost is not taken for one that was never b
   const bytes = keeper.disk.read(LOG_1);
   keeper.disk.write(LOG_1, bytes.fill(0, 0, 1024 * 1024));
   expect(fatal(keeper.disk)).toMatch(/log\.1 is damaged at offset 0: its beginning is lost/);
-  expect(keeper.disk.names()).toEqual([SNAPSHOT_0, LOG_1]);
+  expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, LOG_1]);
   keeper.disk.write(LOG_1, bytes.fill(0));
-  expect(recovered(keeper.disk).lastZxid).toBe(0);
+  expect(fatal(keeper.disk)).toMatch(/the history ends with 0x0, but this server had written .*log\.1/);
+  expect(recovered(keeper.disk.withoutMarks()).lastZxid).toBe(0);
 });
 
 test("a snapshot covers a stretch that the log lacks, and when it cannot be loaded that is fatal", () => {
@@ -616,7 +618,7 @@ test("remains of an interrupted snapshot are swept away and a snapshot of the sa
   const keeper = withSomeData();
   keeper.disk.write("data/version-2/snapshot.4.tmp", Uint8Array.of(1, 2, 3));
   const next = start(keeper.disk);
-  expect(keeper.disk.names()).toEqual([SNAPSHOT_0, LOG_1]);
+  expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, LOG_1]);
   const first = next.snapshot();
   const bytes = keeper.disk.read(first.file);
   next.snapshot();
@@ -630,7 +632,7 @@ test("a snapshot that finds no room disappears and the server can go on", () => 
   keeper.disk.capacity = 150_000;
   const writer = keeper.snapshot();
   expect(writer.failure).toContain("full");
-  expect(keeper.disk.names()).toEqual([SNAPSHOT_0, LOG_1]);
+  expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, LOG_1]);
   keeper.create("/c");
   keeper.commit();
   expect(recovered(keeper.disk).tree.find("/c")).not.toBe(NO_NODE);

@@ -18,7 +18,7 @@ function history(paddings: number[], gap = 0) {
     const disk = new MemoryDisk();
     for (const [name, bytes] of files) disk.write(name, bytes);
     change(disk.files.get(LOG)!.bytes);
-    return disk;
+    return disk.withoutMarks();
   };
   return { changed, ends: entries.map(({ offset, payload }) => offset + payload.length + 13) };
 }

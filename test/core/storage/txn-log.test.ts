@@ -77,14 +77,14 @@ test("a file is padded first to its header plus preAllocSize, then by whole step
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("one sync makes a whole group durable, and the first one of a file syncs its name too", () => {
+test("one sync makes a whole group durable, and the first one of a file syncs its name and then its mark", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1, 2, 3);
   expect(log.durableZxid).toBe(0);
   expect(commit(disk, log)).toBe(false);
   append(disk, log, 4);
-  expect(disk.completeOne(log)).toBe("waiting");
+  for (let i = 0; i < 3; i++) expect(disk.completeOne(log)).toBe("waiting");
   expect(log.durableZxid).toBe(0);
   expect(disk.completeOne(log)).toBe("durable");
   expect(log.durableZxid).toBe(3);
@@ -93,7 +93,13 @@ test("one sync makes a whole group durable, and the first one of a file syncs it
   expect(disk.completeOne(log)).toBe("durable");
   expect(log.durableZxid).toBe(4);
   expect(commit(disk, log)).toBe(true);
-  expect(disk.trace).toEqual([`sync ${LOG_1}`, "syncDirectory log/version-2", `sync ${LOG_1}`]);
+  expect(disk.trace).toEqual([
+    `sync ${LOG_1}`,
+    "syncDirectory log/version-2",
+    "sync data/version-2/newestLog.1",
+    "syncDirectory data/version-2",
+    `sync ${LOG_1}`,
+  ]);
 });
 
 test("after a roll the old file is synced before the new one receives its first entry", () => {
@@ -102,9 +108,9 @@ test("after a roll the old file is synced before the new one receives its first 
   append(disk, log, 1, 2);
   log.roll();
   append(disk, log, 3, 4);
-  expect(disk.names()).toEqual([LOG_1]);
+  expect(disk.historyNames()).toEqual([LOG_1]);
   commit(disk, log);
-  disk.completeOne(log);
+  for (let i = 0; i < 3; i++) disk.completeOne(log);
   expect(disk.completeOne(log)).toBe("durable");
   expect(log.durableZxid).toBe(2);
   expect(log.syncing).toBe(true);
@@ -147,7 +153,7 @@ test("a roll of a durable file begins the next one at once", () => {
   log.roll();
   expect([log.txnsSinceRoll, log.bytesSinceRoll]).toEqual([0, 0]);
   append(disk, log, 2);
-  expect(disk.names()).toEqual([LOG_1, "log/version-2/log.2"]);
+  expect(disk.historyNames()).toEqual([LOG_1, "log/version-2/log.2"]);
   expect([log.txnsSinceRoll, log.bytesSinceRoll]).toEqual([1, 73]);
 });
 
@@ -159,7 +165,7 @@ test("past txnLogSizeLimit the next commit's successor is a new file", () => {
     commit(disk, log);
     disk.settle(log);
   }
-  expect(disk.names()).toEqual([LOG_1, "log/version-2/log.3", "log/version-2/log.5"]);
+  expect(disk.historyNames()).toEqual([LOG_1, "log/version-2/log.3", "log/version-2/log.5"]);
   expect(log.txnsSinceRoll).toBe(5);
 });
 
@@ -202,7 +208,7 @@ test("a file whose first commit failed is removed, because its name will be used
   expect(disk.completeOne(log)).toBe("full");
   disk.event((cx) => log.abandonTail(cx));
   disk.settle(log);
-  expect(disk.names()).toEqual([]);
+  expect(disk.historyNames()).toEqual([]);
   disk.capacity = Infinity;
   append(disk, log, 1);
   commit(disk, log);

@@ -204,6 +204,8 @@ test("ZOOKEEPER-3911, 4643, 4646: the history is durable before the epoch, and t
   expect(order).toEqual([
     "sync log:log.100000001",
     "syncDirectory log/version-2",
+    "sync data:newestLog.100000001",
+    "syncDirectory data/version-2",
     "remove data:currentEpoch.tmp",
     "sync data:currentEpoch.tmp",
     "rename data:currentEpoch.tmp data/version-2/currentEpoch",

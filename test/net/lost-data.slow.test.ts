@@ -1,0 +1,120 @@
+/** Real servers that return with less than they had. */
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
+import { COMMAND } from "../support/project.ts";
+import { eventually, leaderFirst, Site, startThree, threeSites } from "./site.ts";
+
+const remove = (site: Site, ...names: string[]) =>
+  names.forEach((name) => fs.rmSync(site.path(name), { recursive: true }));
+const wipe = (site: Site) => remove(site, "data/version-2", "log");
+const data = (site: Site, ...args: string[]) =>
+  spawnSync(process.execPath, [COMMAND, "data", ...args, site.file], { encoding: "utf8", input: "" });
+
+async function create(site: Site, name: string) {
+  const zk = await site.connect();
+  await zk.create(`/${name}`, "");
+  await zk.close();
+}
+async function namesAt(site: Site) {
+  const zk = await site.connect();
+  await zk.sync("/");
+  const names = (await zk.getChildren("/")).filter((name) => name !== "zookeeper").sort();
+  await zk.close();
+  return names;
+}
+
+/** Only `leader` and `victim` have /acked, and all three are stopped. */
+async function withLaggingMember() {
+  const [leader, victim, lagging] = (await startThree("dataLogDir=./log")) as [Site, Site, Site];
+  await create(lagging, "early");
+  await eventually(() => expect(fs.readFileSync(lagging.path("data/version-2/joinedMembers"), "utf8")).toBe("1 2 3\n"));
+  await lagging.server.stop();
+  await create(leader, "acked");
+  await Promise.all([leader.server.kill(), victim.server.kill()]);
+  lagging.log = "";
+  return { leader, victim, lagging };
+}
+
+function removeHistory(site: Site) {
+  remove(site, "log");
+  for (const name of fs.readdirSync(site.path("data/version-2")))
+    if (!name.endsWith("Epoch")) remove(site, `data/version-2/${name}`);
+}
+
+const LOSSES: [string, (site: Site) => unknown, string][] = [
+  ["its volumes", wipe, REPAIR_OF_EMPTY],
+  ["its log directory", (site) => remove(site, "log"), REPAIR_STARTED],
+  ["its dataLogDir setting", (site) => site.add("dataLogDir=./elsewhere"), REPAIR_STARTED],
+  ["its data directory", (site) => remove(site, "data/version-2"), REPAIR_STARTED],
+  ["all but its epoch files", removeHistory, REPAIR_STARTED],
+];
+
+test.each(LOSSES)("a member that lost %s waits for the other copy of a write", async (_, lose, message) => {
+  const { leader, victim, lagging } = await withLaggingMember();
+  lose(victim);
+  await Promise.all([victim.start(), lagging.start()]);
+  await eventually(() =>
+    expect([victim.log, lagging.log]).toEqual([
+      expect.stringContaining(message),
+      expect.stringContaining("a server does not vote"),
+    ]),
+  );
+  await leader.start();
+  for (const site of await leaderFirst([leader, victim, lagging]))
+    expect(await namesAt(site)).toEqual(["acked", "early"]);
+  expect(victim.log).toContain(REPAIR_FINISHED);
+});
+
+test.each(LOSSES)("the operator can let a member that lost %s vote", async (_, lose, message) => {
+  const { victim, lagging } = await withLaggingMember();
+  lose(victim);
+  await Promise.all([victim.start(), lagging.start()]);
+  await eventually(() => expect(victim.log).toContain(message));
+  await eventually(() => expect(data(victim, "verify").status).toBe(1));
+  await victim.server.stop();
+  const asked = data(victim, "repair", "--local");
+  expect([asked.status, asked.stdout]).toEqual([1, expect.stringMatching(/would be lost[^]*Nothing was changed/)]);
+  expect(data(victim, "repair", "--local", "--yes").status).toBe(0);
+  await victim.start();
+  for (const site of await leaderFirst([victim, lagging])) expect(await namesAt(site)).toContain("early");
+});
+
+test("a single server grows into an ensemble whose new members outnumber it", async () => {
+  const single = await new Site().start();
+  await create(single, "kept");
+  await single.server.stop();
+  const sites = await threeSites();
+  fs.cpSync(single.path("data/version-2"), sites[0]!.path("data/version-2"), { recursive: true });
+  await leaderFirst(await Promise.all(sites.slice(0, 2).map((site) => site.start())));
+  await sites[2]!.start();
+  for (const site of await leaderFirst(sites)) {
+    expect(await namesAt(site)).toEqual(["kept"]);
+    expect(site.log).not.toContain("repair");
+  }
+});
+
+test("a single server without its logs starts only once the loss is confirmed", async () => {
+  const site = await new Site("dataLogDir=./log").start();
+  await create(site, "in-a-snapshot");
+  await site.server.stop();
+  await site.start();
+  await eventually(() => expect(site.log).toMatch(/took a snapshot.*snapshot\.3/));
+  await create(site, "in-the-log");
+  await site.server.stop();
+  fs.renameSync(site.path("log"), site.path("moved"));
+  await expect(site.start()).rejects.toMatchObject({
+    exitCode: 3,
+    message: expect.stringMatching(/had written .*log\.4/),
+  });
+  expect(data(site, "verify").status).toBe(1);
+
+  site.add("dataLogDir=./moved");
+  expect(await namesAt(await site.start())).toEqual(["in-a-snapshot", "in-the-log"]);
+  await site.server.stop();
+  remove(site, "moved");
+  await expect(site.start()).rejects.toMatchObject({ exitCode: 3 });
+  expect(data(site, "repair", "--yes").status).toBe(0);
+  expect(await namesAt(await site.start())).toContain("in-a-snapshot");
+});
