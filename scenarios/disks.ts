@@ -270,6 +270,27 @@ export const DISKS: readonly Story[] = [
   },
   {
     scenario: scenario({
+      name: "lost-logs-win-no-election",
+      about:
+        "A member loses its logs and keeps its newer epoch. It does not vote, so it cannot lead without the writes.",
+      oneVolume: false,
+      clients: [
+        clientAt("server3", [
+          { at: 300, op: "create", path: "/a" },
+          { at: 2800, op: "getChildren", path: "/" },
+        ]),
+      ],
+      faults: [
+        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 700 } },
+        { when: { at: 1000 }, fault: { kind: "loseFiles", host: "server1", files: "logs", down: 100 } },
+        { when: { at: 1000 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1000 } },
+      ],
+    }),
+    shows: ["repaired from a leader"],
+    told: ["client1 getChildren /: a, zookeeper"],
+  },
+  {
+    scenario: scenario({
       name: "late-first-start",
       about: "A member starts for the first time while another is down. No member knows it, so it votes at once.",
       clients: [

@@ -183,7 +183,11 @@ export class Ensemble {
         options.boot(
           {
             ...this.#config,
-            description: { lostPower, ...this.#config.description },
+            description: {
+              lostPower,
+              hasTwoDirectories: () => options.oneVolume !== true,
+              ...this.#config.description,
+            },
             serverId: alias,
             ensemble: configFor(alias),
           },

@@ -60,7 +60,7 @@ export class Operator implements FactListener {
   }
   struck(fault: Fault): void {
     if (fault.kind === "stop") this.#asked.add(fault.host);
-    if (fault.kind === "rot") this.#rotten.add(fault.host);
+    if (fault.kind === "rot" || fault.kind === "loseFiles") this.#rotten.add(fault.host);
   }
   did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind !== "failed" || outcome.error === "missing") return;

@@ -17,7 +17,7 @@ import type { EnsembleCheckers } from "./checkers/all.ts";
 import { ensembleCheckers } from "./checkers/all.ts";
 import type { Blame } from "./checkers/checker.ts";
 import { showZxid } from "./checkers/checker.ts";
-import { Voters } from "./checkers/voters.ts";
+import { Voters, votersIn } from "./checkers/voters.ts";
 import type { DiskTruth } from "./checkers/disk-truth.ts";
 import { STEADY_CLOCK } from "./host/clock.ts";
 import { Ensemble } from "./ensemble.ts";
@@ -555,11 +555,13 @@ class ScenarioRun {
 
   /** No quorum is left without the servers that wait for a repair. A power loss alone excuses nothing. */
   #isBeyondRepair(): boolean {
-    const { repairs, truth } = this.#checkers;
+    const { repairs, truth, commits } = this.#checkers;
     if (this.#operator.refusing.size > 0) return true;
     if (![...repairs.waiting].some((host) => truth.mayBeDamaged(host))) return false;
     const usable = this.#ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.#faulty.includes(host));
-    return !this.#voters.current.isQuorum(new Set(usable));
+    // A reconfiguration that is logged and not committed needs a quorum of its voters too.
+    const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
+    return [this.#voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));
   }
 }
 

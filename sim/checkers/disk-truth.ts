@@ -18,7 +18,7 @@ const LOG_FILE = /version-2\/log\.[0-9a-f]+$/;
 const SNAPSHOT_FILE = /version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
 
-const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseDisk"];
+const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk"];
 
 type EpochFile = "acceptedEpoch" | "currentEpoch";
 

@@ -90,7 +90,7 @@ export class DiskFile {
   }
 
   append(bytes: Uint8Array): void {
-    this.#change({ kind: "write", offset: this.#position, bytes });
+    if (bytes.length > 0) this.#change({ kind: "write", offset: this.#position, bytes });
     this.#position += bytes.length;
   }
   /** Only a part was written, and the place where appends go has not moved. */

@@ -35,6 +35,8 @@ import type { Pause } from "./pause.ts";
 import { pause } from "./pause.ts";
 import type { Refuse } from "./refuse.ts";
 import { refuse } from "./refuse.ts";
+import type { LoseFiles } from "./lose-files.ts";
+import { loseFiles } from "./lose-files.ts";
 import type { Rot } from "./rot.ts";
 import { rot } from "./rot.ts";
 import type { Slow } from "./slow.ts";
@@ -75,6 +77,7 @@ export type Fault =
   | Pause
   | Refuse
   | Rot
+  | LoseFiles
   | Slow
   | SlowDisk
   | SlowProcess
@@ -90,7 +93,7 @@ export interface ScheduledFault {
 
 const PROCESSES = [crash, stop, pause, slowProcess, moveAddress, twin] as const;
 const NETWORKS = [partition, block, cut, refuse, slow, narrow, slowReader, garble] as const;
-const DISKS = [slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseDisk, oldDisk] as const;
+const DISKS = [slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk] as const;
 const CLOCKS = [stepWall, drift] as const;
 const ROWS: readonly unknown[] = [...PROCESSES, ...NETWORKS, ...DISKS, ...CLOCKS, heal];
 /** In the order in which people are told of them. */

@@ -1,12 +1,14 @@
 /** One seed of the damage campaign: a default scenario whose only data loss is detectable, and on a minority. */
 import { Prng } from "../../core/base/prng.ts";
 import { majorityOf } from "../../sim/checkers/checker.ts";
+import { pick } from "../../sim/faults/fault-kind.ts";
+import { LOSABLE } from "../../sim/faults/lose-files.ts";
 import { corruptAndRestart } from "../../sim/faults/patterns.ts";
-import type { Fault, Scenario } from "../../sim/index.ts";
+import type { Fault, Scenario, ScheduledFault } from "../../sim/index.ts";
 import { drawScenario, runScenario } from "../../sim/index.ts";
 import { clientsOf, serversOf } from "../../sim/scenario.ts";
 
-const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseDisk", "oldDisk"];
+const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk", "oldDisk"];
 
 export function damageScenario(seed: number): Scenario {
   // A reconfiguration or a lasting trouble could turn the damaged minority into a part of every quorum.
@@ -26,7 +28,13 @@ export function damageScenario(seed: number): Scenario {
   const stage = { servers, voters, clients: clientsOf(base), moment };
   const damage = servers
     .filter((host) => !intact.has(host))
-    .flatMap((host) => Array.from({ length: 1 + prng.below(3) }, () => corruptAndRestart(prng, stage, host)).flat());
+    .flatMap((host) =>
+      Array.from({ length: 1 + prng.below(3) }, (): ScheduledFault[] => {
+        if (prng.chance(2, 3)) return corruptAndRestart(prng, stage, host);
+        const fault = { kind: "loseFiles", host, files: pick(prng, LOSABLE), down: 1 + prng.below(500) } as const;
+        return [{ when: { at: moment() }, fault }];
+      }).flat(),
+    );
   // A failed fsync may drop what it was to write, which is damage too.
   const others = base.faults.filter(
     ({ fault }) =>

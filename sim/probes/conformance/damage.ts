@@ -68,7 +68,8 @@ const CASES: readonly Case[] = [
   ],
   [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, TORN_TAIL_CUT],
   [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, TORN_TAIL_CUT],
-  [`a zeroed first sector ${POWER}`, "tolerated", inLog(({ bytes }) => bytes.fill(0, 0, 512)), TORN_TAIL_CUT],
+  // A mark shows that the log's first txn was durable.
+  [`a zeroed first sector ${POWER}`, "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 512))],
   [
     "a missing log",
     "repaired",

@@ -80,7 +80,7 @@ function rolling(bed: Testbed): void {
   bed.ensemble.world.hear({
     hears: [],
     fact() {},
-    did: (host, { verb }) => void (host === bed.server && verbs.push(verb)),
+    did: (host, { verb, name }) => void (host === bed.server && name.startsWith("log/") && verbs.push(verb)),
   });
   const first = writeSlowly(bed, 8, 500);
   const logs = bed.files("log").filter(({ zxid }) => zxid >= first);
