@@ -151,6 +151,8 @@ export const STORAGE: readonly Story[] = [
       name: "log-file-without-a-name",
       about: "Power fails before a new log file's directory is synced. Nothing in that file was acknowledged.",
       config: { txnLogSizeLimit: 200 },
+      // In one directory, the sync of the log's mark would cover its name.
+      oneVolume: false,
       clients: [
         clientAt("server2", [
           { at: 300, op: "create", path: "/a", data: 300 },

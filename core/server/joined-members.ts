@@ -7,10 +7,16 @@ import type { MemberReport } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
+import { storedCurrentEpoch } from "../storage/epochs.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-file.ts";
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
+
+/** For a single server in a former member's directory: an ensemble that grows from it has new members. */
+export function* forgetMembers(io: DiskIo): DiskJob {
+  if ((yield* storedCurrentEpoch(io)) > 0) yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));
+}
 
 export class JoinedMembers {
   /** This server has seen a member join since it last sent the set to the other voters. */

@@ -408,9 +408,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   *#recover(io: DiskIo): DiskJob<Recovered> {
     yield* resolveLeftoverRestore(io, this.config);
     const recovered = yield* this.epochs.load(io, this.repair.recover(io, this.view));
-    // The configuration in the tree is the one that this directory last ran with.
-    const { voters } = configIn(recovered.tree) ?? this.view.current;
-    yield* this.#joined.load(io, this.epochs.current > 0 ? voters : []);
+    // The configuration in the tree is the one that this directory last ran with. A single server's tree has none.
+    const last = this.repair.isNeeded ? this.view.current : configIn(recovered.tree);
+    yield* this.#joined.load(io, (this.epochs.current > 0 && last?.voters) || []);
     return recovered;
   }
 

@@ -81,12 +81,16 @@ export class Rejoin {
           this.advance(then);
         },
       );
-    } else if (this.#phase === "asking" && this.#promises.areCovered) {
+    } else if (this.#phase === "asking") {
+      const { epoch, areCovered } = this.#promises;
+      // Each report is stored at once, for an operator's override to build on.
+      if (!areCovered && epoch <= epochs.accepted) return;
       this.#phase = "writing";
-      epochs.setAccepted(cx, Math.max(epochs.accepted, this.#promises.epoch), (then, ok) => {
+      epochs.setAccepted(cx, Math.max(epochs.accepted, epoch), (then, ok) => {
         if (!ok) return then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
-        this.#phase = "ready";
-        this.#onReady(then);
+        this.#phase = areCovered ? "ready" : "asking";
+        if (areCovered) this.#onReady(then);
+        else this.advance(then);
       });
     }
   }

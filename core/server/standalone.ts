@@ -37,6 +37,7 @@ import type { PortServer, ServerMode, WordAnswer } from "./clients/port.ts";
 import type { ClientPort } from "./clients/port.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { DiskSpace } from "./disk-space.ts";
+import { forgetMembers } from "./joined-members.ts";
 import type { Monitor } from "./monitoring/monitor.ts";
 import { RoleState } from "./role-state.ts";
 import { ServerParts } from "./server-parts.ts";
@@ -129,7 +130,9 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
       cx,
       function* (io) {
         yield* resolveLeftoverRestore(io, config);
-        return yield* recover(io, config, mutants);
+        const recovered = yield* recover(io, config, mutants);
+        yield* forgetMembers(io);
+        return recovered;
       },
       (then, result) => this.#onRecovered(then, result),
     );

@@ -28,6 +28,9 @@ const EPOCH_LIMIT: number = 2 ** 21;
 /** No server accepts so many epochs without a leader that gets as far as a transaction. */
 export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
+/** More elections than an ensemble holds while one of its members lags. */
+const LOST_EPOCHS_MAX = 10_000;
+
 /** What a file holds: an epoch, nothing because it is not there, or why it is unusable. */
 type Found = number | undefined | { readonly error: string };
 
@@ -228,12 +231,13 @@ export function* storedCurrentEpoch(io: DiskIo): DiskJob<number> {
 }
 
 /**
- * For a stopped member whose operator has accepted its losses. One that has never adopted an epoch does not vote once
- * another member knows it (server/rejoin.ts), so it gets the lowest epoch that there is.
+ * For a stopped member whose operator has accepted the loss of its epochs. It gets the lowest currentEpoch that may vote
+ * (server/rejoin.ts). Members that are down may have epochs that the others never saw, so it accepts a far higher one:
+ * otherwise the next leader could reuse their zxids, or be outvoted when they return.
  */
-export function* adoptFirstEpoch(io: DiskIo): DiskJob {
+export function* replaceLostEpochs(io: DiskIo): DiskJob {
   const accepted = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));
-  if (accepted === undefined || accepted === 0) yield* writeSmallFile(io, ACCEPTED, "1");
+  yield* writeSmallFile(io, ACCEPTED, `${(typeof accepted === "number" ? accepted : 0) + LOST_EPOCHS_MAX}`);
   yield* writeSmallFile(io, CURRENT, "1");
 }
 

@@ -50,13 +50,12 @@ function* abandon(io: DiskIo, config: ServerConfig, name: string, zxid: Zxid): D
   });
 }
 
-/** Throws if a member's history is nothing but such a restore, installed completely: no quorum may have adopted it. */
-export function* checkRestoreConfirmed(io: DiskIo, config: ServerConfig, { tree, replay }: History): DiskJob {
+/** Whether the history is nothing but such a restore, installed completely. Throws on a member: no quorum may have it. */
+export function* isEarlierRestore(io: DiskIo, config: ServerConfig, { tree, replay }: History): DiskJob<boolean> {
   const zxid = tree.lastProcessedZxid;
-  if (replay.txnsReplayed > 0 || zxid <= 0 || counterOf(zxid) !== 1 || tree.restoredAt === zxid || isAlone(config))
-    return;
+  if (replay.txnsReplayed > 0 || zxid <= 0 || counterOf(zxid) !== 1 || tree.restoredAt === zxid) return false;
   const files = yield* movedSnapshots(io, zxid);
-  if (files.length === 0) return;
+  if (files.length === 0 || isAlone(config)) return files.length > 0;
   const message = "an earlier release restored a snapshot here, and no quorum is known to have adopted it";
   throw new DamageError(message, { kind: "files", files });
 }

@@ -232,7 +232,8 @@ export class LogReplay {
   /**
    * A hole inside an epoch is no error to Java. Its leader leaves one for each malformed multi; but one is also left
    * where a log has been lost, and what came after that was made on top of what is missing. The next digest tells which
-   * it is; where there is none, a log can only have been lost between two files. (Between two epochs nothing can be told.)
+   * it is; where there is none, a log can only have been lost between two files. Where a file begins an epoch, or has no
+   * snapshot before it, the zxids show nothing and only the digest can tell.
    */
   #checkOrder(zxid: Zxid, { entryCount }: TxnLogReader): void {
     const last = this.#lastZxid;
@@ -243,7 +244,8 @@ export class LogReplay {
       if (!this.#suspectGap?.isBetweenFiles) {
         this.#suspectGap = { report: this.#gapAt(last, zxid), isBetweenFiles: entryCount === 1 };
       }
-    }
+    } else if (entryCount === 1 && (epochOf(zxid) > epochOf(last) || !follows))
+      this.#suspectGap ??= { report: this.#gapAt(last, zxid), isBetweenFiles: false };
     this.#lastZxid = zxid;
   }
 
@@ -288,7 +290,7 @@ export class LogReplay {
       `${this.#name()} holds transactions (${formatZxid(first)} is the first), but there is no snapshot in ` +
         `${displayName(SNAPSHOT_DIRECTORY, description)} that they could follow on. Put the snapshots back` +
         (mayBeWhole
-          ? "; or, if this server has never had one (as under ZooKeeper 3.4), start once with snapshot.trust.empty=true"
+          ? "; or, if this is the first log that the server ever wrote, start once with snapshot.trust.empty=true"
           : ""),
     );
   }

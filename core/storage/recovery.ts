@@ -29,7 +29,7 @@ import type { History } from "./history-reading.ts";
 import { readHistory } from "./history-reading.ts";
 import { storedCurrentEpoch } from "./epochs.ts";
 import { checkMarks, markReached } from "./history-marks.ts";
-import { checkRestoreConfirmed } from "./leftover-restore.ts";
+import { isEarlierRestore } from "./leftover-restore.ts";
 import { finishRewrite, hasRewriteNote } from "./history-rewrite.ts";
 import { findMarkers, removeMarkers } from "./initialize-marker.ts";
 import type { Layout } from "./listing.ts";
@@ -66,7 +66,7 @@ export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO
   yield* checkStrayFiles(io, config, files, history, isMarked);
   if (history instanceof StorageError) throw history;
   const { tree, loaded, incomplete, isEmpty } = history;
-  if (!(isEmpty && isMarked)) yield* checkComplete(io, config, files, history);
+  yield* checkComplete(io, config, files, history);
   if (config.purgeInterval > 0 && loaded !== undefined) yield* autopurge(io, config, { loaded: loaded.zxid });
   yield* makeDurable(io, config, files.logs, history);
   if (isEmpty) {
@@ -89,9 +89,10 @@ export function* reload(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_
 
 /** Throws if other files show that a history which reads well is not the one that this server had. */
 function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
+  // An earlier release ignored the marks of the history that it replaced.
+  if (yield* isEarlierRestore(io, config, history)) return;
   checkMarks(config.description, data, logs, history.tree.lastProcessedZxid);
   if (config.ensemble === undefined) return;
-  yield* checkRestoreConfirmed(io, config, history);
   // ZooKeeper 3.4 wrote no first snapshot.
   if (!history.isEmpty || config.snapshotTrustEmpty || !data.some(({ name }) => name === "currentEpoch")) return;
   if ((yield* storedCurrentEpoch(io)) > 0)

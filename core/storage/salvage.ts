@@ -8,7 +8,7 @@ import type { DirectoryName, FileName, Millis } from "../actor.ts";
 import { epochOf } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { marksIn } from "./history-marks.ts";
-import { adoptFirstEpoch } from "./epochs.ts";
+import { replaceLostEpochs } from "./epochs.ts";
 import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
@@ -70,7 +70,7 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
 /** After {@link salvage} of a member: it votes with what it has, even if that is nothing. */
 export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
   const { lastZxid } = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
-  if (epochOf(lastZxid) === 0) yield* adoptFirstEpoch(io);
+  if (epochOf(lastZxid) === 0) yield* replaceLostEpochs(io);
 }
 
 function* exists(io: DiskIo, file: FileName): DiskJob<boolean> {

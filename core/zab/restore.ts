@@ -113,7 +113,10 @@ export class Restore {
     if (this.#state?.phase !== "designated") return undefined;
     const { request } = this.#state;
     const reason = request.veto(replaced);
-    if (reason !== undefined) return void this.end(cx, { kind: "refused", reason });
+    if (reason !== undefined) {
+      this.end(cx, { kind: "refused", reason });
+      return undefined;
+    }
     this.#state = { phase: "storing", request, zxid };
     return request.image;
   }

@@ -87,7 +87,9 @@ test("a member is marked for a repair from its leader, and cut only with --local
   expect(data(["repair", dataDir, "-y"]).status).toBe(0);
   expect(contents()).toEqual({ ...damaged, rewriting: expect.any(String) });
   expect(data(["repair", dataDir, "-y", "--local"]).text).toContain("at zxid 0x9");
-  expect(Object.keys(contents()).filter((name) => /^[acr]/.test(name))).toEqual(["acceptedEpoch"]);
+  // The shorter history has the lowest epoch that may vote.
+  expect(Object.keys(contents())).not.toContain("rewriting");
+  expect(fs.readFileSync(path.join(dataDir, "version-2/currentEpoch"), "utf8")).toBe("1");
 });
 
 test("print goes on behind damage, and shows data only on request", () => {

@@ -108,6 +108,8 @@ describe("a restore that was interrupted", () => {
   test.each([0, 1, 2, 3, 4])("after %i steps is finished by a single server", async (steps) => {
     const site = new Site("dataLogDir=./log");
     interrupt(site, steps);
+    // Left by a later release before a downgrade.
+    site.write("data/version-2/newestLog.100000001", "");
     expect(await nodesOf(await site.start())).toEqual(BEFORE);
     expect(fs.readdirSync(site.path(`log/${MOVED}`))).toEqual(["log.100000001"]);
   });

@@ -27,7 +27,11 @@ async function start(options: EnsembleOptions, first: readonly number[] = []) {
 
 async function at<T>({ clientPort }: Member, use: (zk: ZooKeeper) => Promise<T>): Promise<T> {
   const zk = await connect(`127.0.0.1:${clientPort}`, { sessionTimeout: 60_000 });
-  return use(zk).finally(() => zk.close());
+  try {
+    return await use(zk);
+  } finally {
+    await zk.close();
+  }
 }
 const create = (member: Member, name: string) => at(member, (zk) => zk.create(`/${name}`, ""));
 const namesAt = (member: Member) =>

@@ -63,8 +63,12 @@ test("a backup copy or a rotated text log beside version-2 does not prevent a st
   expect((await site.start()).log).toMatch(/warn .*holds log\.1 in/);
 });
 
-test("a new dataLogDir beside old snapshots is warned of", async () => {
+test("a new dataLogDir beside old snapshots is refused, or warned of where no mark shows a loss", async () => {
   const site = (await withData("dataLogDir=./log")).add("dataLogDir=./other");
+  await expect(site.start()).rejects.toThrow("transactions are missing");
+  for (const name of fs.readdirSync(site.path("data/version-2")))
+    if (!name.startsWith("snapshot.")) fs.rmSync(site.path(`data/version-2/${name}`));
+  site.add("dataLogDir=./third");
   expect((await site.start()).log).toContain("dataLogDir: is new, but dataDir has snapshots");
 });
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { COMMAND } from "../support/project.ts";
-import { eventually, leaderFirst, Site, startThree, threeSites } from "./site.ts";
+import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "./site.ts";
 
 const remove = (site: Site, ...names: string[]) =>
   names.forEach((name) => fs.rmSync(site.path(name), { recursive: true }));
@@ -49,6 +49,11 @@ const LOSSES: [string, (site: Site) => unknown, string][] = [
   ["its dataLogDir setting", (site) => site.add("dataLogDir=./elsewhere"), REPAIR_STARTED],
   ["its data directory", (site) => remove(site, "data/version-2"), REPAIR_STARTED],
   ["all but its epoch files", removeHistory, REPAIR_STARTED],
+  [
+    "its history, beside a file `initialize`,",
+    (site) => (removeHistory(site), site.write("data/initialize", "")),
+    REPAIR_STARTED,
+  ],
 ];
 
 test.each(LOSSES)("a member that lost %s waits for the other copy of a write", async (_, lose, message) => {
@@ -81,9 +86,49 @@ test.each(LOSSES)("the operator can let a member that lost %s vote", async (_, l
   for (const site of await leaderFirst([victim, lagging])) expect(await namesAt(site)).toContain("early");
 });
 
-test("a single server grows into an ensemble whose new members outnumber it", async () => {
-  const single = await new Site().start();
-  await create(single, "kept");
+test("a member that returns after an override loses its own writes, and none of the later ones", async () => {
+  const { leader, victim, lagging } = await withLaggingMember();
+  // Two more epochs that the lagging member misses.
+  for (const name of ["old1", "old2"]) {
+    await leaderFirst(await Promise.all([leader.start(), victim.start()]));
+    await create(leader, name);
+    await Promise.all([leader.server.stop(), victim.server.stop()]);
+  }
+  wipe(victim);
+  await Promise.all([victim.start(), lagging.start()]);
+  await eventually(() => expect(data(victim, "verify").status).toBe(1));
+  await victim.server.stop();
+  expect(data(victim, "repair", "--local", "--yes").status).toBe(0);
+  await leaderFirst([await victim.start(), lagging]);
+  await create(lagging, "new");
+  await victim.server.stop();
+  for (const site of await leaderFirst([await leader.start(), lagging]))
+    expect(await namesAt(site)).toEqual(["early", "new"]);
+});
+
+async function plainServer() {
+  const site = await new Site(...ADMIN).start();
+  await create(site, "kept");
+  return site;
+}
+async function restoredServer() {
+  const site = await plainServer();
+  const headers = { authorization: "digest a:b" };
+  const body = await (await site.http("snapshot", { headers })).arrayBuffer();
+  expect((await site.http("restore", { method: "POST", headers, body })).status).toBe(200);
+  return site;
+}
+async function formerMember() {
+  const members = await startThree();
+  await create(members[0]!, "kept");
+  for (const { server } of members) await server.stop();
+  const site = new Site();
+  fs.cpSync(members[0]!.path("data/version-2"), site.path("data/version-2"), { recursive: true });
+  return site.start();
+}
+
+test.each([plainServer, restoredServer, formerMember])("%o grows into an ensemble of three", async (start) => {
+  const single = await start();
   await single.server.stop();
   const sites = await threeSites();
   fs.cpSync(single.path("data/version-2"), sites[0]!.path("data/version-2"), { recursive: true });

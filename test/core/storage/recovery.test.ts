@@ -3,6 +3,7 @@ import { NO_FACTS } from "../../../core/actor.ts";
 import type { Context } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { packZxid } from "../../../core/base/zxid.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
@@ -652,4 +653,20 @@ test("a multi that failed is undone in replay too, and the mutant that forgets i
   const result = recover(keeper.disk, configWith(), new Set(["misreplay-multi"]));
   expect((result as Recovered).tree.find("/a")).toBe(NO_NODE);
   expect((result as Recovered).digestMismatches).toBe(1);
+});
+
+test("a lost log between two epochs, or before the first, shows in the next digest", () => {
+  const disk = new MemoryDisk();
+  for (const epoch of [1, 2, 3]) {
+    const keeper = start(disk);
+    keeper.tree.lastProcessedZxid = packZxid(epoch, 0);
+    keeper.create(`/n${epoch}`);
+    keeper.commit();
+  }
+  expect(recovered(disk).lastZxid).toBe(packZxid(3, 1));
+  disk.delete("log/version-2/log.200000001");
+  expect(fatal(disk)).toMatch(/transactions are missing: .*0x300000001 comes after 0x100000001/);
+  disk.delete("log/version-2/log.100000001");
+  disk.delete(SNAPSHOT_0);
+  expect(fatal(disk, configWith({ snapshotTrustEmpty: true }))).toMatch(/0x300000001 comes after 0x0/);
 });

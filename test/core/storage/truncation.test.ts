@@ -70,7 +70,8 @@ test("what is logged after a truncation is found again (ZOOKEEPER-1489)", () => 
   const { tree } = recovered(storage);
   const log = new TxnLog(configWith(), target);
   const next = packZxid(9, 1);
-  const payload = history.payload(next);
+  // With the digest of the tree that remains.
+  const payload = Object.assign(history, { tree: recovered(storage).tree }).payload(next);
   storage.event((cx) => {
     log.append(cx, next, payload);
     log.sync(cx);

@@ -4,9 +4,9 @@ import { freePort } from "../../../real/servers/free-port.ts";
 import type { Ensemble, Member } from "./ensemble.ts";
 
 export interface Admins {
-  backup(member: Member): Promise<Uint8Array>;
+  backup: (member: Member) => Promise<Uint8Array>;
   /** Status 0: no reply. */
-  restore(member: Member, body: Uint8Array): Promise<{ status: number; text: string }>;
+  restore: (member: Member, body: Uint8Array) => Promise<{ status: number; text: string }>;
 }
 
 /** Call it before the members start. Only ours get one. */
