@@ -21,19 +21,27 @@ export class Database {
   tree: DataTree;
   log: TxnLog;
   committedLog: CommittedLog;
+  #fuzzyUntil: number;
 
   constructor(cx: Context, config: ServerConfig, recovered: Recovered, mutants: Mutants) {
     this.#config = config;
     this.#mutants = mutants;
     this.sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
     this.tree = recovered.tree;
+    this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
     this.log = this.#newLog();
     this.committedLog = this.#newCommittedLog(recovered);
     this.sessions.replaceAll(recovered.sessions, cx.now);
   }
 
+  /** The tree holds effects of txns after its zxid, so their digests do not match it. */
+  get isFuzzy(): boolean {
+    return this.tree.lastProcessedZxid < this.#fuzzyUntil;
+  }
+
   /** Another history takes the place of this one (SNAP, TRUNC). */
   replace(cx: Context, recovered: Recovered): void {
+    this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
     this.tree = recovered.tree;
     this.log = this.#newLog();
     this.committedLog = this.#newCommittedLog(recovered);

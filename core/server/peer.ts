@@ -152,6 +152,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   get committedLog(): CommittedLog {
     return this.#database!.committedLog;
   }
+  get isTreeFuzzy(): boolean {
+    return this.#database!.isFuzzy;
+  }
   get prng(): Prng {
     return this.#rolePrng;
   }

@@ -51,6 +51,8 @@ export interface Recovered {
   /** What was loaded; undefined when there was nothing. */
   readonly snapshot: FileName | undefined;
   readonly snapshotLoadTime?: Millis;
+  /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
+  readonly fuzzyUntil?: Zxid | undefined;
   readonly txnsReplayed: number;
   readonly digestMismatches: number;
 }
@@ -114,6 +116,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     committed: replay.takeCommitted(),
     snapshot: loaded?.file,
     snapshotLoadTime,
+    fuzzyUntil: loaded?.reader.writtenUntil,
     txnsReplayed,
     digestMismatches,
   };

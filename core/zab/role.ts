@@ -52,6 +52,8 @@ export interface RoleHost {
   /** Written to by whoever appends; kept from role to role. Replaced by {@link replaceDatabase}. */
   readonly log: TxnLog;
   readonly committedLog: CommittedLog;
+  /** The tree came from a snapshot that is ahead of the log. Absent: no. */
+  readonly isTreeFuzzy?: boolean;
   readonly replies: Replies;
   /** Forked for this role. */
   readonly prng: Prng;

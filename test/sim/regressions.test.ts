@@ -29,3 +29,16 @@ test("a request renews its session when it leaves the throttle", () => {
   });
   expect(violations(given, 2)).toEqual([]);
 });
+
+test("a server whose snapshot is ahead of its log reports no digest mismatch while it catches up", () => {
+  const steps = Array.from({ length: 40 }, (_, i): Step => ({ at: 300 + i, op: "create", path: `/n${i}` }));
+  const given = scenario({
+    observers: 1,
+    config: { snapCount: 1000 },
+    ensemble: { observerLogs: false },
+    sizes: { bytes: 1000, nodes: 1, txns: 100 },
+    clients: [clientAt("server3", steps)],
+    faults: [290, 600].map((at) => ({ when: { at }, fault: { kind: "crash", host: "server4", seed: 0, down: 20 } })),
+  });
+  expect(violations(given, 4)).toEqual([]);
+});

@@ -97,7 +97,7 @@ export class Learner implements Role {
     this.#forwarding = new Forwarding(this.#link.out);
     this.#config = new LearnerConfig(host);
     this.#receiver = new SyncReceiver(host, this.#link, (cx, result) => this.#onInstalled(cx, result));
-    this.#log = this.#newLog(false);
+    this.#log = this.#newLog(host.isTreeFuzzy === true);
   }
 
   get epoch(): number {
