@@ -59,6 +59,11 @@ export function expiryOf({ config, clients }: Pick<Scenario, "config" | "clients
   return negotiated + 4 * tick + SLOWNESS;
 }
 
+/** For a healthy learner to tell its leader of a request: in its reply to the next ping. */
+export function touchReportOf({ config }: Pick<Scenario, "config">): Millis {
+  return tickOf(config) / 2 + 100;
+}
+
 /** How much faster than the world's the clock of a server may run. */
 export function paceOf({ clocks, faults }: Pick<Scenario, "clocks" | "faults">): number {
   const profile = Math.max(0, ...clocks.map(({ drift }) => drift)) / 1_000_000;

@@ -100,6 +100,10 @@ const TABLE = {
   L4: ["fallbacks need a fault", "A server reports an unreadable file or message only if a fault explains it."],
   L5: ["roles are stable", "While no server or link fails, no server leaves its role."],
   L6: ["no busy waiting", "A server that is woken at its deadline does something, or moves the deadline."],
+  L7: [
+    "a healthy quorum commits",
+    "A leader with a healthy quorum commits promptly, whatever is wrong with the other servers.",
+  ],
   L2: ["no unexpected exit", "No server exits on its own, whatever it receives."],
 } as const;
 

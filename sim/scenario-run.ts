@@ -10,13 +10,11 @@ import { Code } from "../core/protocol/codes.ts";
 import type { TxnEntry } from "../core/protocol/txns.ts";
 import { readTxnEntry } from "../core/protocol/txns.ts";
 import { Peer } from "../core/server/peer.ts";
-import type { SessionTracker } from "../core/session/tracker.ts";
-import type { DataTree } from "../core/tree/data-tree.ts";
-import { expiryOf, lateBy, paceOf, patienceOf, silenceOf, staleFor } from "./bounds.ts";
+import { expiryOf, lateBy, patienceOf, silenceOf, staleFor } from "./bounds.ts";
 import type { EnsembleCheckers } from "./checkers/all.ts";
 import { ensembleCheckers } from "./checkers/all.ts";
 import type { Blame } from "./checkers/checker.ts";
-import { showZxid } from "./checkers/checker.ts";
+import { majorityOf, showZxid } from "./checkers/checker.ts";
 import { Voters, votersIn } from "./checkers/voters.ts";
 import type { DiskTruth } from "./checkers/disk-truth.ts";
 import { STEADY_CLOCK } from "./host/clock.ts";
@@ -38,6 +36,10 @@ import { clientsOf, DEFAULT_CLIENT, DONE_WITHIN, serversOf } from "./scenario.ts
 import { nameOf } from "./session-name.ts";
 import type { Simulator } from "./simulator.ts";
 import { runStandalone } from "./standalone-run.ts";
+import { Health } from "./checkers/health.ts";
+import { checkProgress } from "./checkers/history/progress.ts";
+import type { ServerDatabase } from "./checkers/whole-state.ts";
+import { WholeState } from "./checkers/whole-state.ts";
 import { checkRestores } from "./checkers/history/restores.ts";
 import { Admin } from "./workload/admin.ts";
 import type { SimClient } from "./workload/client.ts";
@@ -111,7 +113,7 @@ const LOOK_MICROS = 5000;
 
 /** What a run looks into servers for. */
 interface Inside extends Actor {
-  readonly database: { readonly tree: DataTree; readonly sessions: SessionTracker } | undefined;
+  readonly database: ServerDatabase | undefined;
 }
 
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
@@ -140,6 +142,8 @@ class ScenarioRun {
   readonly #premises: Map<string, number> = new Map();
   readonly #waivers: Waivers;
   readonly #files: Files;
+  readonly #states: WholeState;
+  readonly #health: Health;
   readonly #snapshots: SnapshotPace;
   readonly #probes: Probes;
   readonly #operator: Operator;
@@ -175,6 +179,8 @@ class ScenarioRun {
     this.#probes = new Probes(scenario, blame);
     this.#snapshots = new SnapshotPace(scenario.config, blame);
     this.#files = new Files(scenario.config, () => this.#ensemble.world, truth, blame);
+    this.#states = new WholeState(this.#checkers, (host) => this.#databaseOf(host), blame);
+    this.#health = new Health(() => this.#ensemble.world.now, lateBy(scenario));
     this.#ensemble = new Ensemble({
       ...scenario,
       ...featureSettings(scenario, this.#probes.audit),
@@ -184,6 +190,8 @@ class ScenarioRun {
         this.#files,
         this.#snapshots,
         this.#checkers.listener,
+        this.#states,
+        this.#health,
         new Fallbacks(truth, blame),
         ...(scenario.config.reconfigEnabled === true ? [] : [epochQuorums(voters.current, truth, blame)]),
         voters,
@@ -238,6 +246,7 @@ class ScenarioRun {
     this.#expect("L1", "servers do not converge", patience, () => this.#converged());
     // The last restarts may have exposed a corrupt file.
     if (isOwed(this.#waivers, "L1")) this.#judge();
+    this.#states.isOff = true;
     if (!this.#over && !hasGivenUp(this.#waivers, "memory"))
       this.#probes.runConformance(this.#ensemble, this.#checkers.truth);
     checkSpins(this.#ensemble, (invariant, what) => this.#blame(invariant, what));
@@ -246,6 +255,7 @@ class ScenarioRun {
   report(): Report {
     const { world } = this.#ensemble;
     for (const checker of this.#checkers.all) this.#premises.set(checker.name, checker.premises);
+    this.#premises.set("whole state", this.#states.premises);
     this.#premises.set("P1", this.#probes.count);
     this.#marks.heard(this.#history);
     return {
@@ -493,8 +503,14 @@ class ScenarioRun {
     for (const [name, times] of premises) this.#premises.set(name, times);
     const late = checkTimeliness(calls, chain, this.#commits.of, staleFor(this.#scenario), blame);
     this.#premises.set("C8", late);
-    this.#premises.set("end of a silent session", checkExpiry(txns, calls, this.#terms, paceOf(this.#scenario), blame));
+    this.#premises.set(
+      "end of a silent session",
+      checkExpiry(txns, this.#history, this.#terms, this.#health, this.#scenario, blame),
+    );
     checkMoves(txns, this.#history, this.#terms, blame);
+    const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
+    const electorates = [majorityOf(this.#ensemble.voters, this.#scenario.weights), ...configs];
+    this.#premises.set("L7", checkProgress(this.#terms, this.#commits.of, this.#health, electorates, blame));
     if (!compare) return;
     const since = this.#terms.leaders.get(this.#epochs.newest)?.since ?? Infinity;
     const { now } = this.#ensemble.world;
@@ -502,13 +518,10 @@ class ScenarioRun {
     const walls = this.#ensemble.names.map((name) => this.#ensemble.host(name).clock.wall(now));
     const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
     checkReaping(model, { removed, committed: this.#commits.of, since, now, wall }, this.#scenario.config, blame);
-    const expected = describeSessions(model.sessions);
     for (const name of this.#ensemble.names) {
       const { tree, sessions } = this.#databaseOf(name)!;
-      const difference = model.difference(tree, CONFIG_NODE);
+      const difference = model.difference(tree, CONFIG_NODE) ?? model.sessionDifference(sessions.committed());
       if (difference !== undefined) this.#blame("D6", `at the end, on ${name}, ${difference}`);
-      const found = describeSessions(sessions.committed());
-      if (found !== expected) this.#blame("D6", `at the end ${name} has the sessions ${found}, not ${expected}`);
       for (const owner of tree.sessionsWithEphemerals()) {
         if (!model.sessions.has(owner)) this.#blame("E1", `at the end ${name} has ephemeral nodes of a closed session`);
       }
@@ -578,10 +591,4 @@ class Epochs implements FactListener {
     this.#epochs.set(host, Number(a));
     this.newest = Math.max(this.newest, Number(a));
   }
-}
-
-function describeSessions(sessions: Iterable<readonly [bigint, number]>): string {
-  const lines = Array.from(sessions, ([id, timeout]) => `${nameOf(id)}:${timeout}`);
-  if (lines.length === 0) return "none";
-  return lines.sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)).join(" ");
 }

@@ -60,6 +60,12 @@ export class Agreement implements Checker {
     this.#server(host).last = zxid;
   }
 
+  /** Its tree may hold effects of txns after its zxid. */
+  mayBeFuzzy(host: string): boolean {
+    const { last, fuzzyTo } = this.#server(host);
+    return last < fuzzyTo;
+  }
+
   lastOf(host: string): number {
     return this.#server(host).last;
   }
@@ -167,7 +173,8 @@ export class Agreement implements Checker {
     const server = this.#server(host);
     server.last = zxid;
     // The snapshot it began from may have been written while txns were applied that the log does not have.
-    server.fuzzyTo = server.newest > zxid ? Math.max(server.newest, finite(server.fuzzyTo)) : finite(server.fuzzyTo);
+    if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
+    server.fuzzyTo = server.newest > zxid ? Math.max(server.newest, server.fuzzyTo) : server.fuzzyTo;
     if (zxid > server.fuzzyTo && this.#applied.has(zxid)) this.#compare(host, zxid, digest);
   }
 
@@ -183,8 +190,4 @@ export class Agreement implements Checker {
     if (server === undefined) this.#servers.set(host, (server = { last: -1, newest: 0, fuzzyTo: 0 }));
     return server;
   }
-}
-
-function finite(zxid: number): number {
-  return zxid === Infinity ? 0 : zxid;
 }

@@ -164,14 +164,11 @@ export class StandaloneLog implements FactListener {
       const wrong = this.#model.apply(this.#entries[zxid - base - 1]!);
       if (wrong !== undefined) return this.#blame("D6", `the log is inconsistent at ${showZxid(zxid)}: ${wrong}`);
     }
-    const difference = this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined);
+    const difference =
+      this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined) ??
+      this.#model.sessionDifference(sessions.committed());
     if (difference !== undefined)
-      return this.#blame("D6", `${this.#server} recovered to ${showZxid(recovered)}, but ${difference}`);
-    const expected = [...this.#model.sessions].map(([id, timeout]) => `${id}:${timeout}`);
-    const found = [...sessions.committed()].map(([id, timeout]) => `${id}:${timeout}`);
-    if (expected.sort(byUnit).join() !== found.sort(byUnit).join()) {
-      this.#blame("D6", `${this.#server} recovered sessions ${found.join()}, not ${expected.join()}`);
-    }
+      this.#blame("D6", `${this.#server} recovered to ${showZxid(recovered)}, but ${difference}`);
   }
 
   #gaveUp(request: DiskRequest): void {
@@ -198,8 +195,4 @@ export class StandaloneLog implements FactListener {
   #promise(zxid: number): void {
     if (zxid > this.#promised) this.#promised = zxid;
   }
-}
-
-function byUnit(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -22,6 +22,8 @@ import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
+import { showZxid } from "../checkers/checker.ts";
+import { nameOf as sessionName } from "../session-name.ts";
 import { dataOf } from "./quota-model.ts";
 
 export interface ModelNode {
@@ -45,6 +47,22 @@ export interface ModelNode {
 /** What a txn did to a node, told as it happens. */
 export type Change = "created" | "changed" | "deleted";
 
+const FIELDS = [
+  "data",
+  "acl",
+  "owner",
+  "version",
+  "cversion",
+  "aversion",
+  "czxid",
+  "mzxid",
+  "pzxid",
+  "ctime",
+  "mtime",
+] as const;
+type Field = (typeof FIELDS)[number];
+type Value = ModelNode[Field];
+
 const EMPTY = new Uint8Array(0);
 const TTL_TOP = 0xff00_0000_0000_0000n;
 
@@ -54,6 +72,8 @@ export class TreeModel {
   /** Timeouts of the sessions there are. */
   readonly sessions: Map<bigint, number> = new Map();
   lastZxid = 0;
+  /** The last txn that created, changed or deleted each path, or one of its children. */
+  readonly #changedBy: Map<string, number> = new Map();
   readonly #onChange: (path: string, change: Change, node: ModelNode) => void;
 
   constructor(onChange: (path: string, change: Change, node: ModelNode) => void = () => {}) {
@@ -106,6 +126,7 @@ export class TreeModel {
     this.sessions.clear();
     for (const [id, timeout] of backup.sessions) this.sessions.set(id, timeout);
     this.lastZxid = zxid;
+    for (const path of [...this.#changedBy.keys(), ...this.nodes.keys()]) this.#changedBy.set(path, zxid);
   }
 
   /** Whether a node goes with its session. */
@@ -130,29 +151,39 @@ export class TreeModel {
     for (const [path, node] of this.nodes) {
       if (path === ignored) continue;
       const n = tree.find(path);
-      if (n === NO_NODE) return `${path} is missing`;
-      const there: ModelNode = {
-        data: tree.data(n),
-        acl: tree.acl(n),
-        owner: tree.owner(n),
-        czxid: tree.czxid(n),
-        mzxid: tree.mzxid(n),
-        pzxid: tree.pzxid(n),
-        ctime: tree.ctime(n),
-        mtime: tree.mtime(n),
-        version: tree.version(n),
-        cversion: tree.cversion(n),
-        aversion: tree.aversion(n),
-        children: node.children,
-      };
-      const expected = describeNode({ ...node, data: dataOf(this, path, node) });
-      const found = describeNode(there);
-      if (found !== expected) return `${path} is ${found}, not ${expected}`;
+      if (n === NO_NODE) return `${path} is missing${this.#lastChangeOf(path)}`;
+      const expected = { ...node, data: dataOf(this, path, node) };
+      for (const field of FIELDS) {
+        const found = tree[field](n);
+        if (isSame(found, expected[field])) continue;
+        const values = `${describe(field, found)}, not ${describe(field, expected[field])}`;
+        return `the ${field} of ${path} is ${values}${this.#lastChangeOf(path)}`;
+      }
+      const name = tree.childCount(n) > node.children.size && tree.children(n).find((one) => !node.children.has(one));
+      const extra = typeof name === "string" ? `${path === "/" ? "" : path}/${name}` : undefined;
+      if (extra !== undefined) return `${extra} should not exist${this.#lastChangeOf(extra)}`;
     }
-    // Every node of the model is there, so a tree of the same size has no others. The root is counted twice.
-    const extra = tree.nodeCount - this.nodes.size;
-    if (tree.descendantCount(tree.find("/")) !== this.nodes.size - 1) return `${extra} nodes too many`;
+    const count = tree.descendantCount(tree.find("/"));
+    if (count !== this.nodes.size - 1) return `/ has ${count} descendants, not ${this.nodes.size - 1}`;
     return this.#wrongGauge(tree);
+  }
+
+  /** The first difference to a server's sessions and their timeouts. */
+  sessionDifference(found: Iterable<readonly [bigint, number]>): string | undefined {
+    const sessions = new Map(found);
+    for (const id of new Set([...this.sessions.keys(), ...sessions.keys()])) {
+      const [timeout, expected] = [sessions.get(id), this.sessions.get(id)];
+      if (timeout === expected) continue;
+      if (timeout !== undefined && expected !== undefined)
+        return `the timeout of session ${sessionName(id)} is ${timeout}, not ${expected}`;
+      return `session ${sessionName(id)} ${timeout === undefined ? "is missing" : "should not exist"}`;
+    }
+    return undefined;
+  }
+
+  #lastChangeOf(path: string): string {
+    const zxid = this.#changedBy.get(path);
+    return zxid === undefined ? "" : ` (last changed by ${showZxid(zxid)})`;
   }
 
   /** A server keeps these metrics incrementally, so they are compared with a count from scratch. */
@@ -166,6 +197,7 @@ export class TreeModel {
   }
 
   #applySub(header: TxnHeader, txn: SubTxn): string | undefined {
+    if ("path" in txn && txn.type !== OpCode.check) this.#changedBy.set(txn.path, header.zxid);
     switch (txn.type) {
       case OpCode.create:
       case OpCode.create2:
@@ -211,6 +243,7 @@ export class TreeModel {
       return `create of ${txn.path} by an unknown session`;
     }
     if (txn.parentCVersion !== parent.cversion + 1) return `create of ${txn.path} skips a cversion of its parent`;
+    this.#changedBy.set(parentOf(txn.path), header.zxid);
     parent.cversion = txn.parentCVersion;
     parent.pzxid = header.zxid;
     const { zxid, time } = header;
@@ -227,6 +260,7 @@ export class TreeModel {
     if (node === undefined) return `delete of missing node ${path}`;
     if (node.children.size > 0) return `delete of ${path}, which has children`;
     this.nodes.delete(path);
+    this.#changedBy.set(path, header.zxid).set(parentOf(path), header.zxid);
     const parent = this.nodes.get(parentOf(path))!;
     parent.pzxid = header.zxid;
     parent.children.delete(nameOf(path));
@@ -255,11 +289,17 @@ function copyNode(node: ModelNode): ModelNode {
   return { ...node, children: new Set(node.children) };
 }
 
-function describeNode(node: ModelNode): string {
-  const { data, acl, owner, czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion } = node;
-  const sum = data === null ? "null" : `${data.length}:${crc32(data, 0, data.length)}`;
-  const rights = acl.map((one) => `${one.perms}:${one.scheme}:${one.id}`).join(" ");
-  return `${sum} owner ${owner} z ${czxid} ${mzxid} ${pzxid} t ${ctime} ${mtime} v ${version} ${cversion} ${aversion} acl ${rights}`;
+function isSame(one: Value, other: Value): boolean {
+  if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return one === other;
+  if (one instanceof Uint8Array) return one.length === other.length && one.every((byte, i) => byte === other[i]);
+  return describe("acl", one) === describe("acl", other);
+}
+
+function describe(field: Field, value: Value): string {
+  if (value instanceof Uint8Array) return `${value.length} bytes with the CRC ${crc32(value, 0, value.length)}`;
+  if (typeof value === "object" && value !== null)
+    return value.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(",");
+  return field.endsWith("zxid") ? showZxid(Number(value)) : String(value);
 }
 
 function nameOf(path: string): string {

@@ -1,6 +1,7 @@
 /**
  * No session expires early (E2). The timeout counts from the latest of: the start of the leader's epoch, the
- * session's creation, and the last request that this leader answered or proposed for it.
+ * session's creation, the last request that this leader answered or proposed for it, and the last one that
+ * a healthy learner answered and had time to report.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
@@ -13,7 +14,10 @@ import type { Micros } from "../../events.ts";
 import { MICROS_PER_MILLI } from "../../events.ts";
 import type { FactListener, FactName } from "../../facts.ts";
 import { nameOf } from "../../session-name.ts";
-import type { Call } from "../../workload/history.ts";
+import { paceOf, touchReportOf } from "../../bounds.ts";
+import type { Scenario } from "../../scenario.ts";
+import type { Health } from "../health.ts";
+import type { ClientHistory } from "../../workload/history.ts";
 
 /** The leader and start of each epoch, and the time of each proposal. */
 export class Terms implements FactListener {
@@ -31,15 +35,18 @@ export class Terms implements FactListener {
   }
 }
 
-/** `pace`: how much faster than the world's a server's clock may run. Returns how many sessions ended like that. */
+/** Returns how many sessions expired. */
 export function checkExpiry(
   txns: readonly TxnEntry[],
-  calls: readonly Call[],
+  { calls }: Pick<ClientHistory, "calls">,
   { leaders, proposed }: Terms,
-  pace: number,
+  health: Health,
+  scenario: Scenario,
   blame: Blame,
 ): number {
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
+  const pace = paceOf(scenario);
+  const reportTakes = touchReportOf(scenario) * MICROS_PER_MILLI;
   let expired = 0;
   for (const { header, txn } of txns) {
     const { clientId, zxid, cxid } = header;
@@ -59,10 +66,15 @@ export function checkExpiry(
     expired++;
     let heard = Math.max(session.since, leader.since);
     for (const call of calls) {
-      if (call.session !== clientId || call.server !== leader.host || call.epoch !== epoch) continue;
+      if (call.session !== clientId || call.epoch !== epoch) continue;
       // As in Java, an auth packet does not keep a session alive.
       if (call.request.op === "addAuth") continue;
-      if (call.answered < at) heard = Math.max(heard, call.asked);
+      const report = { from: call.asked, to: call.answered + reportTakes };
+      const isHeard =
+        call.server === leader.host
+          ? call.answered < at
+          : report.to < at && health.isHealthy(call.server, leader.host, epoch, report, false);
+      if (isHeard) heard = Math.max(heard, call.asked);
     }
     const had = ((at - heard) / MICROS_PER_MILLI) * pace;
     if (Math.ceil(had) >= session.timeout) continue;

@@ -1,0 +1,85 @@
+/** When each server had a role, and when faults may have affected each host and link. It errs towards "affected". */
+import type { Millis } from "../../core/actor.ts";
+import type { Micros } from "../events.ts";
+import { MICROS_PER_MILLI } from "../events.ts";
+import type { FactListener, FactName } from "../facts.ts";
+import { ROLE_CODES } from "../facts.ts";
+import type { Fault } from "../faults/table.ts";
+
+interface Period {
+  readonly from: Micros;
+  to: Micros;
+}
+interface Affected extends Period {
+  /** A host is `(host, host)`. */
+  readonly affects: (one: string, other: string) => boolean;
+}
+interface Serving extends Period {
+  readonly host: string;
+  readonly epoch: number;
+  /** It leads or follows. */
+  readonly votes: boolean;
+}
+
+export class Health implements FactListener {
+  readonly hears: readonly FactName[] = ["role"];
+  readonly #now: () => Micros;
+  readonly #aftermath: Micros;
+  readonly #affected: Affected[] = [];
+  readonly #serving: Serving[] = [];
+
+  /** `aftermath`: how long a fault that has ended may still show. */
+  constructor(now: () => Micros, aftermath: Millis) {
+    this.#now = now;
+    this.#aftermath = aftermath * MICROS_PER_MILLI;
+  }
+
+  /** Whether `host` served in `epoch` for the whole period, with no fault on it, on `leader`, or between them. */
+  isHealthy(host: string, leader: string, epoch: number, period: Period, mustVote: boolean): boolean {
+    const covers = (one: Serving): boolean =>
+      one.host === host && one.epoch === epoch && one.from <= period.from && period.to <= one.to;
+    const interferes = ({ from, to, affects }: Affected): boolean =>
+      from <= period.to &&
+      period.from <= to + this.#aftermath &&
+      (affects(host, host) || affects(leader, leader) || affects(host, leader));
+    return (
+      period.to <= this.#now() &&
+      this.#serving.some((one) => covers(one) && (one.votes || !mustVote)) &&
+      !this.#affected.some(interferes)
+    );
+  }
+
+  fact(host: string, _name: FactName, role: number | bigint, epoch: number): void {
+    this.ended(host);
+    if (epoch === 0 || role === ROLE_CODES.readonly) return;
+    this.#serving.push({ host, epoch, votes: role !== ROLE_CODES.observing, from: this.#now(), to: Infinity });
+  }
+
+  ended(host: string): void {
+    const last = this.#serving.findLast((one) => one.host === host);
+    if (last !== undefined) last.to = Math.min(last.to, this.#now());
+  }
+
+  struck(fault: Fault): void {
+    const from = this.#now();
+    if (fault.kind === "heal") for (const one of this.#affected) one.to = Math.min(one.to, from);
+    else this.#affected.push({ from, to: from + lastsOf(fault) * MICROS_PER_MILLI, affects: affectedBy(fault) });
+  }
+}
+
+/** A crash or a reset shows as the end of a role. A fault that waits for a disk operation has no end that is known. */
+function lastsOf(fault: Fault): Millis {
+  if ("lasts" in fault) return fault.lasts;
+  return fault.kind === "diskError" || fault.kind === "misdirect" || fault.kind === "garble" ? Infinity : 0;
+}
+
+function affectedBy(fault: Fault): Affected["affects"] {
+  if (fault.kind === "partition") {
+    const groupOf = (host: string): number => fault.groups.findIndex((group) => group.includes(host));
+    return (one, other) => groupOf(one) !== groupOf(other);
+  }
+  if ("from" in fault)
+    return (one, other) => (one === fault.from && other === fault.to) || (one === fault.to && other === fault.from);
+  // A twin takes the connections of the server whose id it has.
+  return (one, other) => fault.kind === "twin" || ("host" in fault && one === fault.host && other === one);
+}

@@ -1,0 +1,36 @@
+/** A leader with a healthy quorum commits, whatever is wrong with the other servers meanwhile (L7). */
+import type { Millis } from "../../../core/actor.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { epochOf } from "../../../core/base/zxid.ts";
+import type { Micros } from "../../events.ts";
+import { MICROS_PER_MILLI } from "../../events.ts";
+import type { Blame, Electorate } from "../checker.ts";
+import { showZxid } from "../checker.ts";
+import type { Health } from "../health.ts";
+import type { Terms } from "./expiry.ts";
+
+/** For the oldest outstanding proposal. */
+const COMMITS_WITHIN: Millis = 500;
+
+/** `electorates`: every configuration of the run. Returns how many proposals were checked. */
+export function checkProgress(
+  { leaders, proposed }: Terms,
+  committed: ReadonlyMap<number, Micros>,
+  health: Health,
+  electorates: readonly Electorate[],
+  blame: Blame,
+): number {
+  const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
+  for (const [zxid, proposedAt] of proposed) {
+    const from = Math.max(proposedAt, proposed.has(zxid - 1) ? (committed.get(zxid - 1) ?? Infinity) : 0);
+    const period = { from, to: from + COMMITS_WITHIN * MICROS_PER_MILLI };
+    const epoch = epochOf(zxid as Zxid);
+    const leader = leaders.get(epoch)?.host;
+    if (leader === undefined || (committed.get(zxid) ?? Infinity) <= period.to) continue;
+    const healthy = servers.filter((host) => health.isHealthy(host, leader, epoch, period, true));
+    if (!healthy.includes(leader) || !electorates.every((voters) => voters.isQuorum(new Set(healthy)))) continue;
+    const quorum = `although no fault affected ${healthy.join(", ")}`;
+    blame("L7", `${leader} did not commit ${showZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
+  }
+  return proposed.size;
+}

@@ -1,0 +1,91 @@
+/**
+ * Compares a server's whole state with the model whenever it has recovered, has synchronized, or begins to serve (D6). A
+ * digest leaves out ACLs and sessions, and the next SNAP would hide a difference from the check at the end.
+ */
+import type { Zxid } from "../../core/base/zxid.ts";
+import { counterOf } from "../../core/base/zxid.ts";
+import { Reader } from "../../core/jute/reader.ts";
+import { readTxnEntry } from "../../core/protocol/txns.ts";
+import type { SessionTracker } from "../../core/session/tracker.ts";
+import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
+import type { DataTree } from "../../core/tree/data-tree.ts";
+import { CONFIG_PATH } from "../../core/tree/paths.ts";
+import type { FactListener, FactName } from "../facts.ts";
+import { ROLE_CODES } from "../facts.ts";
+import { TreeModel } from "../model/tree-model.ts";
+import type { EnsembleCheckers } from "./all.ts";
+import type { Blame } from "./checker.ts";
+import { showZxid } from "./checker.ts";
+
+export interface ServerDatabase {
+  readonly tree: DataTree;
+  readonly sessions: SessionTracker;
+}
+
+/** Must listen after the checkers, whose record of the history it reads. */
+export class WholeState implements FactListener {
+  readonly hears: readonly FactName[] = ["recovered", "acknowledged", "role"];
+  /** States compared. */
+  premises = 0;
+  /** Probes forge histories of their own. */
+  isOff = false;
+  readonly #checkers: EnsembleCheckers;
+  readonly #databaseOf: (host: string) => ServerDatabase | undefined;
+  readonly #blame: Blame;
+  /** The zxid of the backup behind each restore. */
+  readonly #backups = new Map<number, number>();
+  /** Servers that have been told how they are synchronized, and have not acknowledged NEWLEADER yet. */
+  readonly #synchronizing = new Set<string>();
+  /** The last model built. Most later ones continue it. */
+  #latest: { model: TreeModel; length: number } = { model: new TreeModel(), length: 0 };
+
+  constructor(checkers: EnsembleCheckers, databaseOf: (host: string) => ServerDatabase | undefined, blame: Blame) {
+    this.#checkers = checkers;
+    this.#databaseOf = databaseOf;
+    this.#blame = blame;
+  }
+
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    if (name === "recovered") {
+      // A snapshot may be ahead of the log, until a leader has sent the rest.
+      if (!this.#checkers.agreement.mayBeFuzzy(host)) this.#compare(host, "recovered");
+    } else if (name === "acknowledged") {
+      if (counterOf(Number(a) as Zxid) === 0 && this.#synchronizing.delete(host)) this.#compare(host, "synchronized");
+    } else if (b === 0) this.#synchronizing.add(host);
+    else if (a !== ROLE_CODES.readonly) this.#compare(host, "began to serve");
+  }
+
+  log(_host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
+    if (message === RESTORE_STORED) this.#backups.set(Number(fields["zxid"]), Number(fields["backup"]));
+  }
+
+  #compare(host: string, event: string): void {
+    const database = this.isOff ? undefined : this.#databaseOf(host);
+    const zxid = database?.tree.lastProcessedZxid ?? -1;
+    const model = zxid < 0 ? undefined : this.#modelAt(zxid);
+    if (database === undefined || model === undefined) return;
+    this.premises++;
+    const difference =
+      model.difference(database.tree, CONFIG_PATH) ?? model.sessionDifference(database.sessions.committed());
+    if (difference !== undefined) this.#blame("D6", `${host} ${event} at ${showZxid(zxid)}, but ${difference}`);
+  }
+
+  /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */
+  #modelAt(zxid: number): TreeModel | undefined {
+    const { agreement, truth } = this.#checkers;
+    const chain = agreement.historyUpTo(zxid, truth.payloads);
+    if (chain === undefined) return undefined;
+    const continues = chain[this.#latest.length - 1] === this.#latest.model.lastZxid;
+    const { model, length } = continues ? this.#latest : { model: new TreeModel(), length: 0 };
+    this.#latest = { model: new TreeModel(), length: 0 };
+    for (const next of chain.slice(length)) {
+      const backup = this.#backups.get(next);
+      const restored = backup === undefined ? undefined : this.#modelAt(backup);
+      if (restored !== undefined) model.restore(restored, next);
+      else if (backup !== undefined || model.apply(readTxnEntry(new Reader(truth.payloads.get(next)!))!))
+        return undefined;
+    }
+    this.#latest = { model, length: chain.length };
+    return model;
+  }
+}
