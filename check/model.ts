@@ -11,7 +11,7 @@ export interface Model<State, Input, Output> {
   init(): State;
   /**
    * The state after `input` was carried out in `state`, or undefined if the answer could not have been `output`. Where
-   * `output` is undefined, every answer could.
+   * `output` is undefined, every answer could. It is also undefined for an operation that would block in `state`.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
   /** Equal for equal states and for no others, as the keys of a Map are compared. Left out: the state itself is. */

@@ -15,6 +15,7 @@ import {
   writeEdn,
   writeJson,
 } from "../check/index.ts";
+import { findIgnored } from "../check/models/unchecked.ts";
 import { decodeText } from "../net/config/read-file.ts";
 import { recordHistory } from "../viewer/record/history.ts";
 import type { PageOptions } from "./options/page.ts";
@@ -42,7 +43,7 @@ tables in its logs) are read as they are.
 
 Models:
 ${Object.entries(MODELS)
-  .map(([name, { summary }]) => `  ${name.padEnd(14)}${summary}`)
+  .map(([name, { summary }]) => `  ${name.padEnd(16)}${summary}`)
   .join("\n")}
 
 Exit code: 0 linearizable, 1 not, 2 the file or the command is wrong, 3 undecided.`;
@@ -88,6 +89,8 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     }
     const complaint = findComplaint(recorded, known.model);
     if (complaint !== undefined) return complain(name, complaint);
+    for (const warning of findIgnored(recorded, modelName!))
+      process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);
     const limits = options.steps === undefined ? {} : { steps: options.steps };
     const verdict = (options.claimed ? verifyOrder : findOrder)(recorded, known.model, limits);
     const code = report(verdict, recorded, modelName!);

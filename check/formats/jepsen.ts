@@ -112,6 +112,10 @@ function pairUp(events: readonly Event[]): Recorded {
     if (typeof event.order === "number") open.operation.order = event.order;
   }
   const happened = calls.filter(({ call }) => !failed.has(call));
+  if (calls.length > 0 && happened.length === 0) {
+    const complaint = `every operation failed (${calls.length} with :fail), so there is nothing to check`;
+    throw new FormatError(calls[0]!.call.line, complaint);
+  }
   return {
     operations: happened.map(({ operation }) => operation),
     lines: happened.map(({ call }) => call.line),
@@ -126,9 +130,12 @@ function haveTuples(events: readonly Event[]): boolean {
   const isPair = (value: Value | undefined): boolean => Array.isArray(value) && value.length === 2;
   return (
     calls.length > 0 &&
-    calls.every(
-      ({ f, key, value }) => key === undefined && isPair(value) && (f !== "cas" || isPair((value as Value[])[1])),
-    )
+    calls.every(({ f, key, value }) => {
+      if (key !== undefined || !isPair(value)) return false;
+      const [first, second] = value as readonly Value[];
+      // A txn may have two parts.
+      return f === "txn" ? !Array.isArray(first) : f !== "cas" || isPair(second);
+    })
   );
 }
 

@@ -1,7 +1,11 @@
 /** The models by name, for histories that come out of files. */
 import type { Recorded } from "../formats/recorded.ts";
 import type { Model } from "../model.ts";
+import { isRecord } from "../values.ts";
+import { missingOutput } from "./unchecked.ts";
 import { map } from "./map.ts";
+import { multiRegister } from "./multi-register.ts";
+import { mutex } from "./mutex.ts";
 import { queue } from "./queue.ts";
 import { register } from "./register.ts";
 import { zookeeper } from "./zookeeper.ts";
@@ -9,26 +13,38 @@ import { zookeeper } from "./zookeeper.ts";
 /** A model whose operations were looked at before it sees them. */
 export type AnyModel = Model<unknown, unknown, unknown>;
 
+/** `summary` lists the names of the operations first. */
 export const MODELS: Readonly<Record<string, { readonly model: AnyModel; readonly summary: string }>> = {
   register: { model: register as AnyModel, summary: "read, write, cas" },
   "cas-register": { model: register as AnyModel, summary: "the same; Jepsen's name for it" },
   map: { model: map as AnyModel, summary: "get, put, append, delete, each of a key" },
   queue: { model: queue as AnyModel, summary: "enqueue, dequeue; first in, first out" },
+  mutex: { model: mutex as AnyModel, summary: "acquire, release" },
+  "multi-register": { model: multiRegister as AnyModel, summary: "txn; reads and writes several registers at once" },
   zookeeper: {
     model: zookeeper as AnyModel,
     summary: "create, setData, delete, check, multi, closeSession, getData, exists",
   },
 };
 
-/** The model that knows the first operation: no two know the same. */
+/** The model that accepts the first operation, or else one that knows its name and can say what is wrong with it. */
 export function guessModel({ operations: [first] }: Recorded): string | undefined {
-  return Object.keys(MODELS).find((name) => MODELS[name]!.model.complaint!(first?.input, first?.output) === undefined);
+  const names = Object.keys(MODELS);
+  const { f, path } = isRecord(first?.input) ? first.input : {};
+  const knowing = names.filter((name) => MODELS[name]!.summary.split(/[,;] /).includes(String(f)));
+  return (
+    names.find((name) => MODELS[name]!.model.complaint!(first?.input, first?.output) === undefined) ??
+    // Both a map and ZooKeeper know delete.
+    knowing.at(path === undefined ? 0 : -1)
+  );
 }
 
 /** What is wrong with the first operation that the model cannot take, and in which line. */
 export function findComplaint({ operations, lines }: Recorded, model: AnyModel): string | undefined {
-  for (const [index, { input, output }] of operations.entries()) {
-    const complaint = model.complaint?.(input, output);
+  const isBuiltIn = Object.values(MODELS).some((known) => known.model === model);
+  for (const [index, operation] of operations.entries()) {
+    const complaint =
+      model.complaint?.(operation.input, operation.output) ?? (isBuiltIn ? missingOutput(operation) : undefined);
     if (complaint !== undefined) return `line ${lines[index]}: ${complaint}`;
   }
   return undefined;
