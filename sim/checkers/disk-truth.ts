@@ -101,6 +101,8 @@ export class DiskTruth implements Checker {
   readonly #servers: Map<string, Server> = new Map();
   readonly #labels: Labels = new Labels();
   readonly #payloads: Map<number, Uint8Array> = new Map();
+  /** Txns that a server logged under a zxid that `payloads` has for another txn. */
+  readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
   /** Entries of two servers compared. */
   premises = 0;
 
@@ -316,6 +318,7 @@ export class DiskTruth implements Checker {
     if (same) return;
     // Epoch 0 is a standalone server, which reuses the zxids that a crash lost.
     if (zxid < 2 ** 32) this.#payloads.set(zxid, bytes.subarray(start, end));
+    else this.conflicts.push({ host, zxid, payload: bytes.subarray(start, end) });
     this.#blame("I4", `${host} logged a different transaction under the existing zxid ${showZxid(zxid)}`);
   }
 
