@@ -5,13 +5,25 @@ import type { PageData } from "./recording.ts";
 import { windowed } from "./recording.ts";
 
 const ASSETS = new URL(import.meta.url.endsWith(".ts") ? "../dist/viewer/assets/" : "assets/", import.meta.url);
+const DATA_BLOCK = '<script type="application/json" id="data">';
 const asset = (name: string): string => readFileSync(new URL(name, ASSETS), "utf8");
 
 export function renderPage({ recording, experiment }: PageData): string {
   const data = { recording: windowed(recording), experiment, worker: experiment && asset("worker.js") };
   // Users' text appears only in this inert block, and without "<" it cannot end the block.
   const json = JSON.stringify(data).replaceAll("<", "\\u003c");
-  return document("page", "worker-src blob:", `<script type="application/json" id="data">${json}</script>`);
+  return document("page", "worker-src blob:", `${DATA_BLOCK}${json}</script>`);
+}
+
+/** The data of a page that {@link renderPage} wrote; undefined if it has none, or is cut off. */
+export function readPage(html: string): PageData | undefined {
+  const start = html.indexOf(DATA_BLOCK);
+  if (start < 0) return undefined;
+  try {
+    return JSON.parse(html.slice(start + DATA_BLOCK.length, html.indexOf("</script>", start))) as PageData;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Written at build time. The AdminServer fills in STATUS_URL. */

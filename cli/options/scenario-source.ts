@@ -1,16 +1,19 @@
-/** The input of `replay` and `shrink`: a seed, a scenario file, or a name from the catalogue. */
+/** The input of `replay` and `shrink`: a seed, a scenario file, a run page, or a name from the catalogue. */
 import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
 import { decodeText } from "../../net/config/read-file.ts";
 import { STORIES, storyNamed } from "../../scenarios/catalogue.ts";
+import { MICROS_PER_MILLI } from "../../sim/events.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../sim/scenario.ts";
 import type { RecordedFailure } from "../../sim/failure-file.ts";
-import { readFailure } from "../../sim/failure-file.ts";
-import { ScenarioError } from "../../sim/scenario.ts";
+import { readFailure, writeFailure } from "../../sim/failure-file.ts";
+import { readScenario, ScenarioError } from "../../sim/scenario.ts";
 import { plain } from "../../sim/schema.ts";
+import { VERSION } from "../../real/version.ts";
+import { readPage } from "../../viewer/html.ts";
 import { importUserModule, MODULE_FILE } from "./user-module.ts";
 import { nearest } from "./nearest.ts";
 import { quoted, UsageError } from "./usage.ts";
@@ -19,6 +22,8 @@ export interface Source {
   readonly scenario: Scenario;
   /** What a failure file recorded. */
   readonly failure?: RecordedFailure | undefined;
+  /** The planted bugs of a run page, which has them even if its run passed. */
+  readonly mutants?: readonly MutantName[];
 }
 
 /** Throws a {@link UsageError}. `choices` are for seeds. */
@@ -44,7 +49,7 @@ export async function scenarioFrom(what: string, choices: Choices): Promise<Sour
 }
 
 function isFile(what: string): boolean {
-  return existsSync(what) || MODULE_FILE.test(what) || /[/\\]|\.json$/.test(what);
+  return existsSync(what) || MODULE_FILE.test(what) || /[/\\]|\.(json|html)$/.test(what);
 }
 
 /** The scenario that a module exports, as JSON, so that it is validated like any other. */
@@ -64,7 +69,7 @@ async function fromFile(file: string): Promise<Source> {
     throw new UsageError(`cannot read ${file}: ${(error as Error).message}`, { cause: error });
   }
   try {
-    return readFailure(text);
+    return /^\s*<(!doctype )?html/i.test(text) ? fromPage(text) : readFailure(text);
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
     // As testing/report/saved-run.ts writes it.
@@ -77,8 +82,30 @@ async function fromFile(file: string): Promise<Source> {
   }
 }
 
+/** The scenario in a run page, with its failure as a failure file would record it. Throws a {@link ScenarioError}. */
+function fromPage(html: string): Source {
+  const page = readPage(html);
+  if (page?.recording === undefined) throw new ScenarioError("this is not a run page, or it is cut off");
+  if (page.experiment === undefined) {
+    throw new ScenarioError("this page has no scenario: it shows a history, a real run or a test of vivarium/testing");
+  }
+  const scenario = readScenario(page.experiment.scenario);
+  const mutants = mutantsFrom(page.experiment.mutants);
+  const { violation: shown, hash = "0" } = page.recording;
+  const violation = shown && {
+    invariant: shown.title.replace(/ \(.*/, ""),
+    what: shown.what,
+    at: Math.floor(shown.at / MICROS_PER_MILLI),
+  };
+  const file = writeFailure(scenario, mutants, { violation, hash: Number.parseInt(hash, 16) }, VERSION);
+  return { ...readFailure(file), mutants: [...mutants] };
+}
+
 /** The bugs of `--mutant`, or else those that the file recorded; none with `--no-mutant`. Throws a {@link UsageError}. */
-export function mutantsFrom(names: readonly string[] | false, recorded?: RecordedFailure): ReadonlySet<MutantName> {
+export function mutantsFrom(
+  names: readonly string[] | false,
+  recorded?: Pick<Source, "mutants">,
+): ReadonlySet<MutantName> {
   if (names === false) return new Set();
   if (names.length === 0) return new Set(recorded?.mutants);
   const mutants = names.map((name) => {
