@@ -28,6 +28,12 @@ function agreedWithin({ config, ensemble }: Pick<Scenario, "config" | "ensemble"
  * away, every disk counts, and who the others are that agree without one nobody can say beforehand.
  */
 export function budgetFor(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean = () => true): Budget {
+  const budget = budgetOfFaults(scenario, tookEffect);
+  // A server may still exit when its disk fails: that waives no invariant.
+  return scenario.strict === true ? { givesUp: budget.givesUp.filter(({ what }) => what === "uptime") } : budget;
+}
+
+function budgetOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean): Budget {
   const { config, voters } = scenario;
   const faults = scenario.faults.filter((fault) => !isCalledOff(fault, scenario));
   const servers = serversOf(scenario);

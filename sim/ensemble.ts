@@ -12,6 +12,7 @@ import type { Survival } from "./disk/file-image.ts";
 import type { DiskProfile } from "./disk/disk.ts";
 import type { FactListener, FactName } from "./facts.ts";
 import { ROLE_CODES } from "./facts.ts";
+import { serversInRole } from "./faults/roles.ts";
 import type { Fault } from "./faults/table.ts";
 import type { SimHost } from "./host/host.ts";
 import type { SimulatorOptions } from "./simulator.ts";
@@ -86,7 +87,12 @@ export class Ensemble {
       ended: (host, power) => void (power && this.#lostPower.add(host)),
       fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
     };
-    this.world = new Simulator({ ...options, listeners: [this.roles, powerLosses, ...(options.listeners ?? [])] });
+    this.world = new Simulator({
+      ...options,
+      listeners: [this.roles, powerLosses, ...(options.listeners ?? [])],
+      hostsInRole: (role) =>
+        serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
+    });
     for (const id of ids) this.#addServer(options, id, id <= servers);
   }
 

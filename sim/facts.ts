@@ -41,8 +41,8 @@ export interface FactListener {
   log?(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void;
   /** An operation has taken effect on a host's disk, or failed; the actor does not know yet. */
   did?(host: string, request: DiskRequest, outcome: DiskOutcome): void;
-  /** A fault is about to happen. */
-  struck?(fault: Fault): void;
+  /** A fault is about to happen. `scheduled`: its record before roles such as `leader` were resolved. */
+  struck?(fault: Fault, scheduled?: Fault): void;
   /** A host's actor ended. `power`: and what its disk had not synced is gone or not, see the disk. */
   ended?(host: string, power: boolean, exit: Exit): void;
 }

@@ -14,11 +14,27 @@ import { FAST_DISK } from "./disk/disk.ts";
 import { FAST_ELECTION, FAST_ENSEMBLE, nameOf } from "./ensemble.ts";
 import type { ScheduledFault } from "./faults/table.ts";
 import { hostsOf, scheduledFaultSchema } from "./faults/table.ts";
+import { SERVER_ROLES } from "./faults/roles.ts";
+import { hostsOfWhen } from "./faults/when.ts";
 import { parseJson } from "./json.ts";
 import type { NetworkProfile } from "./network/network.ts";
 import { FAST_NETWORK } from "./network/network.ts";
 import type { Schema } from "./schema.ts";
-import { atMost, count, exactly, flag, lasting, millis, natural, oneOf, plain, read, text, whole } from "./schema.ts";
+import {
+  atMost,
+  chosenFrom,
+  count,
+  exactly,
+  flag,
+  lasting,
+  millis,
+  natural,
+  oneOf,
+  plain,
+  read,
+  text,
+  whole,
+} from "./schema.ts";
 import type { TroubleName } from "./troubles.ts";
 import { TROUBLE_NAMES } from "./troubles.ts";
 import type { RecipePlan } from "./workload/recipes.ts";
@@ -75,6 +91,8 @@ export interface Scenario {
   readonly connectionTokens?: number;
   /** Scripted clients that run after the faults heal. Most of them misbehave. */
   readonly probes?: readonly ProbeName[];
+  /** Faults waive no invariant: what they lose is a violation. */
+  readonly strict?: boolean;
 }
 
 /** Optional fields that only the simulator honours. */
@@ -208,6 +226,15 @@ function complaintAbout(name: string, value: unknown, usual: unknown): string | 
   return `expected ${name} to be one of ${COMPRESSIONS.join(", ")}`;
 }
 
+/** What {@link complaintAbout} accepts, for the JSON Schema. */
+function settingForm(name: string, usual: unknown): Schema<unknown> {
+  if (name === "snapshotCompression") return oneOf(COMPRESSIONS as readonly string[]);
+  if (typeof usual !== "number") return typeof usual === "string" ? text : flag;
+  const number = atMost(Number.isInteger(usual) ? whole : v.number(), MOST.get(name) ?? Number.MAX_SAFE_INTEGER);
+  const least = LEAST.get(name);
+  return least === undefined ? number : v.pipe(number, v.minValue(least));
+}
+
 /** What a scenario may set: what has a plain value as its default. */
 export interface SettingsKind<T> {
   readonly names: readonly string[];
@@ -231,7 +258,8 @@ function settings<T extends object>(defaults: T, more: Partial<T>): SettingsKind
       ({ input }) => complaintIn(input as object)!,
     ),
   ) as unknown as Schema<Partial<T>>;
-  return { names, schema };
+  const fields = Object.fromEntries(names.map((name) => [name, v.optional(settingForm(name, known[name]))]));
+  return { names, schema: chosenFrom([exactly(fields)], () => schema) };
 }
 
 export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERVER_CONFIG, FAST_ENSEMBLE);
@@ -242,7 +270,15 @@ const CALM_MAX: Millis = 1_800_000;
 /** Version 2 added `failure` (failure-file.ts). A file without `version` is version 1. */
 export const FORMAT_VERSION = 2;
 
-const SCENARIO = exactly({
+/** A scenario before the defaults of its profiles are filled in, and the keys that do not affect the run. */
+type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
+  readonly network: object;
+  readonly disk: object;
+  readonly clocks: readonly object[];
+} & Partial<Record<"version" | "failure" | "$schema", unknown>>;
+
+/** The build turns it into dist/scenario.schema.json. */
+export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   name: v.optional(text, DEFAULT_SCENARIO.name),
   about: v.optional(text, ""),
   seed: v.optional(whole, DEFAULT_SCENARIO.seed),
@@ -277,6 +313,7 @@ const SCENARIO = exactly({
   quorumSasl: v.exactOptional(flag),
   connectionTokens: v.exactOptional(count),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
+  strict: v.exactOptional(flag),
   version: v.optional(
     v.pipe(
       count,
@@ -287,6 +324,7 @@ const SCENARIO = exactly({
     ),
   ),
   failure: v.optional(v.unknown()),
+  $schema: v.optional(text),
 });
 
 /** Throws a {@link ScenarioError} that says where the text is wrong and what would be right. */
@@ -300,8 +338,9 @@ export function readScenario(json: string): Scenario {
   const {
     version: _version,
     failure: _failure,
+    $schema: _schema,
     ...output
-  } = read(SCENARIO, input, (complaints) => new ScenarioError(complaints));
+  } = read(SCENARIO_FILE, input, (complaints) => new ScenarioError(complaints));
   const scenario = {
     ...output,
     network: { ...FAST_NETWORK, ...output.network },
@@ -323,12 +362,15 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
   const everybody = [...servers, ...clientsOf(scenario)];
-  const strangers = (names: readonly string[], where: string, hosts = everybody): string[] =>
+  const roles = scenario.standalone === true ? ["servers"] : SERVER_ROLES;
+  const strangers = (names: readonly string[], where: string, hosts: readonly string[]): string[] =>
     names.flatMap((name) =>
       hosts.includes(name) ? [] : [`${where}: there is no ${name}; there are ${hosts.join(", ")}`],
     );
   for (const [i, { when, fault }] of faults.entries()) {
-    yield* strangers(hostsOf(faults[i]!), `faults.${i}`);
+    const role = hostsOfWhen(when).find((name) => SERVER_ROLES.includes(name));
+    if (role !== undefined) yield `faults.${i}.when: a trigger names a host; only the fault can name the role ${role}`;
+    yield* strangers(hostsOf(faults[i]!), `faults.${i}`, [...everybody, ...roles]);
     if (fault.kind === "twin" && fault.id > servers.length) {
       yield `faults.${i}.fault.id: no server has the id ${fault.id}; expected 1 to ${servers.length}`;
     }

@@ -73,6 +73,11 @@ export function exactly<const Entries extends v.ObjectEntries>(
   };
 }
 
+/** Validates with the schema that `choose` picks, for a precise complaint. The JSON Schema lists `forms` instead. */
+export function chosenFrom<T>(forms: readonly Schema<unknown>[], choose: (input: unknown) => Schema<T>): Schema<T> {
+  return Object.assign(v.lazy(choose), { forms });
+}
+
 /** What the schema makes of `input`. Throws what `refuse` makes of its complaints: where, and what would be right. */
 export function read<T>(schema: Schema<T>, input: unknown, refuse: (complaints: string) => Error): T {
   const result = v.safeParse(schema, input, { abortPipeEarly: true });

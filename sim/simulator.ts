@@ -16,6 +16,8 @@ import type { FactListener } from "./facts.ts";
 import type { FaultWorld } from "./faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "./faults/table.ts";
 import { hostsOf, kindOf } from "./faults/table.ts";
+import type { ResolveName } from "./faults/roles.ts";
+import { resolveRoles, SERVER_ROLES } from "./faults/roles.ts";
 import { Triggers } from "./faults/triggers.ts";
 import type { Exit, HostWorld, Listening } from "./host/types.ts";
 import { SimHost } from "./host/host.ts";
@@ -36,6 +38,8 @@ export interface SimulatorOptions {
   /** Told of every fact of every host. */
   readonly listeners?: readonly FactListener[];
   readonly faults?: readonly ScheduledFault[];
+  /** The hosts that have a role such as `leader` now. Without it, faults can name only hosts. */
+  readonly hostsInRole?: ResolveName;
   /** Told when a run of an actor ends, whyever it ends. May start it again ({@link SimHost.startLater}). */
   readonly onExit?: (host: SimHost, exit: Exit) => void;
 }
@@ -66,6 +70,8 @@ export interface RunLimits {
 }
 
 const NOW = { at: 0 };
+/** How often a fault looks for a host in a vacant role. */
+const ROLE_RETRY: Millis = 5;
 const DEFAULT_TURN: Range = [1, 40];
 /** What happens to the simulator itself. */
 const Kind = { fault: 0, call: 1, end: 2 } as const;
@@ -81,6 +87,7 @@ export class Simulator implements Subject, FaultWorld {
   readonly #hosts: Map<string, SimHost> = new Map();
   readonly #world: HostWorld;
   readonly #triggers: Triggers;
+  readonly #hostsInRole: ResolveName | undefined;
   /** How often the world was healed: what began before does not end again. */
   #healings = 0;
 
@@ -92,12 +99,13 @@ export class Simulator implements Subject, FaultWorld {
     this.#triggers = new Triggers(this.network);
     for (const listener of [this.#triggers, ...(options.listeners ?? [])]) this.hear(listener);
     this.#onExit = options.onExit;
+    this.#hostsInRole = options.hostsInRole;
     this.#world = {
       agenda: this.#agenda,
       network: this.network,
       trace: this.trace,
       passed: (host, event, request, outcome) => this.#passed(host, event, request, outcome),
-      strikes: (host) => this.#triggers.crashes(host.name),
+      strikes: (host) => this.#triggers.crashes(host.name, this.#resolve),
       exited: (host, exit) => this.#onExit?.(host, exit),
     };
     for (const fault of options.faults ?? []) this.arm(fault);
@@ -217,14 +225,28 @@ export class Simulator implements Subject, FaultWorld {
     if (kind === Kind.call || healings === this.#healings) (what as { call: () => void }).call();
   }
 
-  /** Has a fault happen now. */
+  /** Has a fault happen now. One that names a vacant role waits for it, until the world is healed. */
   strike(fault: Fault): void {
+    const names = kindOf(fault).hostsOf(fault);
+    if (!names.some((name) => this.#isRole(name))) return this.#strikeHosts(fault, fault);
+    const resolved = resolveRoles(fault, this.#resolve);
+    if (resolved.length === 0) this.after(ROLE_RETRY, () => this.strike(fault));
+    for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#strikeHosts(one, fault);
+  }
+
+  /** A host may have the name of a role. */
+  #isRole(name: string): boolean {
+    return this.#hostsInRole !== undefined && SERVER_ROLES.includes(name) && !this.#hosts.has(name);
+  }
+  readonly #resolve: ResolveName = (name) => (this.#isRole(name) ? this.#hostsInRole!(name) : [name]);
+
+  #strikeHosts(fault: Fault, scheduled: Fault): void {
     const kind = kindOf(fault);
     this.trace.begin(this.now, hostsOf({ when: NOW, fault })[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);
     if (this.trace.wordy) this.trace.detail(kind.tell(fault));
     this.trace.end();
-    for (const listener of this.#listeners.all) listener.struck?.(fault);
+    for (const listener of this.#listeners.all) listener.struck?.(fault, scheduled);
     kind.strike(this, fault);
   }
 

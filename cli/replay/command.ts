@@ -8,6 +8,7 @@ import type { Micros } from "../../sim/events.ts";
 import { MICROS_PER_MILLI } from "../../sim/events.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Settings } from "../../sim/explore/settings.ts";
+import { namesRole } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/scenario.ts";
@@ -41,6 +42,7 @@ export interface ReplayOptions extends PageOptions {
   readonly mutant: readonly string[] | false;
   readonly latencies?: number;
   readonly standalone?: true;
+  readonly strict?: true;
   readonly full?: true;
   readonly transcript?: true;
   readonly packets?: true;
@@ -69,7 +71,7 @@ export const TERMINAL: Terminal = {
 
 export function register(command: Command): void {
   command
-    .argument("[what]", "a seed, a scenario file (JSON, JS or TS), or a name from the catalogue")
+    .argument("[what]", "a seed, a scenario file (JSON, JS or TS), a run page, or a name from the catalogue")
     .addOption(seedOption())
     .addOption(standaloneOption())
     .addOption(new Option("--servers <n>", "number of voters for a seed, as in explore").argParser(servers))
@@ -88,6 +90,7 @@ export function register(command: Command): void {
         .argParser(whole(1, 100_000))
         .conflicts("real"),
     )
+    .option("--strict", "waive no invariant: data that the faults lose is a violation")
     .option("--html <file>", "draw the run as a self-contained page")
     .option("--open", "open that page in the browser")
     .option("--full", "print the unabridged timeline")
@@ -117,7 +120,7 @@ Examples:
   vivarium replay 4711 --mutant diff-when-absent       with a bug of ZooKeeper's history
   vivarium replay write-of-a-leader-alone --real       with kill -9, SIGSTOP and cut connections
 
-Exit code: 0 all invariants held, 1 one was violated, 2 invalid input.`,
+Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.`,
     )
     .action(async (what: string | undefined, options: ReplayOptions) => {
       process.exitCode = await replay(argumentOrSeed(command, what), options, TERMINAL);
@@ -135,14 +138,14 @@ export async function replay(what: string, options: ReplayOptions, terminal: Ter
       ...(options.real && { standalone: false }),
       ...(options.standalone && { standalone: true }),
     });
-    const { scenario } = source;
+    const scenario = options.strict ? { ...source.scenario, strict: true } : source.scenario;
     requireHosts(scenario, hosts);
     requireSense(options, hosts);
     if (options.save !== undefined) save(options.save, writeScenario(scenario));
-    if (options.real === true && options.mutant !== false && source.failure?.mutants.length)
+    if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
       terminal.print("The recorded planted bug is left out: real servers have none.");
     if (options.real === true) return await playWithProcesses(scenario, hosts, storyNamed(what), options, terminal);
-    return await simulate(source, hosts, options, terminal);
+    return await simulate({ ...source, scenario }, hosts, options, terminal);
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof StartError)) throw error;
     terminal.complain(error.message);
@@ -151,13 +154,14 @@ export async function replay(what: string, options: ReplayOptions, terminal: Ter
 }
 
 async function simulate(
-  { scenario: given, failure }: Source,
+  source: Source,
   hosts: readonly string[],
   options: ReplayOptions,
   { print }: Terminal,
 ): Promise<number> {
   const { transcript = false, packets = false, latencies } = options;
-  const mutants = mutantsFrom(options.mutant, failure);
+  const { scenario: given, failure } = source;
+  const mutants = mutantsFrom(options.mutant, failure ?? source);
   const scenario = latencies === undefined ? given : (findFailingSeed(given, mutants, latencies) ?? given);
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ transcript, packets, from, until, ...(hosts.length > 0 && { hosts }) });
@@ -213,6 +217,10 @@ async function playWithProcesses(
   if (transcript) throw new UsageError("--transcript is for the simulator; with --real there are --packets and --keep");
   if (options.history !== undefined) throw new UsageError("--history is for the simulator");
   if (scenario.standalone === true) throw new UsageError("--real runs ensembles, and this scenario is standalone");
+  if (scenario.faults.some(({ fault }) => namesRole(fault)))
+    throw new UsageError(
+      "--real needs faults that name hosts; roles such as leader work in the simulator and in chaos",
+    );
   if (mutant !== false && mutant.length > 0)
     throw new UsageError("--mutant is for the simulator: real servers have no planted bugs");
   const [from, until] = spanOf(options);

@@ -6,6 +6,7 @@ import type { Story as CatalogueEntry } from "../../scenarios/catalogue.ts";
 import { missingOf, untoldOf } from "../../scenarios/story.ts";
 import type { Scenario } from "../../sim/scenario.ts";
 import type { Story } from "../../sim/timeline/timeline.ts";
+import { tellIneffective } from "../../sim/timeline/ineffective.ts";
 import type { RealOptions, RealReport } from "../../real/play.ts";
 import { playForReal } from "../../real/play.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
@@ -39,7 +40,7 @@ export async function replayForReal(
   show: (story: Omit<Story, "report">) => Promise<void>,
 ): Promise<number> {
   const { scenario } = replay;
-  print(["Replayed with real processes.", ...differencesOf(scenario), ""].join("\n"));
+  print(["Replayed with real processes.", ...differencesOf(scenario), ...tellIneffective(scenario), ""].join("\n"));
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort(new Interrupted());
   for (const signal of SIGNALS) process.once(signal, interrupt);

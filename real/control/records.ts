@@ -1,6 +1,7 @@
 /** Fault records for external clients: those of sim/faults that real processes support, `expire`, and roles as host names. */
 import * as v from "valibot";
 import type { Fault } from "../../sim/faults/table.ts";
+import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS, kindOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, tellWhen, whenSchema } from "../../sim/faults/when.ts";
@@ -25,8 +26,6 @@ export interface Hosts {
   readonly processes: readonly string[];
 }
 
-/** Resolved when a fault strikes. */
-export const SERVER_ROLES: readonly string[] = ["leader", "follower", "followers", "servers"];
 /** The client that last entered a critical section. */
 export const HOLDER = "holder";
 /** As the `process` of a trigger: counts over all clients. */
@@ -80,13 +79,8 @@ export function describePlanned({ when, fault }: Planned): string {
 
 /** One record for each host that a role stands for; none if a role is vacant. */
 export function resolveRoles(fault: ControlFault, resolve: (name: string) => readonly string[]): ControlFault[] {
-  if (hostsIn(fault).some((name) => resolve(name).length === 0)) return [];
-  if ("host" in fault) return resolve(fault.host).map((host) => ({ ...fault, host }));
-  if ("groups" in fault)
-    return [{ ...fault, groups: fault.groups.map((group) => [...new Set(group.flatMap(resolve))]) }];
-  if ("from" in fault)
-    return resolve(fault.from).flatMap((from) => resolve(fault.to).map((to) => ({ ...fault, from, to })));
-  return [fault];
+  if (fault.kind === "expire") return resolve(fault.host).map((host) => ({ ...fault, host }));
+  return resolveFaultRoles(fault, resolve);
 }
 
 function hostsIn(fault: ControlFault): readonly string[] {

@@ -16,6 +16,13 @@ export interface GivenUp {
   readonly because: string;
   /** Whom it strikes. */
   readonly hosts: readonly string[];
+  /** The first violation of each invariant that it covers, as far as the run had any. */
+  readonly excused?: readonly Excused[];
+}
+
+export interface Excused {
+  readonly invariant: string;
+  readonly what: string;
 }
 
 export interface Budget {
@@ -39,6 +46,8 @@ const COSTS: Readonly<Record<GivenUp["what"], readonly string[]>> = {
   durability: NEARLY_ALL,
   truth: NEARLY_ALL,
 };
+/** Invariants about one server's own disk. Their violations begin with that server's name. */
+export const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 const BECAUSE: Readonly<Record<Cost, string>> = {
   uptime: "a server may exit",
   memory: "a server may lose durable data",

@@ -29,7 +29,7 @@ export const crash: RealFaultKind<Crash> = {
     kind: v.literal("crash"),
     host: text,
     power: v.exactOptional(oneOf(SURVIVALS)),
-    seed: whole,
+    seed: v.optional(whole, 0),
     down: lasting,
     again: v.exactOptional(count),
   }),

@@ -54,7 +54,7 @@ import { stop } from "./stop.ts";
 import type { Twin } from "./twin.ts";
 import { twin } from "./twin.ts";
 import type { Schema } from "../schema.ts";
-import { exactly } from "../schema.ts";
+import { chosenFrom, exactly } from "../schema.ts";
 import type { When } from "./when.ts";
 import { hostsOfWhen, tellWhen, whenSchema } from "./when.ts";
 
@@ -108,7 +108,8 @@ export function kindOf(fault: FaultRecord): FaultKind<FaultRecord> {
 const NO_KIND = v.looseObject({
   kind: v.picklist([...BY_KIND.keys()], `expected a kind of fault: ${[...BY_KIND.keys()].join(", ")}`),
 });
-const faultSchema: Schema<Fault> = v.lazy((input) => {
+const FORMS = FAULT_KINDS.map(({ schema }) => schema);
+const faultSchema: Schema<Fault> = chosenFrom(FORMS, (input) => {
   const kind = typeof input === "object" && input !== null && "kind" in input ? String(input.kind) : "";
   return (BY_KIND.get(kind)?.schema ?? NO_KIND) as Schema<Fault>;
 });

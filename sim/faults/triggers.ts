@@ -8,6 +8,7 @@ import type { DiskRequest } from "../disk/disk.ts";
 import type { Network } from "../network/network.ts";
 import type { Traced } from "../trace.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
+import type { ResolveName } from "./roles.ts";
 import { SaidPoints } from "./said.ts";
 import type { HostPoint, ProtocolPoint } from "./when.ts";
 import { WritePoints } from "./writes.ts";
@@ -54,8 +55,11 @@ export class Triggers implements FactListener {
     return waiting;
   }
   /** The event that is happening at `host` will end with its process, its effects dropped. */
-  crashes(host: string): boolean {
-    return this.#struck.length > 0 && this.#struck.some((fault) => fault.kind === "crash" && fault.host === host);
+  crashes(host: string, resolve: ResolveName): boolean {
+    return (
+      this.#struck.length > 0 &&
+      this.#struck.some((fault) => fault.kind === "crash" && resolve(fault.host).includes(host))
+    );
   }
 
   fact(host: string, name: FactName, a: number | bigint): void {

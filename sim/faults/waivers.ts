@@ -3,24 +3,23 @@
  * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced. Durability is
  * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
  */
+import type { Millis } from "../../core/actor.ts";
 import { budgetFor } from "../bounds.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskFile } from "../disk/file-image.ts";
 import type { FactListener, FactName } from "../facts.ts";
 import type { Scenario } from "../scenario.ts";
 import { serversOf } from "../scenario.ts";
-import type { Budget, GivenUp } from "./budget.ts";
-import { hasGivenUp, isForgetful, isOwed } from "./budget.ts";
+import type { Budget, Excused, GivenUp } from "./budget.ts";
+import { hasGivenUp, isForgetful, isOwed, PER_SERVER } from "./budget.ts";
 import type { Misdirect } from "./misdirect.ts";
+import { namesRole } from "./roles.ts";
 import type { Rot } from "./rot.ts";
-import type { Fault } from "./table.ts";
+import type { Fault, ScheduledFault } from "./table.ts";
 import { TOO_FEW_COPIES } from "../checkers/commits.ts";
 import { majorityOf } from "../checkers/checker.ts";
 import { Wipes } from "./wipes.ts";
 import { DataLoss } from "./data-loss.ts";
-
-/** Invariants about one server's own disk. Their violations begin with that server's name. */
-const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 
 /** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
 function showsLostHistory(invariant: string, violation: string): boolean {
@@ -39,7 +38,10 @@ export class Waivers implements Budget, FactListener {
     "role",
     "adopted",
   ];
-  readonly #scenario: Scenario;
+  readonly #isStrict: boolean;
+  readonly #written: readonly ScheduledFault[];
+  /** A fault that names a role is in its schedule only once it has struck, with the hosts that it struck. */
+  #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Budget | undefined;
   readonly #struck = new Set<Fault>();
@@ -49,17 +51,38 @@ export class Waivers implements Budget, FactListener {
   readonly #exposed = new Set<Fault>();
   readonly #loss = new DataLoss();
   readonly #wipes: Wipes;
+  readonly #excused = new Map<string, Excused>();
   #isHistoryLost = false;
 
   /** `fixed`: a caller's budget, which applies from the start instead. */
   constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Budget | undefined) {
-    this.#scenario = scenario;
+    this.#isStrict = scenario.strict === true;
+    this.#written = scenario.faults;
+    this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
     this.#diskOf = diskOf;
     this.#fixed = fixed;
     this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario.weights), diskOf);
   }
 
   get givesUp(): readonly GivenUp[] {
+    // The operator still has to know which servers may exit.
+    if (this.#isStrict) return this.#inForce.filter(({ what }) => what === "uptime" || what === "memory");
+    return this.#inForce.map((one) => {
+      const excused = [...this.#excused.values()].filter(({ invariant }) => !isOwed({ givesUp: [one] }, invariant));
+      return excused.length === 0 ? one : { ...one, excused };
+    });
+  }
+
+  /**
+   * In a strict run, a violation of one server's own disk counts only if nothing else fails: it merely shows the fault, and
+   * would hide what the ensemble loses by it. `at`: the end of the run.
+   */
+  deferredViolation(at: Millis): (Excused & { readonly at: Millis }) | undefined {
+    const [first] = this.#excused.values();
+    return this.#isStrict && first !== undefined ? { ...first, at } : undefined;
+  }
+
+  get #inForce(): readonly GivenUp[] {
     if (this.#fixed !== undefined) return this.#fixed.givesUp;
     const { givesUp } = budgetFor(this.#scenario, ({ fault }) => this.#tookEffect(fault));
     if (this.#onlyDetectableWipes) return givesUp.filter(({ what }) => what !== "durability");
@@ -78,8 +101,16 @@ export class Waivers implements Budget, FactListener {
     return !others.some((one) => isForgetful(one, faults));
   }
 
+  /** Whether a violation is waived. If so, the verdict names it. */
+  excuses(invariant: string, what: string): boolean {
+    if (this.#isStrict && !PER_SERVER.has(invariant)) return invariant === "R4" && !this.#onlyDetectableWipes;
+    const isWaived = this.#waives(invariant, what);
+    if (isWaived && !this.#excused.has(invariant)) this.#excused.set(invariant, { invariant, what });
+    return isWaived;
+  }
+
   /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
-  excuses(invariant: string, violation: string): boolean {
+  #waives(invariant: string, violation: string): boolean {
     if (this.#fixed !== undefined) return !isOwed(this.#fixed, invariant);
     const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
     if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
@@ -89,7 +120,7 @@ export class Waivers implements Budget, FactListener {
       PER_SERVER.has(invariant)
         ? violation.startsWith(`${host} `)
         : voters.includes(host) && (invariant === "Q2" || !this.#onlyDetectableWipes);
-    const givesUp = this.givesUp.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
+    const givesUp = this.#inForce.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
     return !isOwed({ givesUp }, invariant);
   }
 
@@ -98,7 +129,10 @@ export class Waivers implements Budget, FactListener {
     if (name === "adopted" && a > 0) this.#wipes.adopted(host);
   }
 
-  struck(fault: Fault): void {
+  struck(fault: Fault, scheduled: Fault = fault): void {
+    const entry = scheduled === fault ? undefined : this.#written.find((one) => one.fault === scheduled);
+    if (entry !== undefined)
+      this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
     this.#struck.add(fault);
     if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
     if (fault.kind === "misdirect") this.#armed.add(fault);

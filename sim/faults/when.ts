@@ -12,7 +12,7 @@ import { FACT_NAMES } from "../facts.ts";
 import type { Traced } from "../trace.ts";
 import { TRACED } from "../trace.ts";
 import type { Schema } from "../schema.ts";
-import { count, exactly, millis, oneOf, text, whole } from "../schema.ts";
+import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../schema.ts";
 
 export type When =
   /** Milliseconds after the world began. */
@@ -78,16 +78,6 @@ export const DISK_VERBS: readonly DiskVerb[] = [
 const WRITE_STAGES = ["committed", "applied", "answered"] as const;
 const EVENTS = Object.keys(TRACED) as Traced[];
 
-/** The form is chosen by what is there, so that a mistake is named and not "none of four". */
-export const whenSchema: Schema<When> = v.lazy((input) => {
-  const has = (key: string): boolean => typeof input === "object" && input !== null && key in input;
-  if (has("disk")) return AT_DISK;
-  if (has("fact")) return AT_FACT;
-  if (has("says")) return AT_SAYING;
-  if (has("client")) return AT_WRITE;
-  if (has("logs")) return AT_LOGGING;
-  return has("host") ? AT_EVENT : AT_INSTANT;
-});
 const AT_INSTANT: Schema<When> = v.strictObject(
   { at: millis },
   'expected a moment, like { "at": 1200 } or { "host": "server1", "fact": "proposed", "nth": 3 }',
@@ -129,6 +119,18 @@ const AT_EVENT: Schema<When> = exactly({
   host: text,
   nth: count,
   event: v.exactOptional(oneOf(EVENTS)),
+});
+
+const FORMS = [AT_INSTANT, AT_EVENT, AT_DISK, AT_FACT, AT_SAYING, AT_WRITE];
+/** The form is chosen by what is there, so that a mistake is named and not "none of four". */
+export const whenSchema: Schema<When> = chosenFrom(FORMS, (input) => {
+  const has = (key: string): boolean => typeof input === "object" && input !== null && key in input;
+  if (has("disk")) return AT_DISK;
+  if (has("fact")) return AT_FACT;
+  if (has("says")) return AT_SAYING;
+  if (has("client")) return AT_WRITE;
+  if (has("logs")) return AT_LOGGING;
+  return has("host") ? AT_EVENT : AT_INSTANT;
 });
 
 /** For people: "at 1200 ms", "after the 3rd sync of log. on server2's disk". */

@@ -10,7 +10,8 @@ import type { Call, ClientHistory, Connection, WatchTold } from "../workload/his
 
 export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "fact"; readonly host: string; readonly name: FactName; readonly a: number; readonly b: number }
-  | { readonly kind: "fault"; readonly fault: Fault }
+  /** `scheduled`: the same fault before its roles were resolved. */
+  | { readonly kind: "fault"; readonly fault: Fault; readonly scheduled: Fault }
   | { readonly kind: "ended"; readonly host: string; readonly exit: Exit }
   /** A server gives up leading or following. */
   | { readonly kind: "left"; readonly host: string; readonly role: string; readonly reason: string }
@@ -26,7 +27,15 @@ export type RunEvent = { readonly at: Micros } & (
 /** What clients asked and heard. */
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits">;
 /** What there is and was on the servers' disks. */
-export type Disks = Pick<DiskTruth, "payloads" | "holds">;
+export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
+
+/** A zxid that was proposed again after data was lost: on `host` it stands for `payload` from `since` on. */
+export interface ReusedZxid {
+  readonly host: string;
+  readonly zxid: number;
+  readonly payload: Uint8Array;
+  readonly since: Micros;
+}
 
 /** Every server reports these for every txn; a timeline shows the commit instead. */
 const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOpened", "sessionClosed"]);
@@ -71,14 +80,27 @@ export class EventLog implements FactListener {
     return [...all, ...this.#servers].sort((one, other) => one.at - other.at);
   }
 
+  reusedZxids(): ReusedZxid[] {
+    const { conflicts = [] } = this.truth;
+    if (conflicts.length === 0) return [];
+    const proposed = new Set<number>();
+    const again = new Map<number, Micros>();
+    for (const event of this.#servers) {
+      if (event.kind !== "fact" || event.name !== "proposed") continue;
+      if (proposed.has(event.a) && !again.has(event.a)) again.set(event.a, event.at);
+      proposed.add(event.a);
+    }
+    return conflicts.map((conflict) => ({ ...conflict, since: again.get(conflict.zxid) ?? 0 }));
+  }
+
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     if (!LEFT_OUT.has(name)) this.#servers.push({ at: this.#now, kind: "fact", host, name, a: Number(a), b });
   }
   said(host: string, text: string): void {
     this.#servers.push({ at: this.#now, kind: "said", host, text });
   }
-  struck(fault: Fault): void {
-    this.#servers.push({ at: this.#now, kind: "fault", fault });
+  struck(fault: Fault, scheduled: Fault = fault): void {
+    this.#servers.push({ at: this.#now, kind: "fault", fault, scheduled });
   }
   ended(host: string, _power: boolean, exit: Exit): void {
     this.#servers.push({ at: this.#now, kind: "ended", host, exit });

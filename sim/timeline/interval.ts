@@ -19,6 +19,14 @@ export interface Line {
   readonly weight: Weight;
 }
 
+/** Which operations are listed where there are too many to list all. */
+export interface Listing {
+  /** Always listed. */
+  readonly isKey: (operation: Operation) => boolean;
+  /** A step of the scenario, not a request of the final checks or of a recipe. Listed if there are few. */
+  readonly isStep: (operation: Operation) => boolean;
+}
+
 /** The part of an operation that falls into one interval. */
 interface Part {
   readonly operation: Operation;
@@ -67,18 +75,21 @@ export class Interval {
     this.#events.push({ at, text, weight: "minor" });
   }
 
-  /** In order of time. Operations that satisfy `isKey` are always listed. */
-  lines(isKey: (operation: Operation) => boolean): Line[] {
+  /** In order of time. */
+  lines({ isKey, isStep }: Listing): Line[] {
     const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
     const others = parts.filter(({ operation }) => !isKey(operation));
     const told = this.#toldMax === Infinity ? others.map((part) => lineOf(part)) : tellOnce(others);
     const isShort = keys.length + told.length + this.#events.length <= this.#toldMax;
+    const steps = others.filter(({ operation }) => isStep(operation));
+    const listed = steps.length <= this.#toldMax && steps.length < others.length ? steps : [];
+    const counted = others.filter((part) => !listed.includes(part));
     const lines = [
       ...this.#lines,
       ...this.#arrivals.lines(),
       ...keys.map((part) => lineOf(part, "key")),
-      ...(isShort ? [...told, ...this.#events] : count(others, this.#events)),
+      ...(isShort ? [...told, ...this.#events] : [...tellOnce(listed), ...count(counted, this.#events)]),
     ];
     return lines.filter(({ text }) => text !== "").sort((one, other) => one.at - other.at);
   }

@@ -10,8 +10,8 @@ import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../host/types.ts";
 import type { RunEvent } from "./event-log.ts";
-import type { Operation, Operations } from "./operations.ts";
-import type { Line } from "./interval.ts";
+import type { Operations } from "./operations.ts";
+import type { Line, Listing } from "./interval.ts";
 import { Interval } from "./interval.ts";
 import { byName, list, plural } from "./format.ts";
 
@@ -53,7 +53,7 @@ interface NewEpoch {
 
 export class Narrator {
   readonly #operations: Operations;
-  readonly #isKey: (operation: Operation) => boolean;
+  readonly #listing: Listing;
   readonly #calmAt: Micros;
   readonly #servers: Map<string, Server> = new Map();
   readonly #sessions: Set<bigint> = new Set();
@@ -65,12 +65,12 @@ export class Narrator {
   #interval: Interval;
   #newEpoch: NewEpoch | undefined;
 
-  /** Operations that satisfy `isKey` are always listed. All faults heal at `calmAt`. */
-  constructor(operations: Operations, isKey: (operation: Operation) => boolean, calmAt: Micros, toldMax: number) {
+  /** All faults heal at `calmAt`. */
+  constructor(operations: Operations, listing: Listing, calmAt: Micros, toldMax: number) {
     this.#toldMax = toldMax;
     this.#interval = new Interval(toldMax);
     this.#operations = operations;
-    this.#isKey = isKey;
+    this.#listing = listing;
     this.#calmAt = calmAt;
   }
 
@@ -175,7 +175,7 @@ export class Narrator {
   }
 
   #onTxn(at: Micros, host: string, name: FactName, zxid: number): void {
-    const operation = this.#operations.ofZxid(zxid);
+    const operation = this.#operations.ofZxid(zxid, { host, at });
     if (operation === undefined) return;
     const part = this.#interval.part(at, operation);
     if (name === "proposed") part.proposedBy = host;
@@ -224,7 +224,7 @@ export class Narrator {
   }
   #close(): void {
     this.#tellNewEpoch();
-    this.#lines.push(...this.#interval.lines(this.#isKey));
+    this.#lines.push(...this.#interval.lines(this.#listing));
     this.#interval = new Interval(this.#toldMax);
   }
 

@@ -6,13 +6,14 @@ import { readMultiResponse } from "../../core/protocol/multi.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
+import type { Micros } from "../events.ts";
 import { showZxid } from "../checkers/checker.ts";
 import { votersIn } from "../checkers/voters.ts";
 import { nameOf } from "../session-name.ts";
 import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 import { tellAct } from "../workload/steps.ts";
-import type { ClientEvents } from "./event-log.ts";
+import type { ClientEvents, ReusedZxid } from "./event-log.ts";
 
 export interface Operation {
   /** Undefined: a server did it by itself. */
@@ -39,10 +40,11 @@ const DATA_SHOWN = 24;
 export class Operations {
   readonly #byCall: Map<Call, Operation> = new Map();
   readonly #byZxid: Map<number, Operation> = new Map();
+  readonly #reused: (ReusedZxid & { readonly operation: Operation })[] = [];
   readonly #owners: Map<bigint, string> = new Map();
 
   /** `payloads`: every txn that reached a disk. */
-  constructor(history: ClientEvents, payloads: ReadonlyMap<number, Uint8Array>) {
+  constructor(history: ClientEvents, payloads: ReadonlyMap<number, Uint8Array>, reused: readonly ReusedZxid[] = []) {
     for (const { session, client } of history.connections) this.#owners.set(session, client);
     // kazoo starts its xids over on each connection, so one key can stand for several requests.
     const calls = new Map<string, Call[]>();
@@ -50,9 +52,9 @@ export class Operations {
       const key = `${call.session} ${call.xid}`;
       if (isWrite(call.request)) calls.set(key, [...(calls.get(key) ?? []), call]);
     }
-    for (const [zxid, payload] of payloads) {
+    const operationOf = (zxid: number, payload: Uint8Array): Operation | undefined => {
       const entry = readTxnEntry(new Reader(payload));
-      if (entry === undefined) continue;
+      if (entry === undefined) return undefined;
       const { clientId, cxid, type } = entry.header;
       // Servers number nothing that they do by themselves; some clients begin with 0.
       const isService = cxid === 0 && (type === OpCode.createSession || type === OpCode.closeSession);
@@ -67,8 +69,17 @@ export class Operations {
       const closes = type === OpCode.closeSession ? clientId : undefined;
       const voters = votersIn(payload)?.voters;
       const operation: Operation = { call, what, zxid, writes: true, begins, ends, closes, error, voters };
-      this.#byZxid.set(zxid, operation);
       if (call !== undefined) this.#byCall.set(call, operation);
+      return operation;
+    };
+    for (const [zxid, payload] of payloads) {
+      const operation = operationOf(zxid, payload);
+      if (operation !== undefined) this.#byZxid.set(zxid, operation);
+    }
+    for (const use of reused) {
+      const same = this.#reused.find(({ zxid, payload }) => zxid === use.zxid && payload.join() === use.payload.join());
+      const operation = same?.operation ?? operationOf(use.zxid, use.payload);
+      if (operation !== undefined) this.#reused.push({ ...use, operation });
     }
     for (const call of history.calls) {
       if (this.#byCall.has(call)) continue;
@@ -86,8 +97,10 @@ export class Operations {
   ofCall(call: Call): Operation {
     return this.#byCall.get(call)!;
   }
-  ofZxid(zxid: number): Operation | undefined {
-    return this.#byZxid.get(zxid);
+  /** `seen`: where and when, which matters if the zxid was reused. */
+  ofZxid(zxid: number, seen?: { readonly host: string; readonly at: Micros }): Operation | undefined {
+    const use = seen && this.#reused.find((one) => one.zxid === zxid && one.host === seen.host && one.since <= seen.at);
+    return use?.operation ?? this.#byZxid.get(zxid);
   }
   /** "client1's session 2.0". */
   session(id: bigint): string {

@@ -5,7 +5,6 @@
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { budgetFor } from "../bounds.ts";
 import { MICROS_PER_MILLI } from "../events.ts";
-import type { Budget } from "../faults/budget.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { tellFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario.ts";
@@ -19,8 +18,11 @@ import { Operations } from "./operations.ts";
 import type { Line } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { Narrator } from "./narrator.ts";
+import { tellIneffective } from "./ineffective.ts";
+import { tellGivenUp, tellPassed } from "./passed.ts";
 import { Subjects, tellVerdict } from "./verdict.ts";
 import { plural, seconds, sentence, wrap } from "./format.ts";
+import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../probes/conformance/table.ts";
 import type { ProbeStart } from "../probes/run-probes.ts";
 
@@ -58,15 +60,14 @@ export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
   const { violation, events, lasted, conformance = [] } = report;
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const missed = missedOf(scenario.faults, log);
-  return {
-    report,
-    ...tellStory(
-      scenario,
-      log,
-      { violation, end, missed, conformance },
-      { ...options, ...(report.waived && { budget: report.waived }) },
-    ),
-  };
+  const stalled = report.marks.has("too many damaged to repair");
+  const story = tellStory(
+    scenario,
+    log,
+    { violation, end, missed, conformance, stalled },
+    { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
+  );
+  return { report, ...story, opening: [...story.opening, ...tellIneffective(scenario)] };
 }
 
 export interface Ending {
@@ -76,24 +77,30 @@ export interface Ending {
   /** Faults that did not strike. */
   readonly missed?: readonly ScheduledFault[];
   readonly conformance?: readonly ProbeStart[];
+  /** The run ended early without a violation, because too many servers were damaged. */
+  readonly stalled?: boolean;
 }
 
 /** What happened, given by a log of it. */
 export function tellStory(
   scenario: Scenario,
   log: EventLog,
-  { violation, end, missed = [], conformance = [] }: Ending,
+  { violation, end, missed = [], conformance = [], stalled = false }: Ending,
   options: Pick<StoryOptions, "full" | "toldMax" | "mutants" | "budget">,
 ): Omit<Story, "report"> {
   const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = budgetFor(scenario) } = options;
   const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isTrial?.(event) !== true);
-  const operations = new Operations(log.history, log.truth.payloads);
+  const operations = new Operations(log.history, log.truth.payloads, log.reusedZxids());
   const subjects = violation === undefined ? undefined : new Subjects(violation, operations);
   const servers = serversOf(scenario);
+  const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
   const narrator = new Narrator(
     operations,
-    subjects?.isKey ?? (() => false),
+    {
+      isKey: (operation) => subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
+      isStep: ({ call }) => call !== undefined && steps.has(call.request),
+    },
     scenario.calmAt * MICROS_PER_MILLI,
     toldMax,
   );
@@ -105,9 +112,10 @@ export function tellStory(
     verdict:
       subjects === undefined
         ? [
-            `All invariants held: ${end}.`,
+            ...tellPassed(end, budget, stalled),
             ...tellProbes(scenario, conformance),
             ...tellMissed(missed),
+            ...tellUnsent(steps, log),
             ...tellGivenUp(budget),
           ]
         : tellVerdict(violation!, subjects, events, log, servers),
@@ -161,7 +169,7 @@ function untilTold(events: readonly RunEvent[], { invariant, at }: Violation): r
 
 /** Those of a schedule whose event never came. */
 export function missedOf(faults: readonly ScheduledFault[], log: EventLog): ScheduledFault[] {
-  const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.fault : undefined)));
+  const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.scheduled : undefined)));
   return faults.filter(({ fault }) => !struck.has(fault));
 }
 
@@ -174,19 +182,18 @@ function tellProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): stri
   ];
 }
 
+/** A run under waivers may end before its clients do. */
+function tellUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
+  const sent = new Set<Act>(history.calls.map(({ request }) => request));
+  const left = [...steps].filter((step) => "expect" in step && !sent.has(step)).length;
+  return left === 0 ? [] : [`Not checked: "expect" of ${plural(left, "step")}, which the run did not reach.`];
+}
+
 function tellMissed(missed: readonly ScheduledFault[]): string[] {
   if (missed.length === 0) return [];
   const more = missed.length > REASONS_MAX ? [`${missed.length - REASONS_MAX} more`] : [];
   const told = [...missed.slice(0, REASONS_MAX).map(tellFault), ...more].join("; ");
   return [`${plural(missed.length, "fault")} never triggered: ${told}.`];
-}
-
-/** A pass must say which checks were relaxed. */
-function tellGivenUp({ givesUp }: Budget): string[] {
-  const reasons = [...new Set(givesUp.map(({ because }) => because))];
-  if (reasons.length === 0) return [];
-  const more = reasons.length > REASONS_MAX ? [`${reasons.length - REASONS_MAX} more`] : [];
-  return [`These faults relax some checks: ${[...reasons.slice(0, REASONS_MAX), ...more].join("; ")}.`];
 }
 
 function statesOf(scenario: Scenario, events: readonly RunEvent[], at: number): ServerStates {

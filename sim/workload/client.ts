@@ -23,6 +23,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { writeSetWatches2Request } from "../../core/protocol/requests.ts";
 import type { Admin } from "./admin.ts";
 import { typeOf, writeBody } from "./encode.ts";
+import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
 import type { Call, ClientHistory, Connection, Rearmed } from "./history.ts";
 import type { Program } from "./program.ts";
 import { ReadOnlyVisit } from "./read-only-visit.ts";
@@ -281,6 +282,7 @@ export class SimClient implements Actor {
     this.answered++;
     history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));
     heard.push({ kind: "reply", at, zxid, call });
+    this.#checkExpected(call);
     this.#watches.onReply(call);
     this.#program.onReply?.(call, cx.now - this.#origin);
     if (call.request.op !== "closeSession" || err !== 0) return;
@@ -362,6 +364,7 @@ export class SimClient implements Actor {
     this.#connection = undefined;
     this.#ready = false;
     this.#timeout = 0;
+    for (const call of this.#sent) this.#checkExpected(call);
     this.#sent = [];
     this.#rearming = undefined;
     this.#visit = undefined;
@@ -375,6 +378,11 @@ export class SimClient implements Actor {
     this.#password = NO_PASSWORD;
     this.#xid = 0;
     this.#watches = new ClientWatches();
+  }
+
+  #checkExpected(call: Call): void {
+    const unmet = unmetExpectation(call);
+    if (unmet !== undefined) this.#blame(EXPECTED_RESULT, unmet);
   }
 
   #blame(invariant: string, what: string): void {

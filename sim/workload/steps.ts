@@ -5,8 +5,9 @@
  */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
+import { Code } from "../../core/protocol/codes.ts";
 import type { Schema } from "../schema.ts";
-import { atMost, exactly, flag, int32, millis, natural, oneOf, text } from "../schema.ts";
+import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../schema.ts";
 
 export const CREATE_MODES = [
   "persistent",
@@ -94,8 +95,23 @@ export function isRequest(act: Act): act is Request {
   return act.op !== "reconnect" && act.op !== "abandon" && act.op !== "backup" && act.op !== "restore";
 }
 
-/** Milliseconds after the world began. */
-export type Step = Act & { readonly at: Millis };
+/** Fields of a successful reply. Those that are left out may be anything. */
+export interface ExpectedReply {
+  readonly path?: string;
+  readonly data?: string | null;
+  readonly version?: number;
+  /** In any order. */
+  readonly children?: readonly string[];
+}
+/** "OK", the name of an error such as "NONODE", "CONNECTIONLOSS" for no reply, or the fields of the reply. */
+export type ExpectedResult = string | ExpectedReply;
+
+export type Step = Act & {
+  /** Milliseconds after the world began. */
+  readonly at: Millis;
+  /** Of a request: its result, or a list of allowed ones. Any other result fails the run. */
+  readonly expect?: ExpectedResult | readonly ExpectedResult[];
+};
 
 const version = v.exactOptional(int32);
 /** More than any server takes that is set up sensibly. */
@@ -150,15 +166,44 @@ const STEPS = {
 } satisfies Record<Act["op"], v.ObjectEntries>;
 export const STEP_NAMES = Object.keys(STEPS) as readonly Act["op"][];
 
+const STATUS = oneOf(Object.keys(Code));
+const children = v.exactOptional(v.array(text, "expected a list of names"));
+const REPLIES: Partial<Record<Act["op"], v.ObjectEntries>> = {
+  create: { path: v.exactOptional(path) },
+  setData: { version },
+  exists: { version },
+  getData: { data: v.exactOptional(v.nullable(text)), version },
+  getChildren: { children },
+  getChildren2: { children },
+};
+
+/** The entry for `expect`, if the step has a reply. */
+function expectEntry(op: Act["op"]): v.ObjectEntries {
+  if (!isRequest({ op } as Act)) return {};
+  const reply = REPLIES[op] && exactly(REPLIES[op]);
+  const result = chosenFrom<unknown>(reply ? [STATUS, reply] : [STATUS], (input) =>
+    reply && typeof input === "object" ? reply : STATUS,
+  );
+  const several = v.pipe(v.array(result), v.minLength(1, "expected one result or more"));
+  return {
+    expect: v.exactOptional(chosenFrom([result, several], (input) => (Array.isArray(input) ? several : result))),
+  };
+}
+
 /** By `op`. */
 export const STEP_SCHEMAS: ReadonlyMap<string, Schema<Step>> = new Map(
   Object.entries(STEPS).map(([op, entries]) => [
     op,
-    exactly({ ...(entries as v.ObjectEntries), at: millis, op: v.literal(op) }) as unknown as Schema<Step>,
+    exactly({
+      ...(entries as v.ObjectEntries),
+      at: millis,
+      op: v.literal(op),
+      ...expectEntry(op as Act["op"]),
+    }) as unknown as Schema<Step>,
   ]),
 );
 const NO_STEP = v.looseObject({ op: oneOf(STEP_NAMES) }) as unknown as Schema<Step>;
-export const stepSchema: Schema<Step> = v.lazy((input) => {
+export const stepSchema: Schema<Step> = chosenFrom([...STEP_SCHEMAS.values()], (input) => {
   const op = typeof input === "object" && input !== null && "op" in input ? String(input.op) : "";
   return STEP_SCHEMAS.get(op) ?? NO_STEP;
 });

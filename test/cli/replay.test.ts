@@ -163,3 +163,29 @@ test("a file that PowerShell redirected as UTF-16 is read", async () => {
   expect(await run(file)).toBe(0);
   expect(out).toMatch(/^café: /);
 });
+
+test("a run page replays with its planted bug, and a page without a scenario is refused", async () => {
+  const html = path.join(directory, "run.html");
+  expect(await run("write-of-a-leader-alone", { mutant: ["diff-when-absent"], html })).toBe(1);
+  expect(await run(html)).toBe(1);
+  expect(out).toContain("The recorded failure reproduced: I6 (total order).\nThe run is identical to the recorded one");
+  const page = readFileSync(html, "utf8");
+  writeFileSync(html, page.replace('"experiment":', '"other":'));
+  expect(await run(html)).toBe(2);
+  expect(err).toContain("this page has no scenario");
+  writeFileSync(html, page.slice(0, 1000));
+  expect(await run(html)).toBe(2);
+  expect(err).toContain("this is not a run page, or it is cut off");
+});
+
+test("--strict makes a waived loss a failure, which the saved file keeps", async () => {
+  const faults = [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "leader", down: 100 } }];
+  writeFileSync(file, JSON.stringify({ faults }));
+  expect(await run(file)).toBe(0);
+  expect(out).not.toContain("All invariants held");
+  expect(await run(file, { strict: true, save: file })).toBe(1);
+  expect(await run(file)).toBe(1);
+  expect(out).toContain("The recorded failure reproduced");
+  expect(await run(file, { real: true })).toBe(2);
+  expect(err).toContain("--real needs faults that name hosts");
+});

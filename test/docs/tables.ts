@@ -49,11 +49,11 @@ const PARTS: Readonly<Record<string, () => string>> = {
   steps: () => {
     const ops = new Map<string, string[]>();
     for (const [op, schema] of STEP_SCHEMAS) {
-      const fields = fieldsOf(schema, "op").replace(/(, )?`at`/, "");
+      const fields = fieldsOf(schema, "op").replace(/(, )?`at`(, `expect\?`)?/, "");
       ops.set(fields, [...(ops.get(fields) ?? []), code(op)]);
     }
     const rows = Array.from(ops, ([fields, names]) => [names.join(", "), fields]);
-    return table(["`op`", "fields besides `at`"], rows);
+    return table(["`op`", "fields besides `at` and `expect`"], rows);
   },
   stories: () =>
     THEMES.map(({ title, stories }) => {
@@ -105,6 +105,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
+  strict: "true: [waive no invariant](#waivers), as with `replay --strict`",
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",
 };
 

@@ -103,7 +103,7 @@ export class HostItems {
       case "committed": {
         if (this.#committed.has(a)) return;
         this.#committed.add(a);
-        const { what = "", ends = "", closes } = this.#operations.ofZxid(a) ?? {};
+        const { what = "", ends = "", closes } = this.#operations.ofZxid(a, { host, at }) ?? {};
         for (const [client, session] of this.#sessions) if (session === closes) close(this.#roles.get(client), at);
         return point(ends === "" ? `commits ${showZxid(a)}` : `commits ${showZxid(a)}: ${what}`, a);
       }

@@ -58,7 +58,7 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
 export function recordRun({ servers, clients, standalone = false, log, story, violation, probe }: Run): Recording {
   const events = log.events();
   const { history, truth } = log;
-  const operations = new Operations(history, truth.payloads);
+  const operations = new Operations(history, truth.payloads, log.reusedZxids());
   const hosts = new HostItems(operations, standalone);
   for (const event of events) hosts.on(event);
   const changes = changesOf(commitTimes(events, truth.payloads, standalone), truth.payloads);
@@ -149,7 +149,13 @@ function statesOf(items: readonly Item[], changes: readonly StateChange[], opera
   const named = changes.map(([at, lane, table, key, value]): StateChange => {
     if (table === "sessions") return [at, lane, table, operations.session(BigInt(key)), value];
     if (table !== "log") return [at, lane, table, key, value];
-    return [at, lane, table, `${showZxid(Number(key))} ${operations.ofZxid(Number(key))?.what ?? ""}`, value];
+    return [
+      at,
+      lane,
+      table,
+      `${showZxid(Number(key))} ${operations.ofZxid(Number(key), { host: lane, at })?.what ?? ""}`,
+      value,
+    ];
   });
   return [...roles, ...named].sort((a, b) => a[0] - b[0]);
 }

@@ -1,0 +1,58 @@
+/** Values in a scenario that the run changes or ignores. Earlier releases accepted them, so they are notes, not errors. */
+import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import { FAST_ENSEMBLE } from "../ensemble.ts";
+import type { Scenario } from "../scenario.ts";
+import { clientsOf, serversOf } from "../scenario.ts";
+import { list } from "./format.ts";
+
+/** A server keeps at least the default number. */
+const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
+
+/** One sentence each. */
+export function tellIneffective(scenario: Scenario): string[] {
+  return [...changedTimeouts(scenario), ...ignoredSettings(scenario), ...ignoredTtls(scenario)];
+}
+
+function changedTimeouts(scenario: Scenario): string[] {
+  const { minSessionTimeout: least, maxSessionTimeout: most } = { ...FAST_ENSEMBLE, ...scenario.config };
+  const asking = (isChanged: (timeout: number) => boolean): string[] =>
+    clientsOf(scenario).flatMap((name, i) => {
+      const { sessionTimeout } = scenario.clients[i]!;
+      return isChanged(sessionTimeout) ? [`${name} (${sessionTimeout} ms)`] : [];
+    });
+  const tell = (how: string, clients: readonly string[], to: number): string[] =>
+    clients.length === 0 ? [] : [`config.${how} the session timeout of ${list(clients)} to ${to} ms.`];
+  const [long, short] = [asking((timeout) => timeout > most), asking((timeout) => timeout < least)];
+  return [...tell("maxSessionTimeout lowers", long, most), ...tell("minSessionTimeout raises", short, least)];
+}
+
+function* ignoredSettings(scenario: Scenario): Iterable<string> {
+  const { config, sizes, clocks, weights = [], voters } = scenario;
+  if (config.commitLogCount !== undefined) {
+    if (sizes !== undefined) yield "config.commitLogCount is ignored: sizes.txns replaces it.";
+    else if (config.commitLogCount < COMMITTED_TXNS_MIN)
+      yield `config.commitLogCount is raised to ${COMMITTED_TXNS_MIN}; sizes.txns can be lower.`;
+  }
+  const servers = serversOf(scenario).length;
+  if (clocks.length > servers)
+    yield `Entries of clocks after the first ${servers} are ignored: there is one per server.`;
+  if (weights.length > voters)
+    yield `Entries of weights after the first ${voters} are ignored: there is one per voter.`;
+  if (scenario.standalone !== true) return;
+  const ignored = [
+    ...(Object.keys(scenario.ensemble).length > 0 ? ["ensemble"] : []),
+    ...(["trouble", "weights", "quorumSasl"] as const).filter((key) => Boolean(scenario[key])),
+  ];
+  if (ignored.length > 0) yield `A standalone server ignores ${list(ignored)}.`;
+}
+
+function ignoredTtls({ clients }: Scenario): string[] {
+  const places = clients.flatMap(({ steps }, i) =>
+    steps.flatMap((step, k) => {
+      const parts = step.op === "multi" ? step.ops : [step];
+      const isIgnored = parts.some((part) => "ttl" in part && part.mode?.endsWith("Ttl") !== true);
+      return isIgnored ? [`clients.${i}.steps.${k}`] : [];
+    }),
+  );
+  return places.length === 0 ? [] : [`ttl is ignored without a mode that ends in "WithTtl": ${places.join(", ")}.`];
+}

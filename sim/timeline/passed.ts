@@ -1,0 +1,37 @@
+/** The verdict of a run without a violation. It says what waivers have excused or left unchecked. */
+import type { Budget } from "../faults/budget.ts";
+import { isOwed, PER_SERVER } from "../faults/budget.ts";
+import { INVARIANTS, labelOf } from "../invariants.ts";
+import { list, sentence } from "./format.ts";
+
+const LISTED_MAX = 3;
+
+/** `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged. */
+export function tellPassed(end: string, budget: Budget, stalled: boolean): string[] {
+  const ids = INVARIANTS.map(({ id }) => id);
+  const waived = ids.filter((id) => !isOwed(budget, id));
+  if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`];
+  const lost = [...new Set(budget.givesUp.flatMap(({ excused = [] }) => excused))];
+  // What the ensemble lost comes before what one server did.
+  lost.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
+  const more = lost.slice(LISTED_MAX).map(({ invariant }) => labelOf(invariant));
+  const owed = ids.filter((id) => !waived.includes(id));
+  const unchecked = owed.length < waived.length ? `every invariant except ${list(owed)}` : list(waived);
+  return [
+    `Passed only with waivers: ${end}.`,
+    ...lost
+      .slice(0, LISTED_MAX)
+      .map(({ invariant, what }) => `${labelOf(invariant)} was violated and waived: ${sentence(what)}`),
+    ...(more.length > 0 ? [`Also violated and waived: ${list(more)}.`] : []),
+    ...(stalled ? ["The ensemble did not recover: too many servers are damaged. Liveness was not checked."] : []),
+    ...(waived.length > 0 ? [`Not checked, or only in part, once the faults took effect: ${unchecked}.`] : []),
+  ];
+}
+
+/** The faults that relax checks. */
+export function tellGivenUp({ givesUp }: Budget): string[] {
+  const reasons = [...new Set(givesUp.map(({ because }) => because))];
+  if (reasons.length === 0) return [];
+  const more = reasons.length > LISTED_MAX ? [`${reasons.length - LISTED_MAX} more`] : [];
+  return [`These faults relax some checks: ${[...reasons.slice(0, LISTED_MAX), ...more].join("; ")}.`];
+}

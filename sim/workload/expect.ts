@@ -1,0 +1,54 @@
+/** Compares the result of a step with its `expect`. */
+import { Reader } from "../../core/jute/reader.ts";
+import { readStat, readStringVector } from "../../core/protocol/data.ts";
+import { errorOf } from "../timeline/operations.ts";
+import type { Call } from "./history.ts";
+import type { ExpectedReply, Step } from "./steps.ts";
+import { tellAct } from "./steps.ts";
+
+/** Stands for the invariant in a violation. It is the scenario's own property, so no fault waives it. */
+export const EXPECTED_RESULT = "unexpected result";
+
+/** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
+export function unmetExpectation(call: Call): string | undefined {
+  const { expect } = call.request as Step;
+  if (expect === undefined) return undefined;
+  const status = call.answered === Infinity ? "CONNECTIONLOSS" : (errorOf(call)?.split(" ", 1)[0] ?? "OK");
+  const reply = status === "OK" ? replyOf(call) : undefined;
+  const allowed = [expect].flat();
+  if (allowed.some((one) => (typeof one === "string" ? one === status : matches(one, reply)))) return undefined;
+  const show = (result: string | ExpectedReply): string =>
+    typeof result === "string" ? result : JSON.stringify(result);
+  const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
+  return `${tellAct(call.request)} and gets ${show(got)}, but the step expects ${allowed.map(show).join(" or ")}`;
+}
+
+function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {
+  if (reply === undefined) return false;
+  const sorted = { ...expected, ...(expected.children && { children: sort(expected.children) }) };
+  return Object.entries(sorted).every(
+    ([field, value]) => JSON.stringify(value) === JSON.stringify(reply[field as keyof ExpectedReply]),
+  );
+}
+
+function replyOf({ request, body }: Call): ExpectedReply {
+  const r = new Reader(body);
+  switch (request.op) {
+    case "create":
+      return { path: r.string() ?? "" };
+    case "getData":
+      return { data: r.string(), version: readStat(r).version };
+    case "exists":
+    case "setData":
+      return { version: readStat(r).version };
+    case "getChildren":
+    case "getChildren2":
+      return { children: sort((readStringVector(r) ?? []).map(String)) };
+    default:
+      return {};
+  }
+}
+
+function sort(names: readonly string[]): string[] {
+  return names.toSorted((a, b) => (a < b ? -1 : 1));
+}
