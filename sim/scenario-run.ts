@@ -260,7 +260,7 @@ class ScenarioRun {
     this.#marks.heard(this.#history);
     return {
       hash: world.hash,
-      violation: this.#violation === this.#excused ? undefined : this.#violation,
+      violation: this.#violation === this.#excused ? this.#waivers.deferredViolation(this.#now) : this.#violation,
       events: world.events,
       lasted: this.#now,
       premises: this.#premises,
@@ -562,6 +562,7 @@ class ScenarioRun {
     if (this.#over || this.#probes.provoked?.includes(invariant) || this.#waivers.excuses(invariant, what)) return;
     this.#violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
     if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;
+    if (this.#scenario.strict === true) return;
     this.#excused = this.#violation;
     this.#marks.mark("too many damaged to repair");
   }

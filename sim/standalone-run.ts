@@ -43,7 +43,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   let violation: Violation | undefined;
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
   const blame: Blame = (invariant, what) => {
-    if (invariant === "L1" && operator.refusing.size > 0) return;
+    if (invariant === "L1" && operator.refusing.size > 0 && scenario.strict !== true) return;
     if (!probes.provoked?.includes(invariant) && !waivers.excuses(invariant, what))
       violation ??= { invariant, what, at: now() };
   };
@@ -142,7 +142,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const premises = new Map(Object.entries({ recoveries, acknowledgements, lost, kept }));
   return {
     hash: world.hash,
-    violation,
+    violation: violation ?? waivers.deferredViolation(now()),
     events: world.events,
     lasted: now(),
     premises,
