@@ -1,6 +1,6 @@
 /** JSON as people edit it: comments, trailing commas and a byte-order mark are accepted. */
 import type { ParseError } from "jsonc-parser";
-import { getNodeValue, parseTree, printParseErrorCode } from "jsonc-parser";
+import { getNodeValue, parseTree, printParseErrorCode, visit } from "jsonc-parser";
 
 /** Throws a SyntaxError that begins with the line and column. */
 export function parseJson(json: string): unknown {
@@ -20,4 +20,20 @@ export function parseJson(json: string): unknown {
     .replace(/\B[A-Z]/g, " $&")
     .toLowerCase();
   throw new SyntaxError(`line ${lines.length}, column ${lines.at(-1)!.length + 1}: ${what}`);
+}
+
+/** A warning for each key that its object already has: JSON keeps only the last value. */
+export function repeatedKeys(json: string): string[] {
+  const warnings: string[] = [];
+  const open: Set<string>[] = [];
+  visit(json.replace(/^\uFEFF/, ""), {
+    onObjectBegin: () => void open.push(new Set()),
+    onObjectEnd: () => void open.pop(),
+    onObjectProperty(key, _offset, _length, line) {
+      const keys = open.at(-1)!;
+      if (keys.has(key)) warnings.push(`line ${line + 1}: "${key}" is repeated, so its earlier value is ignored`);
+      keys.add(key);
+    },
+  });
+  return warnings;
 }

@@ -11,6 +11,7 @@ import type { Scenario } from "../../sim/scenario.ts";
 import type { RecordedFailure } from "../../sim/failure-file.ts";
 import { readFailure, writeFailure } from "../../sim/failure-file.ts";
 import { readScenario, ScenarioError } from "../../sim/scenario.ts";
+import { repeatedKeys } from "../../sim/json.ts";
 import { plain } from "../../sim/schema.ts";
 import { VERSION } from "../../real/version.ts";
 import { readPage } from "../../viewer/html.ts";
@@ -24,6 +25,7 @@ export interface Source {
   readonly failure?: RecordedFailure | undefined;
   /** The planted bugs of a run page, which has them even if its run passed. */
   readonly mutants?: readonly MutantName[];
+  readonly warnings?: readonly string[];
 }
 
 /** Throws a {@link UsageError}. `choices` are for seeds. */
@@ -69,7 +71,8 @@ async function fromFile(file: string): Promise<Source> {
     throw new UsageError(`cannot read ${file}: ${(error as Error).message}`, { cause: error });
   }
   try {
-    return /^\s*<(!doctype )?html/i.test(text) ? fromPage(text) : readFailure(text);
+    if (/^\s*<(!doctype )?html/i.test(text)) return fromPage(text);
+    return { ...readFailure(text), warnings: repeatedKeys(text).map((warning) => `${file}: warning: ${warning}`) };
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
     // As testing/report/saved-run.ts writes it.

@@ -138,6 +138,7 @@ export async function replay(what: string, options: ReplayOptions, terminal: Ter
       ...(options.real && { standalone: false }),
       ...(options.standalone && { standalone: true }),
     });
+    for (const warning of source.warnings ?? []) terminal.complain(warning);
     const scenario = options.strict ? { ...source.scenario, strict: true } : source.scenario;
     requireHosts(scenario, hosts);
     requireSense(options, hosts);

@@ -189,3 +189,9 @@ test("--strict makes a waived loss a failure, which the saved file keeps", async
   expect(await run(file, { real: true })).toBe(2);
   expect(err).toContain("--real needs faults that name hosts");
 });
+
+test("a repeated key gets a warning", async () => {
+  writeFileSync(file, '{ "clients": [{ "pipeline": 1 }, { "pipeline": 2 }],\n "clients": [] }');
+  expect(await run(file)).toBe(0);
+  expect(err).toBe(`${file}: warning: line 2: "clients" is repeated, so its earlier value is ignored`);
+});
