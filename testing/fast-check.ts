@@ -1,9 +1,10 @@
 /**
- * `vivarium/testing/fast-check`: generated values and fault schedules. Needs the package fast-check.
+ * `vivarium/testing/fast-check`: generated values, fault schedules and scenarios. Needs the package fast-check.
  *
  * ```js
  * await forAll({ runs: 100 }, fc.integer({ min: 1, max: 9 }), (world, workers) => startWorkers(world, workers));
  * await fc.assert(fc.asyncProperty(faults({ clients: ["ann"] }), (faults) => simulate({ runs: 1, faults }, body)));
+ * fc.assert(fc.property(scenarios(), (scenario) => runScenario(scenario).violation === undefined));
  * ```
  */
 import * as fc from "fast-check";
@@ -11,6 +12,10 @@ import { Prng } from "../core/base/prng.ts";
 import type { Millis } from "../core/actor.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { pick } from "../sim/faults/fault-kind.ts";
+import type { Scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario.ts";
+import type { StepsOptions } from "./fast-check-steps.ts";
+import { steps } from "./fast-check-steps.ts";
 import { drawClientFaults, GENERATED } from "./faults.ts";
 import type { Summary } from "./coverage.ts";
 import type { Outcome } from "./run.ts";
@@ -18,6 +23,9 @@ import type { SimulateOptions, ValueSource } from "./simulate.ts";
 import { runTest } from "./simulate.ts";
 import type { World } from "./world.ts";
 import { isSameFailure, simplerThan } from "./report/shrink.ts";
+
+export type { StepsOptions };
+export { steps };
 
 export interface FaultsOptions {
   /** Names of the processes that faults may strike besides servers. */
@@ -41,6 +49,29 @@ export function faults(options: FaultsOptions): fc.Arbitrary<ScheduledFault[]> {
   return fc
     .array(new FaultArbitrary(options), { maxLength: options.maxLength ?? 8 })
     .map(mark, (value) => value as ScheduledFault[]);
+}
+
+export interface ScenariosOptions
+  extends Pick<StepsOptions, "ops">, Pick<FaultsOptions, "servers" | "only" | "within"> {
+  /** Default 3. */
+  readonly clients?: number;
+}
+
+/** A scenario for `runScenario` of `vivarium/sim`: {@link steps} for each client, {@link faults}, and a seed for latencies. */
+export function scenarios(options: ScenariosOptions = {}): fc.Arbitrary<Scenario> {
+  const { clients = 3, servers = 3, within = 3000 } = options;
+  const names = Array.from({ length: clients }, (_, i) => `client${i + 1}`);
+  const client = fc.record({ steps: steps(options) });
+  return fc
+    .record({
+      clients: fc.tuple(...names.map(() => client)),
+      // The clients of a scenario log nothing, so no fault can wait for a log line.
+      faults: faults({ ...options, clients: names }).map((all) =>
+        all.filter(({ when }) => ("at" in when ? when.at < within : !("logs" in when))),
+      ),
+      seed: fc.noShrink(fc.nat()),
+    })
+    .map((drawn) => scenario({ ...drawn, voters: servers, calmAt: within }));
 }
 
 /** A count and not a time, so that a replay shrinks to the same value. */

@@ -3,9 +3,10 @@ import { rmSync } from "node:fs";
 import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import type { ScheduledFault } from "../../sim/index.ts";
+import { readScenario, writeScenario } from "../../sim/index.ts";
 import { ONCE } from "./failure.ts";
 import { simulate } from "../../testing/index.ts";
-import { faults, forAll } from "../../testing/fast-check.ts";
+import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
 
 test("a property over schedules shrinks to the fault that it takes", async () => {
   const schedules = faults({ clients: ["ann"], only: ["crash", "pause"] });
@@ -91,4 +92,27 @@ test("a model's mismatch is not restarted away, and its commands shrink and repl
     }),
   );
   expect(failures).toEqual(["Error: mismatch at 11", "Error: mismatch at 11"]);
+});
+
+test("a generated scenario keeps to its options, and can be saved as a file", () => {
+  const small = scenarios({ clients: 2, servers: 5, ops: ["multi", "reconnect"], only: ["pause"], within: 450 });
+  fc.assert(
+    fc.property(small, (one) => {
+      expect(one).toMatchObject({ voters: 5, calmAt: 450, clients: { length: 2 } });
+      const all = one.clients.flatMap((client) => client.steps);
+      expect(all.filter(({ op, at }) => at >= 450 || (op !== "multi" && op !== "reconnect"))).toEqual([]);
+      expect(one.faults.filter(({ fault }) => fault.kind !== "pause")).toEqual([]);
+    }),
+    { seed: 1 },
+  );
+  fc.assert(
+    fc.property(scenarios(), (one) => {
+      expect(readScenario(writeScenario(one))).toEqual(one);
+    }),
+    { seed: 1 },
+  );
+});
+
+test("steps names the operations that it knows", () => {
+  expect(() => steps({ ops: ["crate" as "create"] })).toThrow('there is no operation "crate"; there are create, ');
 });

@@ -1,0 +1,36 @@
+/** Whatever clients send and whatever fails, their writes take effect one at a time, each between its request and its reply. */
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { findOrder, zookeeper } from "../../check/index.ts";
+import type { MutantName } from "../../core/mutants.ts";
+import { writesOf } from "../../sim/checkers/history/linearizable.ts";
+import type { Scenario } from "../../sim/index.ts";
+import { runScenario } from "../../sim/index.ts";
+import type { ClientHistory } from "../../sim/workload/history.ts";
+import { scenarios } from "../../testing/fast-check.ts";
+
+const writers = scenarios({ ops: ["create", "setData", "delete", "multi", "reconnect"] });
+
+function writesAreLinearizable(...bugs: MutantName[]): fc.IProperty<[Scenario]> {
+  return fc.property(writers, (scenario) => {
+    let history: ClientHistory | undefined;
+    const { violation } = runScenario(scenario, {
+      mutants: new Set(bugs),
+      brief: true,
+      attach: (_world, clients) => (history = clients),
+    });
+    // The verdict rests on what clients saw: requests, replies and their times.
+    expect(findOrder(writesOf(history!)!, zookeeper).kind).toBe("linearizable");
+    // A violation of any other invariant would have ended the run early.
+    expect(violation).toBeUndefined();
+  });
+}
+
+test("writes are linearizable", { timeout: 120_000 }, () => {
+  fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 25 });
+});
+
+test.each<MutantName>(["version-not-checked", "sequence-reused"])("but not with the planted bug %s", (bug) => {
+  const { errorInstance } = fc.check(writesAreLinearizable(bug), { seed: 1, numRuns: 200, endOnFailure: true });
+  expect(errorInstance).toMatchObject({ actual: "violation", expected: "linearizable" });
+});
