@@ -7,10 +7,11 @@ import type { Step } from "../workload/steps.ts";
 import { merged, withoutClient, withoutServer } from "./hosts.ts";
 import type { Failure, Search } from "./search.ts";
 
+export function* onlyStruck({ scenario, struck }: Failure): Iterable<Scenario> {
+  yield { ...scenario, faults: scenario.faults.filter(({ fault }) => struck.has(fault)) };
+}
+
 export function dropFaults(search: Search, luck: number): void {
-  const { scenario, struck } = search.best;
-  // What never struck has done nothing, except to the digits of the file.
-  search.try({ ...scenario, faults: scenario.faults.filter(({ fault }) => struck.has(fault)) });
   const { faults } = search.best.scenario;
   drop(faults, (kept) => search.try({ ...search.best.scenario, faults: kept }, luck));
 }
@@ -49,8 +50,13 @@ function tryEarlier(search: Search, smaller: Scenario, kept: readonly Taken[], f
 function counts({ when }: ScheduledFault): boolean {
   return "nth" in when && when.nth > 1;
 }
-function writesTxn(step: Step): boolean {
+export function writesTxn(step: Step): boolean {
   return isRequest(step) && isWrite(step);
+}
+
+/** Of all clients, in order of time. */
+export function stepsOf({ clients }: Scenario): Step[] {
+  return clients.flatMap(({ steps }) => steps).sort((a, b) => a.at - b.at);
 }
 
 function withSteps(clients: readonly ClientPlan[], taken: readonly Taken[]): ClientPlan[] {

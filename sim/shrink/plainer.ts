@@ -14,6 +14,12 @@ export const PLAIN_SURROUNDINGS: Pick<Scenario, (typeof SURROUNDINGS)[number]> =
   oneVolume: DEFAULT_SCENARIO.oneVolume,
 };
 
+/** The optional closing phases are much of the cost of a run that passes. */
+export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario> {
+  const { trouble: _trouble, probes: _probes, ...rest } = scenario;
+  yield rest;
+}
+
 export function* plainSurroundings({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ["trouble", ...FEATURES] as const) {
     const { [key]: dropped, ...rest } = scenario;

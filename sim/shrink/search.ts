@@ -1,13 +1,15 @@
 /**
  * The smallest failing scenario so far, and trials of smaller ones. A trial counts when the same invariant is violated,
  * whatever else is different. A small change also changes every latency after it, and may save a run by luck alone: then
- * the same scenario is tried with other seeds.
+ * the same scenario is tried with other seeds. Trials take shortcuts, so each that fails is confirmed by a full run of its file.
  */
+import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
 import type { Micros } from "../events.ts";
+import { MICROS_PER_MILLI } from "../events.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Scenario } from "../scenario.ts";
-import { complaintsAbout, writeScenario } from "../scenario.ts";
+import { complaintsAbout, readScenario, ScenarioError, writeScenario } from "../scenario.ts";
 import type { RunOptions, Violation } from "../scenario-run.ts";
 import { runScenario } from "../scenario-run.ts";
 import type { Simulator } from "../simulator.ts";
@@ -31,6 +33,8 @@ export interface Failure {
   readonly size: Size;
   /** When each fault struck; those that are not here never did. */
   readonly struck: ReadonlyMap<Fault, Micros>;
+  /** When the violation was detected. */
+  readonly lasted: Millis;
 }
 
 export interface SearchOptions {
@@ -52,10 +56,28 @@ const STEADY = 7;
 /** Scenarios of so many things are small, and quickly tried. */
 const SMALL = 6;
 
+/** Virtual time that a trial gets beyond what the best failure suggests. */
+const GRACE: Millis = 1000;
+
+/** What makes a trial cheaper than a replay. */
+interface Shortcuts {
+  readonly brief?: boolean;
+  /** A run that has not failed by then is abandoned. */
+  readonly until?: Millis;
+}
+class Abandoned extends Error {}
+
+/** Too many requests and faults to try them one by one. */
+export function isLarge({ steps, faults }: Size): boolean {
+  return steps + faults > 10;
+}
+
 export class Search {
   readonly #options: SearchOptions;
   readonly #invariant: string;
   readonly #brief: boolean;
+  /** A scenario from code may have values that no file can hold. */
+  readonly #hasFile: boolean;
   /** What was tried, with its seed. */
   readonly #tried: Set<string> = new Set();
   #best: Failure;
@@ -65,9 +87,11 @@ export class Search {
 
   /** Undefined when the scenario does not fail. */
   static from(scenario: Scenario, options: SearchOptions): Search | undefined {
-    const failure = fail(scenario, options, false);
+    const failure = fail(scenario, options);
     if (failure === undefined) return undefined;
-    const brief = fail(scenario, options, true)?.violation.invariant === failure.violation.invariant;
+    const brief =
+      failure.lasted <= scenario.calmAt ||
+      fail(scenario, options, { brief: true })?.violation.invariant === failure.violation.invariant;
     return new Search(failure, options, brief);
   }
 
@@ -75,6 +99,7 @@ export class Search {
     this.#options = options;
     this.#invariant = failure.violation.invariant;
     this.#brief = brief;
+    this.#hasFile = asSaved(failure.scenario) !== undefined;
     this.#best = failure;
   }
 
@@ -91,18 +116,34 @@ export class Search {
 
   /** Takes a scenario that is smaller and fails in the same way. `luck`: other seeds that it may be tried with. */
   try(candidate: Scenario, luck = 0): boolean {
-    if (!isSmaller(sizeOf(candidate), this.#best.size)) return false;
+    const size = sizeOf(candidate);
+    if (!isSmaller(size, this.#best.size)) return false;
     // What is found is written to a file, which has to be one that can be read.
     const [complaint] = complaintsAbout(candidate);
-    return complaint === undefined && this.#take(candidate, luck);
+    return complaint === undefined && this.#take(candidate, size, luck);
   }
   /** Takes the same scenario written otherwise, if it fails in the same way; also when there is no time left. */
   rewrite(candidate: Scenario): void {
-    const failure = fail(candidate, this.#options, this.#brief);
-    if (failure?.violation.invariant === this.#invariant) this.#best = failure;
+    this.#best = this.#confirm(candidate) ?? this.#best;
   }
 
-  #take(candidate: Scenario, luck: number): boolean {
+  /** Runs the candidate as `replay` would: read back from its file, and without shortcuts. */
+  #confirm(candidate: Scenario): Failure | undefined {
+    const saved = this.#hasFile ? asSaved(candidate) : candidate;
+    const failure = saved && fail(saved, this.#options);
+    return failure?.violation.invariant === this.#invariant ? failure : undefined;
+  }
+
+  /** Whether a run with shortcuts violates the invariant. A large scenario has to fail about as soon as the best one. */
+  #trial(candidate: Scenario, size: Size): boolean {
+    this.#runs++;
+    const { lasted, scenario } = this.#best;
+    const until = Math.ceil(candidate.calmAt + 2 * Math.max(0, lasted - scenario.calmAt)) + GRACE;
+    const shortcuts = { brief: this.#brief, ...(isLarge(size) && { until }) };
+    return fail(candidate, this.#options, shortcuts)?.violation.invariant === this.#invariant;
+  }
+
+  #take(candidate: Scenario, size: Size, luck: number): boolean {
     const text = writeScenario({ ...candidate, seed: 0 });
     const own = candidate.seed;
     for (let seed = 0; seed <= luck; seed++) {
@@ -110,9 +151,9 @@ export class Search {
       const key = `${seed === 0 ? own : seed} ${text}`;
       if (this.#tried.has(key)) continue;
       this.#tried.add(key);
-      this.#runs++;
-      const failure = fail(seed === 0 ? candidate : { ...candidate, seed }, this.#options, this.#brief);
-      if (failure?.violation.invariant !== this.#invariant) continue;
+      const seeded = seed === 0 ? candidate : { ...candidate, seed };
+      const failure = this.#trial(seeded, size) ? this.#confirm(seeded) : undefined;
+      if (failure === undefined) continue;
       if (!this.#isSteady(failure)) return false;
       this.#best = failure;
       this.#options.onFound(failure, this.#runs);
@@ -135,12 +176,10 @@ export class Search {
   }
 
   /** With how many of so many seeds it fails in the same way. Stops at `enough`, and where `least` is out of reach. */
-  failingSeeds({ scenario }: Failure, of: number, enough: number = of, least = 0): number {
+  failingSeeds({ scenario, size }: Failure, of: number, enough: number = of, least = 0): number {
     let failing = 0;
     for (let seed = 1; seed <= of && failing < enough && failing + of - seed + 1 >= least; seed++) {
-      this.#runs++;
-      const { violation } = fail({ ...scenario, seed }, this.#options, this.#brief) ?? {};
-      if (violation?.invariant === this.#invariant) failing++;
+      if (this.#trial({ ...scenario, seed }, size)) failing++;
     }
     return failing;
   }
@@ -149,9 +188,14 @@ export class Search {
   descend(propose: (failure: Failure) => Iterable<Scenario>, luck = 0): void {
     for (let before: Failure | undefined; before !== this.#best && !this.over;) {
       before = this.#best;
-      let at = 0;
-      while (at >= 0 && !this.over) at = this.#tryFrom(at, propose(this.#best), luck);
+      this.pass(propose, luck);
     }
+  }
+
+  /** Goes through what `propose` offers once. After a success it goes on with what the smaller scenario offers. */
+  pass(propose: (failure: Failure) => Iterable<Scenario>, luck = 0): void {
+    let at = 0;
+    while (at >= 0 && !this.over) at = this.#tryFrom(at, propose(this.#best), luck);
   }
 
   /** Tries the candidates from the given one on. Returns where to go on with what the smaller scenario offers; -1: nowhere. */
@@ -166,16 +210,27 @@ export class Search {
   }
 }
 
-function fail(scenario: Scenario, { mutants }: SearchOptions, brief: boolean): Failure | undefined {
+function fail(
+  scenario: Scenario,
+  { mutants }: SearchOptions,
+  { brief = false, until }: Shortcuts = {},
+): Failure | undefined {
   const struck = new Map<Fault, Micros>();
   let world: Simulator | undefined;
   const violation = violationOf(scenario, {
     ...(mutants !== undefined && { mutants }),
-    brief,
-    attach: (its) => void (world = its),
+    ...(brief && { brief }),
+    attach(its) {
+      world = its;
+      if (until === undefined) return;
+      its.at(until, () => {
+        throw new Abandoned();
+      });
+    },
     listeners: [{ fact() {}, struck: (fault) => void struck.set(fault, world!.now) }],
   });
-  return violation && { scenario, violation, size: sizeOf(scenario), struck };
+  const lasted = (world?.now ?? 0) / MICROS_PER_MILLI;
+  return violation && { scenario, violation, size: sizeOf(scenario), struck, lasted };
 }
 
 /** What the simulator itself throws is a failure like any other, and worth as much to have it small. */
@@ -183,7 +238,18 @@ function violationOf(scenario: Scenario, options: RunOptions): Violation | undef
   try {
     return runScenario(scenario, options).violation;
   } catch (error) {
+    if (error instanceof Abandoned) return undefined;
     return { invariant: "simulator", what: error instanceof Error ? error.message : String(error), at: Infinity };
+  }
+}
+
+/** Undefined if `replay` would refuse its file. */
+function asSaved(scenario: Scenario): Scenario | undefined {
+  try {
+    return readScenario(writeScenario(scenario));
+  } catch (error) {
+    if (error instanceof ScenarioError) return undefined;
+    throw error;
   }
 }
 

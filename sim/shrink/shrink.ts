@@ -5,10 +5,11 @@
 import type { MutantName } from "../../core/mutants.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario.ts";
-import { dropFaults, dropSteps, fewerHosts } from "./drop.ts";
-import { plainClients, plainSettings, plainSurroundings } from "./plainer.ts";
+import { largeRemovals } from "./coarse.ts";
+import { dropFaults, dropSteps, fewerHosts, onlyStruck } from "./drop.ts";
+import { plainClients, plainSettings, plainSurroundings, withoutClosingPhases } from "./plainer.ts";
 import type { Failure } from "./search.ts";
-import { Search, SEEDS } from "./search.ts";
+import { isLarge, Search, SEEDS } from "./search.ts";
 import { plainFaults, simplerFaults, simplerSteps } from "./simpler.ts";
 import { sketches, varied } from "./vary.ts";
 import { rounderInstants, sooner, untilFailure } from "./sooner.ts";
@@ -32,38 +33,57 @@ export interface Shrunk extends Failure {
 }
 
 const RUNS = 10_000;
-/** Other seeds for each attempt, round after round: what is smaller is cheaper, and deserves more luck. */
-const AT_FIRST: readonly (readonly [luck: number, few: number])[] = [
-  [0, 20],
-  [2, 4],
-];
-const LUCK_LATER: readonly number[] = [4, 12, 40];
-
-/** Where there are more than a few things, it is first tried with a handful of them, so many times. */
-const SKETCHES = 300;
+/** Rounds of large removals that may pass without a success. */
+const IDLE_ROUNDS = 20;
+/** So many requests can be tried one by one in every round. */
+const FEW_STEPS = 30;
+/** Scenarios of a few of the requests and faults, per round. */
+const SKETCHES = 10;
+/** Other seeds for a candidate that removes something, and for one that only simplifies. */
+const SEEDS_TO_REMOVE = 8;
+const SEEDS_TO_SIMPLIFY = 2;
 /** Attempts with something else for each thing that is left. */
-const VARIATIONS = 100;
+const VARIATIONS = 20;
 
 /** Undefined when the scenario does not fail. */
 export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk | undefined {
   const { runs = RUNS, goOn = () => true, onFound = () => {}, ...rest } = options;
   const search = Search.from(scenario, { ...rest, runs, goOn, onFound });
   if (search === undefined) return undefined;
-  search.descend(untilFailure, 2);
-  for (const [luck, few] of AT_FIRST) {
-    const { steps, faults } = search.best.size;
-    if (steps + faults > few) search.descend((failure) => sketches(failure, SKETCHES));
-    settle(search, (more) => reduce(more, luck));
-  }
-  for (const luck of LUCK_LATER) settle(search, (more) => simplify(more, luck));
-  for (let before: Failure | undefined; before !== search.best && !search.over;) {
-    before = search.best;
+  removeLargeParts(search);
+  settle(search, () => reduce(search, 0));
+  settle(search, () => {
+    settle(search, () => reduce(search, SEEDS_TO_REMOVE));
+    settle(search, () => simplify(search, SEEDS_TO_SIMPLIFY));
     search.descend((failure) => varied(failure, VARIATIONS));
-    if (before !== search.best) settle(search, (more) => simplify(more, LUCK_LATER.at(-1)!));
-  }
+  });
   search.rewrite(inOrder(search.best));
   const done = !search.over;
   return { ...search.best, runs: search.runs, done, seeds: search.failingSeeds(search.best, SEEDS) };
+}
+
+/** Removes what cannot have mattered: it came after the violation, or never happened. */
+function cut(search: Search): void {
+  search.pass(untilFailure);
+  search.pass(onlyStruck);
+  search.pass(withoutClosingPhases);
+}
+
+function removeLargeParts(search: Search): void {
+  cut(search);
+  for (let round = 0, idle = 0; idle < IDLE_ROUNDS && isLarge(search.best.size) && !search.over; round++) {
+    const before = search.best;
+    search.pass((failure) => (isLarge(failure.size) ? largeRemovals(failure, round) : []));
+    search.pass((failure) => (isLarge(failure.size) ? sketches(failure, SKETCHES, round) : []));
+    // With its own seed a scenario changes least. What has been tried on it before costs nothing.
+    search.pass((failure) => (isLarge(failure.size) ? largeRemovals(failure, 0) : []));
+    if (search.best.size.steps <= FEW_STEPS) {
+      reduce(search, 0);
+      search.pass(plainSurroundings);
+    }
+    idle = before === search.best ? idle + 1 : 0;
+    cut(search);
+  }
 }
 
 /** Faults as they struck. */
@@ -73,25 +93,25 @@ function inOrder({ scenario, struck }: Failure): Scenario {
 }
 
 /** Until nothing helps. */
-function settle(search: Search, pass: (search: Search) => void): void {
+function settle(search: Search, pass: () => void): void {
   for (let before: Failure | undefined; before !== search.best && !search.over;) {
     before = search.best;
-    pass(search);
+    pass();
   }
 }
 
 /** Less of everything. */
 function reduce(search: Search, luck: number): void {
-  search.descend(plainSurroundings, luck);
-  search.descend(fewerHosts, luck);
+  cut(search);
   dropFaults(search, luck);
-  search.descend(plainFaults, luck);
   dropSteps(search, luck);
+  search.descend(fewerHosts, luck);
 }
 
 /** And what is left in plain words. */
 function simplify(search: Search, luck: number): void {
-  reduce(search, luck);
+  search.descend(plainSurroundings, luck);
+  search.descend(plainFaults, luck);
   search.descend(plainSettings, luck);
   search.descend(plainClients, luck);
   search.descend(simplerFaults, luck);

@@ -56,7 +56,7 @@ function instantsOf({ clients, faults }: Scenario): Millis[] {
   return [...new Set(instants)].sort((a, b) => a - b);
 }
 
-function movedBy(scenario: Scenario, to: (at: Millis) => Millis): Scenario {
+export function movedBy(scenario: Scenario, to: (at: Millis) => Millis): Scenario {
   return {
     ...scenario,
     clients: scenario.clients.map((client) => ({

@@ -40,12 +40,12 @@ export function* varied({ scenario }: Failure, times: number): Iterable<Scenario
  * A handful of its requests and faults, one soon after the other: some of all, or of those about one node, which is one of
  * those that the violation names. Every other time in plain surroundings.
  */
-export function* sketches({ scenario, violation }: Failure, times: number): Iterable<Scenario> {
+export function* sketches({ scenario, violation }: Failure, times: number, round: number): Iterable<Scenario> {
   const all = scenario.clients.flatMap(({ steps }) => steps);
   const paths = [...new Set(all.flatMap((step) => ("path" in step ? [step.path] : [])))];
   const named = paths.filter((path) => violation.what.includes(path));
   const nodes = named.length > 0 ? named : paths;
-  for (let attempt = 1; attempt <= times; attempt++) {
+  for (let attempt = round * times + 1; attempt <= (round + 1) * times; attempt++) {
     const dice = new Prng(attempt).fork("sketch");
     let at: Millis = 200;
     const chosen = nodes.length > 0 && dice.chance(1, 2) ? about(dice, pick(dice, nodes), all) : some(dice, all);

@@ -77,4 +77,9 @@ for (const { name, what, history = "" } of MUTANTS) {
 console.log(
   `\n${only.length - missed} of ${only.length} found, each looked for ${tries} times for ${seconds} s at most`,
 );
+if (shrink) {
+  const sizes = results.flatMap(({ shrunk }) => shrunk ?? []);
+  const small = sizes.filter(({ requests, faults }) => requests <= 10 && faults <= 4);
+  console.log(`${small.length} of ${sizes.length} shrunk to at most 10 requests and 4 faults`);
+}
 process.exitCode = missed > 0 ? 1 : 0;

@@ -7,13 +7,16 @@ import { expect, test } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import type { Scenario } from "../../../sim/scenario.ts";
-import { readScenario, scenario } from "../../../sim/scenario.ts";
+import { readScenario, scenario, writeScenario } from "../../../sim/scenario.ts";
 import { runScenario } from "../../../sim/scenario-run.ts";
+import type { Failure } from "../../../sim/shrink/search.ts";
 import { drop } from "../../../sim/shrink/drop.ts";
 import { merged, withoutClient, withoutServer } from "../../../sim/shrink/hosts.ts";
 import { rounderThan } from "../../../sim/shrink/plainer.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
 import { writeTest } from "../../../sim/shrink/write-test.ts";
+import type { Step } from "../../../sim/workload/steps.ts";
+import { BY_HAND } from "../../mutants/by-hand.ts";
 import { importsOf } from "../../support/tidy.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -75,6 +78,34 @@ test("so many runs give the same result each time, and a scenario without a fail
   expect(shrink(seed, { mutants, runs: 20 })).toEqual(first);
   expect(found.toSorted((a, b) => b - a)).toEqual(found);
   expect(shrink(scenario({}))).toBeUndefined();
+});
+
+test("every result on the way fails from its file exactly as reported, also in the last phase of a run", () => {
+  const mutants = new Set<MutantName>(["vain-leader-insists"]);
+  const found: Failure[] = [];
+  const given = { ...BY_HAND.get("vain-leader-insists")!, clients: CROWDED.clients.slice(1) };
+  const shrunk = shrink(given, { mutants, runs: 10, onFound: (one) => found.push(one) })!;
+  expect(found).not.toEqual([]);
+  for (const { scenario: one, violation } of [...found, shrunk])
+    expect(runScenario(readScenario(writeScenario(one)), { mutants }).violation).toEqual(violation);
+});
+
+test("requests go before anything else is tried, and the search ends by itself", () => {
+  const steps = Array.from({ length: 200 }, (_, i): Step => ({ at: 100 + 10 * i, op: "create", path: `/n${i}` }));
+  const needed: Step[] = [
+    { at: 700, op: "addWatch", path: "/" },
+    { at: 2500, op: "getData", path: "/" },
+  ];
+  const given = scenario({ clients: [{ steps }, { steps: needed }] });
+  const runsUntilSmall: number[] = [];
+  const shrunk = shrink(given, {
+    mutants: new Set(["persistent-used-up"]),
+    onFound: ({ size }, runs) => size.steps <= 10 && runsUntilSmall.push(runs),
+  })!;
+  expect(runsUntilSmall[0]).toBeLessThan(40);
+  expect(shrunk.size.steps).toBeLessThanOrEqual(3);
+  expect(shrunk.done).toBe(true);
+  expect(shrunk.runs).toBeLessThan(500);
 });
 
 test("what is dropped is dropped in halves first, until every single thing is needed", () => {
