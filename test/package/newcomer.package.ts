@@ -99,7 +99,7 @@ test("the package holds what is built and documented, and no tests", () => {
       (file) => /^dist\/(?!viewer\/assets|bundle\/)/.test(file) && !existsSync(path.join(checkout, sourceOf(file))),
     ),
   ).toEqual([]);
-  expect(packed.size).toBeLessThan(1_850_000);
+  expect(packed.size).toBeLessThan(2_000_000);
 });
 
 test("the installed command runs", () => {
