@@ -313,7 +313,7 @@ class ScenarioRun {
       this.#ensemble.host(`client${i + 1}`).run((cx) => client.look(cx));
       return client.answered + steps.length;
     });
-    this.#await(within, () => asking.every((i) => this.#clients[i]!.settled));
+    this.#runUntil(within, () => asking.every((i) => this.#clients[i]!.settled));
     const missed = asking.find((i, k) => this.#clients[i]!.answered < owed[k]!);
     return missed === undefined || this.#term !== term ? undefined : `client${missed + 1}`;
   }
@@ -334,7 +334,7 @@ class ScenarioRun {
     // Who may not create anything there has changed nothing.
     if (this.#history.calls.at(-1)?.err !== Code.OK) return;
     const isTold = (i: number): boolean => this.#clients[i]!.told > before[i]!;
-    this.#await(TOLD_WITHIN, () => everybody.every(isTold));
+    this.#runUntil(TOLD_WITHIN, () => everybody.every(isTold));
     const late = everybody.find((i) => !isTold(i));
     if (late === undefined || this.#term !== term) return;
     this.#blame(
@@ -359,7 +359,7 @@ class ScenarioRun {
     const asking = this.#clients.flatMap((client, i) => (client.server === late ? [] : [i]));
     world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: HELD_UP } });
     this.#ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
-    this.#await(patience, () => this.#ensemble.host(late).paused);
+    this.#runUntil(patience, () => this.#ensemble.host(late).paused);
     const missed = this.#ask(asking, PROMPTLY);
     if (missed !== undefined) this.#blame("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
     this.#expect("L1", `${late} does not rejoin`, patience, () => this.#ensemble.united() && this.#served());
@@ -408,7 +408,7 @@ class ScenarioRun {
     // Whoever begins to lead gives every session its whole time again.
     for (let epoch = -1; epoch < this.#epochs.newest && !isOver();) {
       epoch = this.#epochs.newest;
-      this.#await(bound, isOver);
+      this.#runUntil(bound, isOver);
     }
     this.#expect("E2", `${left} of a dead client does not expire in time`, 0, isOver);
   }
@@ -446,7 +446,7 @@ class ScenarioRun {
     // without it. To that their leader gives way, once.
     for (let ends = 0; ends <= sick.length; ends++) {
       this.#expect("L3", `${who}, and there is no leader`, sick.length * patience, isLed);
-      if (this.#await(patience / 2, () => !isLed()) !== "when") break;
+      if (this.#runUntil(patience / 2, () => !isLed()) !== "when") break;
       if (ends === sick.length) this.#blame("L3", `${who}, and they do not keep their leader`);
     }
     this.#faulty = [];
@@ -541,11 +541,11 @@ class ScenarioRun {
   }
 
   #expect(invariant: string, otherwise: string, within: Millis, condition: () => boolean): void {
-    const end = this.#await(within, condition);
+    const end = this.#runUntil(within, condition);
     if (end !== "when" && !condition()) this.#blame(invariant, `${otherwise} (${end}, ${within} ms)`);
   }
 
-  #await(within: Millis, condition: () => boolean): string {
+  #runUntil(within: Millis, condition: () => boolean): string {
     if (this.#over) return "when";
     const { world } = this.#ensemble;
     let look = 0;
