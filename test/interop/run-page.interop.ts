@@ -142,10 +142,12 @@ test("what if: bugs and faults are edited, kept in the address, and downloaded f
   await text("[role=alert]").toContain("line 2, column 10");
   await page.getByText("Reset").click();
   await text("h1").toContain("D2");
-  await enter("seed", "1", page.locator(".what-if > div").nth(1));
+  // A bug that shows under some latencies only.
+  await page.getByLabel("Catalogue").selectOption("write-behind-the-end (ZOOKEEPER-1208)");
+  await enter("seed", "4", page.locator(".what-if > div").nth(1));
   await text("h1").toContain("All invariants held");
   await page.getByText("Try other latencies").click();
-  await text("h1").toContain("D2");
+  await text("h1").toContain("E1");
 });
 
 test("the trace hash in the browser equals Node's for 50 seeds", async () => {
