@@ -61,6 +61,7 @@ export const EPOCHS: readonly Story[] = [
   {
     scenario: scenario({
       name: "epoch-stands-for-its-writes",
+      seed: 2,
       about: "A follower loses power as it acknowledges NEWLEADER. It keeps the epoch's initial history.",
       clients: [
         clientAt("server2", [

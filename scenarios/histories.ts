@@ -69,6 +69,7 @@ export const HISTORIES: readonly Story[] = [
   {
     scenario: scenario({
       name: "still-on-its-way-to-the-disk",
+      seed: 5,
       about: "A leader crashes during a burst of writes. Followers finish their pending log writes before they vote.",
       clients: [
         clientAt(
