@@ -173,6 +173,7 @@ class ScenarioRun {
       new Set(names),
       () => voters.current,
       scenario.ensemble.initialCounter,
+      scenario.oneVolume,
     );
     this.#operator = new Operator(this.#waivers, this.#checkers.truth, this.#marks, blame, canRepair(scenario));
     const { truth } = this.#checkers;

@@ -53,6 +53,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const truth: DiskTruth = new DiskTruth(
     () => {},
     (host) => world.host(host).disk.files(),
+    scenario.oneVolume,
   );
   const files: Files = new Files(scenario.config, () => world, truth, blame);
   const admin = new Admin(() => world);

@@ -44,8 +44,9 @@ export function ensembleCheckers(
   servers: ReadonlySet<string>,
   electorate: () => Electorate,
   firstCounter = 0,
+  oneVolume = true,
 ): EnsembleCheckers {
-  const truth = new DiskTruth(blame, filesOf);
+  const truth = new DiskTruth(blame, filesOf, oneVolume);
   const leaders = new OneLeader(blame);
   const agreement = new Agreement(blame, firstCounter);
   const commits = new Commits(blame, truth, agreement, electorate);

@@ -98,6 +98,7 @@ export class DiskTruth implements Checker {
   readonly hears: readonly FactName[] = [];
   readonly #blame: Blame;
   readonly #filesOf: FilesOf;
+  readonly #oneVolume: boolean;
   readonly #servers: Map<string, Server> = new Map();
   readonly #labels: Labels = new Labels();
   readonly #payloads: Map<number, Uint8Array> = new Map();
@@ -106,8 +107,9 @@ export class DiskTruth implements Checker {
   /** Entries of two servers compared. */
   premises = 0;
 
-  /** `filesOf`: what a server's disk holds after a crash. */
-  constructor(blame: Blame, filesOf: FilesOf) {
+  /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
+  constructor(blame: Blame, filesOf: FilesOf, oneVolume = true) {
+    this.#oneVolume = oneVolume;
     this.#blame = blame;
     this.#filesOf = filesOf;
   }
@@ -326,6 +328,7 @@ export class DiskTruth implements Checker {
     const within = `${plain(directory)}/`;
     for (const book of server.books.values()) {
       if (book.named || !book.label.name.startsWith(within)) continue;
+      if (!this.#oneVolume && book.label.isLog && !directory.startsWith("log/")) continue;
       book.named = true;
       settle(server, book);
     }

@@ -11,6 +11,8 @@ import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
+const LOST_HISTORY = /^transactions are missing: the history ends/;
+
 export class Repairs implements Checker {
   readonly name = "R1 R2";
   readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
@@ -33,7 +35,7 @@ export class Repairs implements Checker {
     this.#truth = truth;
   }
 
-  log(host: string, _level: string, message: string): void {
+  log(host: string, _level: string, message: string, fields?: Readonly<Record<string, unknown>>): void {
     if (message === REPAIR_FINISHED) {
       this.#truth.forgetLost(host);
       this.#stopWaiting(host);
@@ -42,7 +44,9 @@ export class Repairs implements Checker {
     this.premises++;
     // Under a wrong myid, an empty disk and a member that has joined get the same id.
     if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#truth.noteDamage(host);
-    if (!this.#truth.mayBeDamaged(host) && !this.#lostPower.has(host)) {
+    // A power loss can tear a log, but it cannot take what was synced.
+    const mayBeTorn = this.#lostPower.has(host) && !LOST_HISTORY.test(String(fields?.["damage"]));
+    if (!this.#truth.mayBeDamaged(host) && !mayBeTorn) {
       this.#blame("R2", `${host} reports damage, but no fault has touched its disk`);
     }
     this.#truth.rememberHeld(host);
