@@ -35,10 +35,12 @@ export function damageScenario(seed: number): Scenario {
         return [{ when: { at: moment() }, fault }];
       }).flat(),
     );
-  // A failed fsync may drop what it was to write, which is damage too.
+  // A failed fsync may drop what it was to write, which is damage too. An empty server with a member's id looks like
+  // that member without its disk.
   const others = base.faults.filter(
     ({ fault }) =>
       !DAMAGING.includes(fault.kind) &&
+      !(fault.kind === "twin" && intact.has(fault.host)) &&
       !(fault.kind === "diskError" && fault.verb === "sync" && intact.has(fault.host)),
   );
   return { ...base, name: `damage-${seed}`, faults: [...others, ...damage] };
