@@ -90,13 +90,15 @@ test("the package holds what is built and documented, and no tests", () => {
   const paths = packed.files.map((file) => file.path);
   const expected =
     /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|README\.md|LICENSE|package\.json)$/;
-  expect(paths.filter((file) => !expected.test(file))).toEqual([]);
+  expect(paths.filter((file) => !expected.test(file))).toEqual(["dist/scenario.schema.json"]);
   expect(paths.filter((file) => /(^|\/)tests?\/|\.test\./i.test(file) && !file.startsWith("examples/"))).toEqual([]);
   // Each comes from a source that exists.
   const sourceOf = (file: string): string => file.replace(/^dist\//, "").replace(/(?:\.d)?\.(c?)[jt]s$/, ".$1ts");
   expect(
     paths.filter(
-      (file) => /^dist\/(?!viewer\/assets|bundle\/)/.test(file) && !existsSync(path.join(checkout, sourceOf(file))),
+      (file) =>
+        /^dist\/(?!viewer\/assets|bundle\/|scenario\.schema)/.test(file) &&
+        !existsSync(path.join(checkout, sourceOf(file))),
     ),
   ).toEqual([]);
   expect(packed.size).toBeLessThan(2_000_000);
