@@ -18,6 +18,9 @@ import type { LogFile } from "./files.ts";
 import { displayName, fileIn, LOG_DIRECTORY, logFileName, SNAPSHOT_DIRECTORY } from "./files.ts";
 import { entriesOf } from "./listing.ts";
 
+/** How the message about an unmet mark begins. */
+export const HISTORY_ENDS_EARLY = "transactions are missing: the history ends with";
+
 const MARK = /^(newestLog|reached)\.([0-9a-f]+)$/;
 const NOTHING = new Uint8Array(0);
 
@@ -53,7 +56,7 @@ export function checkMarks(
     ? `had written ${displayName(logFileName(mark.zxid), description)}`
     : `had reached ${formatZxid(mark.zxid)}`;
   throw new DamageError(
-    `transactions are missing: the history ends with ${formatZxid(last)}, but this server ${had}. ` +
+    `${HISTORY_ENDS_EARLY} ${formatZxid(last)}, but this server ${had}. ` +
       `Check that its logs are in ${displayName(LOG_DIRECTORY, description)}`,
     { kind: "files", files: unmet.map(({ file }) => file) },
   );

@@ -3,6 +3,7 @@
  * repair whose disk was never damaged (R2). A voter that returns empty is such a server too (R4). Whether it has everything again afterwards is for D1 and D2 to say.
  */
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
+import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
 import type { FactName } from "../facts.ts";
 import { ROLE_CODES } from "../facts.ts";
 import type { Audible } from "../network/packet-log.ts";
@@ -10,8 +11,6 @@ import { Conversation } from "../network/packet-log.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
-
-const LOST_HISTORY = /^transactions are missing: the history ends/;
 
 export class Repairs implements Checker {
   readonly name = "R1 R2";
@@ -45,7 +44,7 @@ export class Repairs implements Checker {
     // Under a wrong myid, an empty disk and a member that has joined get the same id.
     if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#truth.noteDamage(host);
     // A power loss can tear a log, but it cannot take what was synced.
-    const mayBeTorn = this.#lostPower.has(host) && !LOST_HISTORY.test(String(fields?.["damage"]));
+    const mayBeTorn = this.#lostPower.has(host) && !String(fields?.["damage"]).startsWith(HISTORY_ENDS_EARLY);
     if (!this.#truth.mayBeDamaged(host) && !mayBeTorn) {
       this.#blame("R2", `${host} reports damage, but no fault has touched its disk`);
     }
