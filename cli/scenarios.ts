@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { STORIES, storyNamed, THEMES } from "../scenarios/catalogue.ts";
 import type { Story } from "../scenarios/catalogue.ts";
-import { writeScenario } from "../sim/scenario.ts";
+import { writeScenario } from "../sim/scenario/scenario.ts";
 import { wrap } from "../sim/timeline/format.ts";
 import { nearest } from "./options/nearest.ts";
 import { differencesOf } from "../real/world.ts";

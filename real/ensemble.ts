@@ -1,7 +1,7 @@
 /** Real servers behind a proxy: laid out on this machine, started together, found by whoever is to be cut off from them. */
-import type { Micros } from "../sim/events.ts";
-import type { Scenario } from "../sim/scenario.ts";
-import { serversOf } from "../sim/scenario.ts";
+import type { Micros } from "../sim/kernel/events.ts";
+import type { Scenario } from "../sim/scenario/scenario.ts";
+import { serversOf } from "../sim/scenario/scenario.ts";
 import { CutProxy } from "./proxy/fault-proxy.ts";
 import { ServerEvents } from "./observe/event-log.ts";
 import type { LayoutOptions, LocalServer, PeerPorts } from "./servers/layout.ts";

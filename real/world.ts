@@ -4,7 +4,7 @@
  */
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/start-error.ts";
-import { budgetFor } from "../sim/bounds.ts";
+import { budgetFor } from "../sim/scenario/bounds.ts";
 import { STEADY_CLOCK } from "../sim/host/clock.ts";
 import type { Budget } from "../sim/faults/budget.ts";
 import { hasGivenUp } from "../sim/faults/budget.ts";
@@ -14,8 +14,8 @@ import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { kindOf, tellFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { WritePoints } from "../sim/faults/writes.ts";
-import type { Scenario } from "../sim/scenario.ts";
-import { FEATURES } from "../sim/scenario.ts";
+import type { Scenario } from "../sim/scenario/scenario.ts";
+import { FEATURES } from "../sim/scenario/scenario.ts";
 import type { LocalServer } from "./servers/layout.ts";
 import { LocalHost } from "./local-host.ts";
 import type { Ending } from "./servers/member.ts";

@@ -1,7 +1,7 @@
 // Writes the JSON Schema of scenario files from their validator. Runs after tsc, as part of `npm run build`.
 import { writeFileSync } from "node:fs";
 import { toJsonSchema } from "@valibot/to-json-schema";
-import { SCENARIO_FILE } from "../dist/sim/scenario.js";
+import { SCENARIO_FILE } from "../dist/sim/scenario/scenario.js";
 
 /** Checks that JSON Schema cannot express are left to the validator. */
 function convert(schema) {
@@ -11,7 +11,7 @@ function convert(schema) {
     ...json
   } = toJsonSchema(schema, {
     errorMode: "ignore",
-    // See `chosenFrom` in sim/schema.ts.
+    // See `chosenFrom` in sim/scenario/schema.ts.
     overrideSchema({ valibotSchema: { forms } }) {
       if (forms === undefined) return undefined;
       return forms.length === 1 ? convert(forms[0]) : { anyOf: forms.map(convert) };

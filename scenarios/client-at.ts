@@ -1,4 +1,4 @@
-import type { ClientPlan } from "../sim/scenario.ts";
+import type { ClientPlan } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 
 /** A client that takes its session to `server` first of all; where it is later depends on what goes wrong. */

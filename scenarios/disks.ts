@@ -1,5 +1,5 @@
 /** Disks that are slow, full, broken or gone. */
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

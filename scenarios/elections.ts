@@ -1,5 +1,5 @@
 /** Leaders die, stand still, or are cut off, and one that has everything leads. */
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

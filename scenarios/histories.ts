@@ -1,6 +1,6 @@
 /** What a server has that nobody else has, or lacks where it matters. */
 import { FAST_DISK } from "../sim/disk/disk.ts";
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

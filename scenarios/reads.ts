@@ -1,6 +1,6 @@
 /** What clients see, hear of and may rely on while servers lag behind one another. */
 import type { ScheduledFault } from "../sim/faults/table.ts";
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

@@ -1,5 +1,5 @@
 /** Sessions live as long as their clients, wherever those are; what belongs to them goes with them. */
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

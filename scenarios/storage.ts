@@ -1,6 +1,6 @@
 /** Processes die and power fails in the middle of writing, and what was acknowledged is there. */
 import { FAST_DISK } from "../sim/disk/disk.ts";
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

@@ -1,21 +1,21 @@
 /** What an entry of the catalogue is, and how it is lived through. */
 import type { MutantName } from "../core/pipeline/state.ts";
 import { budgetOf } from "../sim/faults/budget.ts";
-import type { FactListener } from "../sim/facts.ts";
+import type { FactListener } from "../sim/kernel/facts.ts";
 import type { Fault } from "../sim/faults/table.ts";
 import { tellFault } from "../sim/faults/table.ts";
-import type { Mark } from "../sim/marks.ts";
-import type { Report, RunOptions } from "../sim/scenario-run.ts";
-import { runScenario } from "../sim/scenario-run.ts";
-import type { Scenario } from "../sim/scenario.ts";
-import { serversOf } from "../sim/scenario.ts";
+import type { Mark } from "../sim/run/marks.ts";
+import type { Report, RunOptions } from "../sim/run/run-scenario.ts";
+import { runScenario } from "../sim/run/run-scenario.ts";
+import type { Scenario } from "../sim/scenario/scenario.ts";
+import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { testimony } from "./client-results.ts";
 
 export interface Story {
   /** Its name is the story's, and what it is about its one sentence. */
   readonly scenario: Scenario;
-  /** Marks (sim/marks.ts) that prove that it took place, whatever the latencies were. */
+  /** Marks (sim/run/marks.ts) that prove that it took place, whatever the latencies were. */
   readonly shows: readonly Mark[];
   /** Marks that would make it another story. */
   readonly never?: readonly Mark[];

@@ -1,6 +1,6 @@
 /** Observers, clocks, and networks that do what TCP allows. */
 import { FAST_NETWORK } from "../sim/network/network.ts";
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

@@ -1,6 +1,6 @@
 /** A learner and its leader have different histories, and the leader's is the one that counts. */
 import { FAST_NETWORK } from "../sim/network/network.ts";
-import { scenario } from "../sim/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { Story } from "./story.ts";
 

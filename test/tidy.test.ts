@@ -135,7 +135,7 @@ test("core, sim and check use no hidden time, chance, locale or concurrency", ()
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => /^(core|sim|check|scenarios)\//.test(name))) {
     // The tripwires name what they guard against.
-    if (file === "sim/tripwires.ts") continue;
+    if (file === "sim/kernel/tripwires.ts") continue;
     for (const name of bannedNames(read(file), PROMISES_ALLOWED.includes(file))) wrong.push(`${file}: ${name}`);
   }
   expect(wrong).toEqual([]);

@@ -3,7 +3,7 @@
  * when it is killed or paused.
  */
 import type { Millis } from "../core/actor.ts";
-import { MICROS_PER_MILLI } from "../sim/events.ts";
+import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 import { running } from "./runtime/runtime.ts";
 import { TEST } from "./supervisor.ts";

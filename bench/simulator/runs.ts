@@ -5,7 +5,7 @@ import { invariant } from "../../core/invariant.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/checkers/checker.ts";
-import { Ensemble, FAST_ENSEMBLE } from "../../sim/ensemble.ts";
+import { Ensemble, FAST_ENSEMBLE } from "../../sim/run/ensemble.ts";
 import { SteadyClient } from "./steady-client.ts";
 import type { Pace } from "./steady-client.ts";
 

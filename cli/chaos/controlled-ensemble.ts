@@ -11,7 +11,7 @@ import { RealEnsemble } from "../../real/ensemble.ts";
 import type { Launch } from "../../real/servers/server-process.ts";
 import { ServerProcess } from "../../real/servers/server-process.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
-import { scenario } from "../../sim/scenario.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
 import type { EnsembleOptions } from "../ensemble.ts";
 import { controlRoutes } from "./control-routes.ts";
 import { serveControl } from "./control-server.ts";

@@ -8,7 +8,7 @@ import { Injector } from "../../real/control/injector.ts";
 import { RealEnsemble } from "../../real/ensemble.ts";
 import { withDefaults } from "../../real/pace.ts";
 import { ServerProcess } from "../../real/servers/server-process.ts";
-import { scenario } from "../../sim/scenario.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
 import { list } from "../../sim/timeline/format.ts";
 import { makeRunDirectory } from "../../testing/backend/run-directory.ts";
 import { quoted, UsageError } from "../options/usage.ts";

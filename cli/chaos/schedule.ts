@@ -4,9 +4,9 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Planned } from "../../real/control/records.ts";
 import { FAULTS_MAX, plannedSchema } from "../../real/control/records.ts";
-import { parseJson } from "../../sim/json.ts";
-import type { Schema } from "../../sim/schema.ts";
-import { atMost, exactly, natural, plain, read } from "../../sim/schema.ts";
+import { parseJson } from "../../sim/scenario/json.ts";
+import type { Schema } from "../../sim/scenario/schema.ts";
+import { atMost, exactly, natural, plain, read } from "../../sim/scenario/schema.ts";
 import { UsageError } from "../options/usage.ts";
 
 export interface Settings {

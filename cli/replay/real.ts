@@ -4,13 +4,13 @@
  */
 import type { Story as CatalogueEntry } from "../../scenarios/catalogue.ts";
 import { missingOf, untoldOf } from "../../scenarios/story.ts";
-import type { Scenario } from "../../sim/scenario.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Story } from "../../sim/timeline/timeline.ts";
 import { tellIneffective } from "../../sim/timeline/ineffective.ts";
 import type { RealOptions, RealReport } from "../../real/play.ts";
 import { playForReal } from "../../real/play.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
-import { clientsOf, serversOf } from "../../sim/scenario.ts";
+import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { PageOptions } from "../options/page.ts";
 import { writePage } from "../options/page.ts";

@@ -1,6 +1,6 @@
 /** Shrinks a scenario with a progress line. Ctrl-C keeps the best result so far; a second Ctrl-C exits. */
 import { isEcho } from "../../real/servers/signals.ts";
-import type { Scenario } from "../../sim/scenario.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { SEEDS, sizeOf } from "../../sim/shrink/search.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";
 import { plural } from "../../sim/timeline/format.ts";

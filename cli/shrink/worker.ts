@@ -1,6 +1,6 @@
 /** The search of `shrink`, in a thread so that the main one can handle Ctrl-C. */
 import type { Mutants } from "../../core/mutants.ts";
-import type { Scenario } from "../../sim/scenario.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";
 import { shrink } from "../../sim/shrink/shrink.ts";
 import { plural } from "../../sim/timeline/format.ts";

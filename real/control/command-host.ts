@@ -1,8 +1,8 @@
 /** A user's command as a host that faults can pause, kill and restart. Signals go to its whole process group. */
 import { spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import type { Micros } from "../../sim/events.ts";
-import { MICROS_PER_MILLI } from "../../sim/events.ts";
+import type { Micros } from "../../sim/kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
 import type { AnyHost } from "../../sim/faults/fault-kind.ts";
 
 export interface CommandEvents {

@@ -5,8 +5,8 @@ import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/fault
 import { FAULT_KINDS, kindOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, tellWhen, whenSchema } from "../../sim/faults/when.ts";
-import type { Schema } from "../../sim/schema.ts";
-import { exactly, text } from "../../sim/schema.ts";
+import type { Schema } from "../../sim/scenario/schema.ts";
+import { exactly, text } from "../../sim/scenario/schema.ts";
 
 /** The client's sessions cannot reconnect until they have timed out. */
 export interface Expire {

@@ -1,6 +1,6 @@
 /** Collects the events of real servers for the checkers and the timeline, and tracks their current state. */
-import { Roles } from "../../sim/ensemble.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/facts.ts";
+import { Roles } from "../../sim/run/ensemble.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/kernel/facts.ts";
 import type { Exit } from "../../sim/host/types.ts";
 import type { RealServer } from "../servers/controller.ts";
 import type { Fact } from "../servers/messages.ts";

@@ -8,7 +8,7 @@ import { createServer } from "node:net";
 import type { Address } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { Audible, TappedEnd } from "../../sim/network/packet-log.ts";
-import { PORTS } from "../../sim/ensemble.ts";
+import { PORTS } from "../../sim/run/ensemble.ts";
 import type { AnyWorld } from "../../sim/faults/fault-kind.ts";
 import type { End, Impairment, Refusal } from "../../sim/network/impairments.ts";
 import { Impairments } from "../../sim/network/impairments.ts";

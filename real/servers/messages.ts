@@ -4,11 +4,11 @@
  * through one descriptor that blocks: what a process has told is told, even when it is killed in the next moment.
  */
 import fs from "node:fs";
-import type { FactListener, FactName } from "../../sim/facts.ts";
-import type { Micros } from "../../sim/events.ts";
+import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
+import type { Micros } from "../../sim/kernel/events.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
-import type { Scenario } from "../../sim/scenario.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { TALK } from "./member.ts";
 
 /** With what a server process starts. */

@@ -8,7 +8,7 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { SYNC_CODES } from "../facts.ts";
+import { SYNC_CODES } from "../kernel/facts.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 

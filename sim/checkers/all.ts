@@ -1,6 +1,6 @@
 /** Every online checker of an ensemble, made together because some look into others' books. */
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
-import type { FactListener, FactName } from "../facts.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Agreement } from "./agreement.ts";
 import type { Blame, Checker, Electorate } from "./checker.ts";

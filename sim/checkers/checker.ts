@@ -1,6 +1,6 @@
 /** What every checker is: somebody who listens to facts, names what is wrong, and counts what there was to check. */
-import type { Micros } from "../events.ts";
-import type { FactListener, FactName } from "../facts.ts";
+import type { Micros } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 
 /** `invariant` is one of invariants.ts; `what` says who did what; `when` it happened, if that comes out later. */
 export type Blame = (invariant: string, what: string, when?: Micros) => void;

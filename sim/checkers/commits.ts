@@ -5,7 +5,7 @@
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { Blame, Checker, Electorate } from "./checker.ts";
 import { showZxid } from "./checker.ts";

@@ -9,7 +9,7 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES 
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import type { DiskRequest } from "../disk/disk.ts";
-import type { FactName } from "../facts.ts";
+import type { FactName } from "../kernel/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";

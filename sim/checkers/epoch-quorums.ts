@@ -2,7 +2,7 @@
  * Zab's two quorum rules for a new epoch, checked on the disks when they are decided (Q2). Breaking one loses data only
  * after several more faults.
  */
-import type { FactListener, FactName } from "../facts.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { Blame, Electorate } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 

@@ -4,7 +4,7 @@
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener, FactName } from "../facts.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";

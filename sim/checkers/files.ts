@@ -5,10 +5,10 @@
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import type { DiskRequest } from "../disk/disk.ts";
-import type { Micros } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
-import type { FactListener, FactName } from "../facts.ts";
-import type { Simulator } from "../simulator.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Simulator } from "../kernel/simulator.ts";
 import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";

@@ -4,7 +4,7 @@
  * commitInconsistent): our learners are careful, leave such a leader and come again, which hides the bug unless
  * somebody listens.
  */
-import { ROLE_CODES } from "../facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";

@@ -1,5 +1,5 @@
 /** What a server has acknowledged or called durable is there after every crash, and no more than it had (D4). */
-import { ROLE_CODES, SYNC_CODES } from "../facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";

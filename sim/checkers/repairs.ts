@@ -4,8 +4,8 @@
  */
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
-import type { FactName } from "../facts.ts";
-import { ROLE_CODES } from "../facts.ts";
+import type { FactName } from "../kernel/facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
 import type { Audible } from "../network/packet-log.ts";
 import { Conversation } from "../network/packet-log.ts";
 import type { Blame, Checker } from "./checker.ts";

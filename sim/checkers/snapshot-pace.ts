@@ -1,7 +1,7 @@
 /** A server takes a snapshot at least every `snapCount` txns (F3). */
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { FactListener, FactName } from "../facts.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { Blame } from "./checker.ts";
 
 /** Txns that may be logged while an idle server writes a snapshot. */

@@ -1,5 +1,5 @@
 /** A server whose deadline stays overdue although it does nothing would use a whole processor (L6). */
-import type { Ensemble } from "../ensemble.ts";
+import type { Ensemble } from "../run/ensemble.ts";
 import type { Blame } from "./checker.ts";
 
 /** A compressed snapshot may take a few slices to produce its first bytes. */

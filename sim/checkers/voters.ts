@@ -8,8 +8,8 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
-import type { FactListener, FactName } from "../facts.ts";
-import { nameOf } from "../ensemble.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import { nameOf } from "../run/ensemble.ts";
 import type { Electorate } from "./checker.ts";
 import { majorityOf } from "./checker.ts";
 

@@ -11,9 +11,9 @@ import { DiskFile, drawSurvival } from "./file-image.ts";
 import { Directory } from "./directory.ts";
 import type { DiskFault } from "./faults.ts";
 import { DiskFaults } from "./faults.ts";
-import type { Agenda, Micros, Subject } from "../events.ts";
-import type { Range } from "../range.ts";
-import { drawFrom } from "../range.ts";
+import type { Agenda, Micros, Subject } from "../kernel/events.ts";
+import type { Range } from "../kernel/range.ts";
+import { drawFrom } from "../kernel/range.ts";
 
 export interface DiskProfile {
   readonly append: Range;

@@ -1,7 +1,7 @@
 /** What is wrong with a disk: it is full, or operations fail, only seem to succeed, or take long. Belongs to disk.ts. */
 import type { DiskError } from "../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "./disk.ts";
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 
 export interface DiskFault {
   readonly verb: DiskVerb;

@@ -5,7 +5,7 @@ import { isForgetful } from "../faults/budget.ts";
 import { pick } from "../faults/fault-kind.ts";
 import { FAST_NETWORK } from "../network/network.ts";
 import { CLIENT_PROBE_NAMES, allowsProbes } from "../probes/run-probes.ts";
-import type { ClientPlan, Scenario } from "../scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.ts";
 

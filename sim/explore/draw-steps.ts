@@ -1,7 +1,7 @@
 /** What clients do, drawn: every request of the protocol, sessions that move, end and are forgotten, watches of every kind. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { memberLine } from "../ensemble.ts";
+import { memberLine } from "../run/ensemble.ts";
 import { pick } from "../faults/fault-kind.ts";
 import type { AclName, Act, CreateStep, ModeName, MultiStep, Step } from "../workload/steps.ts";
 import { WATCHER_TYPES } from "../workload/steps.ts";

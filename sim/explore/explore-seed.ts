@@ -5,12 +5,12 @@
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
-import { findDivergence, formatDivergence } from "../determinism.ts";
+import { findDivergence, formatDivergence } from "../run/determinism.ts";
 import type { Budget } from "../faults/budget.ts";
-import type { Mark } from "../marks.ts";
-import type { Scenario } from "../scenario.ts";
-import type { Report, RunOptions, Violation } from "../scenario-run.ts";
-import { runScenario } from "../scenario-run.ts";
+import type { Mark } from "../run/marks.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
+import { runScenario } from "../run/run-scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawStandalone } from "./draw-standalone.ts";

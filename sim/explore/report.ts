@@ -4,14 +4,14 @@ import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
 import { FAULT_KINDS } from "../faults/table.ts";
-import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario.ts";
-import { parseJson } from "../json.ts";
-import type { Schema } from "../schema.ts";
-import { count, flag, millis, oneOf, text, whole } from "../schema.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/scenario.ts";
+import { parseJson } from "../scenario/json.ts";
+import type { Schema } from "../scenario/schema.ts";
+import { count, flag, millis, oneOf, text, whole } from "../scenario/schema.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import type { Choices } from "./explore-seed.ts";
 import { exploreSeed } from "./explore-seed.ts";
-import { runScenario } from "../scenario-run.ts";
+import { runScenario } from "../run/run-scenario.ts";
 
 /** `count` seeds: `first`, `first + every`, … */
 export interface Seeds {

@@ -1,8 +1,8 @@
 /** Settings that every scenario of a campaign has, in a line: `localSessionsEnabled=true,tickTime=2000`. */
 import * as v from "valibot";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
-import type { SettingsKind } from "../scenario.ts";
-import { ENSEMBLE_SETTINGS, ScenarioError, SERVER_SETTINGS } from "../scenario.ts";
+import type { SettingsKind } from "../scenario/scenario.ts";
+import { ENSEMBLE_SETTINGS, ScenarioError, SERVER_SETTINGS } from "../scenario/scenario.ts";
 
 /** As in a scenario. */
 export interface Settings {

@@ -1,8 +1,8 @@
 /** Campaigns and their failures in English, and as JUnit's XML for programs that know nothing else. */
 import { tellFault } from "../faults/table.ts";
-import { invariantOf, labelOf } from "../invariants.ts";
-import { MARKS, STANDALONE_MARKS } from "../marks.ts";
-import type { Scenario } from "../scenario.ts";
+import { invariantOf, labelOf } from "../checkers/invariants.ts";
+import { MARKS, STANDALONE_MARKS } from "../run/marks.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import { grouped, plural } from "../timeline/format.ts";
 import type { Choices } from "./explore-seed.ts";
 import type { CampaignReport, Failure } from "./report.ts";

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, pickOther, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, text } from "../schema.ts";
+import { exactly, lasting, text } from "../scenario/schema.ts";
 
 /** Nothing passes from one host to the other; TCP repeats it later. */
 export interface Block {

@@ -4,7 +4,7 @@
  * servers that forget. The rules are plain, and give up rather too much than too little.
  */
 import type { Millis } from "../../core/actor.ts";
-import { INVARIANTS } from "../invariants.ts";
+import { INVARIANTS } from "../checkers/invariants.ts";
 import type { Cost } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
 import { hostsOf, kindOf } from "./table.ts";

@@ -5,7 +5,7 @@ import type { Survival } from "../disk/file-image.ts";
 import { SURVIVALS } from "../disk/file-image.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { pick, restart } from "./fault-kind.ts";
-import { count, exactly, lasting, oneOf, text, whole } from "../schema.ts";
+import { count, exactly, lasting, oneOf, text, whole } from "../scenario/schema.ts";
 
 /**
  * The process ends. With `power`, what was not synced survives as it says. It starts again after `down`, and with `again`

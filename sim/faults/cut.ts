@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { pick, pickClient, pickOther } from "./fault-kind.ts";
-import { exactly, oneOf, text } from "../schema.ts";
+import { exactly, oneOf, text } from "../scenario/schema.ts";
 
 /** Connections between two hosts break. `half`: `from` sees a reset, `to` is not told. */
 export interface Cut {

@@ -2,9 +2,9 @@
  * Follows voters that have lost durable data. Such a voter is harmless if it next joins the established leader of the newest
  * epoch, which gives it everything back. It endangers committed writes only if it takes part in any other epoch first.
  */
-import type { FactName } from "../facts.ts";
-import { ROLE_CODES } from "../facts.ts";
-import { nameOf } from "../ensemble.ts";
+import type { FactName } from "../kernel/facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
+import { nameOf } from "../run/ensemble.ts";
 
 export class DataLoss {
   /** Servers that a quorum may have counted while they lacked what they had promised. */

@@ -3,7 +3,7 @@ import type { DiskError as ErrorCode } from "../../core/actor.ts";
 import type { DiskVerb } from "../disk/disk.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { pick } from "./fault-kind.ts";
-import { count, exactly, oneOf, text } from "../schema.ts";
+import { count, exactly, oneOf, text } from "../scenario/schema.ts";
 import { DISK_VERBS, tellWork } from "./when.ts";
 
 /** The next `times` operations of a kind, on files whose names contain `name`, fail. */

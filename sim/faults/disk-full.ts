@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, text, whole } from "../schema.ts";
+import { exactly, lasting, text, whole } from "../scenario/schema.ts";
 
 /** Only `room` more bytes fit on a disk. */
 export interface DiskFull {

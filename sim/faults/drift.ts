@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, text, whole } from "../schema.ts";
+import { exactly, lasting, text, whole } from "../scenario/schema.ts";
 
 /** Both clocks of a machine run fast or slow: its ticks and timeouts are not those of the others. */
 export interface Drift {

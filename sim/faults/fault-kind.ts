@@ -6,11 +6,11 @@
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../disk/file-image.ts";
-import type { Micros } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { SimHost } from "../host/host.ts";
 import type { Network } from "../network/network.ts";
-import type { Schema } from "../schema.ts";
+import type { Schema } from "../scenario/schema.ts";
 import type { ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
 

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "./fault-kind.ts";
-import { exactly, text, whole } from "../schema.ts";
+import { exactly, text, whole } from "../scenario/schema.ts";
 
 /**
  * Bits of one byte flip between two hosts, and TCP's checksum misses it. ZooKeeper has no checksum of its own on the wire,

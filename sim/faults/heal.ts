@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "./fault-kind.ts";
-import { exactly } from "../schema.ts";
+import { exactly } from "../scenario/schema.ts";
 
 /**
  * Blocks, partitions, slow links, pauses, full and broken disks are over, and what waits for a protocol point strikes no

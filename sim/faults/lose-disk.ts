@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { exactly, lasting, text } from "../schema.ts";
+import { exactly, lasting, text } from "../scenario/schema.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { pick, restart } from "./fault-kind.ts";
 

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { exactly, lasting, text } from "../schema.ts";
+import { exactly, lasting, text } from "../scenario/schema.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, tellLasting } from "./fault-kind.ts";
 

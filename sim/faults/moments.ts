@@ -5,7 +5,7 @@
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { DiskVerb } from "../disk/disk.ts";
-import type { FactName } from "../facts.ts";
+import type { FactName } from "../kernel/facts.ts";
 import type { Stage } from "./fault-kind.ts";
 import { pick } from "./fault-kind.ts";
 import type { ProtocolPoint } from "./when.ts";

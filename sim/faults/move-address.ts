@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { pick, restart, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, millis, text } from "../schema.ts";
+import { exactly, lasting, millis, text } from "../scenario/schema.ts";
 
 /**
  * A server is started on another machine, with its disk and its name. Whoever was connected is not told; whoever

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickOther, tellLasting } from "./fault-kind.ts";
-import { count, exactly, lasting, text } from "../schema.ts";
+import { count, exactly, lasting, text } from "../scenario/schema.ts";
 
 /** Between two hosts only so many bytes pass in a millisecond, over all their connections; the rest waits its turn. */
 export interface Narrow {

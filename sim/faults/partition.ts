@@ -3,7 +3,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { RealFaultKind, Stage } from "./fault-kind.ts";
 import { drawLasting, pick, tellLasting } from "./fault-kind.ts";
-import { exactly, flag, lasting, text } from "../schema.ts";
+import { exactly, flag, lasting, text } from "../scenario/schema.ts";
 
 /**
  * Hosts that have no group in common do not reach each other; hosts of no group reach everybody. A host of two groups is a

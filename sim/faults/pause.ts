@@ -1,9 +1,9 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, text } from "../schema.ts";
+import { exactly, lasting, text } from "../scenario/schema.ts";
 
 /** Stop-the-world: the process does nothing, its kernel goes on. */
 export interface Pause {

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, oneOf, text } from "../schema.ts";
+import { exactly, lasting, oneOf, text } from "../scenario/schema.ts";
 
 const PORTS = ["client", "quorum", "election"] as const;
 

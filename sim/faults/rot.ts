@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { exactly, text, whole } from "../schema.ts";
+import { exactly, text, whole } from "../scenario/schema.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { pick } from "./fault-kind.ts";
 import { tellFile } from "./when.ts";

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
-import { exactly, lasting, millis, text } from "../schema.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { exactly, lasting, millis, text } from "../scenario/schema.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, tellLasting } from "./fault-kind.ts";
 

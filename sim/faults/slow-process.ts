@@ -1,9 +1,9 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, millis, text } from "../schema.ts";
+import { exactly, lasting, millis, text } from "../scenario/schema.ts";
 
 /** A process takes so long over every event: a busy machine, a swapped-out heap, a debugger. Nothing is lost by it. */
 export interface SlowProcess {

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, tellLasting } from "./fault-kind.ts";
-import { count, exactly, lasting, text } from "../schema.ts";
+import { count, exactly, lasting, text } from "../scenario/schema.ts";
 
 /**
  * A host reads what it is sent a few bytes at a time and its kernel keeps little, so that the rest piles up where it was

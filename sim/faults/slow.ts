@@ -1,9 +1,9 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickClient, pickOther, tellLasting } from "./fault-kind.ts";
-import { exactly, lasting, millis, text } from "../schema.ts";
+import { exactly, lasting, millis, text } from "../scenario/schema.ts";
 
 /** What one host sends to the other takes longer by so many milliseconds; nothing overtakes. */
 export interface Slow {

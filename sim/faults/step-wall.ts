@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { FaultKind } from "./fault-kind.ts";
 import { pick, pickClient } from "./fault-kind.ts";
-import { exactly, text, whole } from "../schema.ts";
+import { exactly, text, whole } from "../scenario/schema.ts";
 
 /** The wall clock jumps, either way. */
 export interface StepWall {

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { pick } from "./fault-kind.ts";
-import { exactly, text } from "../schema.ts";
+import { exactly, text } from "../scenario/schema.ts";
 
 /** SIGTERM. Whoever runs the world starts it again. */
 export interface Stop {

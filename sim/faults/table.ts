@@ -53,8 +53,8 @@ import type { Stop } from "./stop.ts";
 import { stop } from "./stop.ts";
 import type { Twin } from "./twin.ts";
 import { twin } from "./twin.ts";
-import type { Schema } from "../schema.ts";
-import { chosenFrom, exactly } from "../schema.ts";
+import type { Schema } from "../scenario/schema.ts";
+import { chosenFrom, exactly } from "../scenario/schema.ts";
 import type { When } from "./when.ts";
 import { hostsOfWhen, tellWhen, whenSchema } from "./when.ts";
 

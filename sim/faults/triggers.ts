@@ -3,10 +3,10 @@
  * event ends, and a crash then drops its effects. What waits for an event or a disk strikes after it, and so does what
  * waits for something that is said: it is on its way by then.
  */
-import type { FactListener, FactName } from "../facts.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { DiskRequest } from "../disk/disk.ts";
 import type { Network } from "../network/network.ts";
-import type { Traced } from "../trace.ts";
+import type { Traced } from "../kernel/trace.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
 import { SaidPoints } from "./said.ts";

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { RealFaultKind } from "./fault-kind.ts";
 import { drawLasting, pick, pickOther, tellLasting } from "./fault-kind.ts";
-import { count, exactly, lasting, text } from "../schema.ts";
+import { count, exactly, lasting, text } from "../scenario/schema.ts";
 
 /** A server is started with another one's myid, on its own disk and its own addresses. After a while somebody notices. */
 export interface Twin {

@@ -4,12 +4,12 @@
  * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
  */
 import type { Millis } from "../../core/actor.ts";
-import { budgetFor } from "../bounds.ts";
+import { budgetFor } from "../scenario/bounds.ts";
 import type { Disk, DiskRequest } from "../disk/disk.ts";
 import type { DiskFile } from "../disk/file-image.ts";
-import type { FactListener, FactName } from "../facts.ts";
-import type { Scenario } from "../scenario.ts";
-import { serversOf } from "../scenario.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
 import type { Budget, Excused, GivenUp } from "./budget.ts";
 import { hasGivenUp, isForgetful, isOwed, PER_SERVER } from "./budget.ts";
 import type { Misdirect } from "./misdirect.ts";

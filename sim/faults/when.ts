@@ -7,12 +7,12 @@ import type { Millis } from "../../core/actor.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketType, packetName } from "../../core/protocol/quorum-packets.ts";
 import type { DiskVerb } from "../disk/disk.ts";
-import type { FactName } from "../facts.ts";
-import { FACT_NAMES } from "../facts.ts";
-import type { Traced } from "../trace.ts";
-import { TRACED } from "../trace.ts";
-import type { Schema } from "../schema.ts";
-import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../schema.ts";
+import type { FactName } from "../kernel/facts.ts";
+import { FACT_NAMES } from "../kernel/facts.ts";
+import type { Traced } from "../kernel/trace.ts";
+import { TRACED } from "../kernel/trace.ts";
+import type { Schema } from "../scenario/schema.ts";
+import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../scenario/schema.ts";
 
 export type When =
   /** Milliseconds after the world began. */

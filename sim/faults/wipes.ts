@@ -6,7 +6,7 @@ import { decodeUtf8 } from "../../core/jute/utf8.ts";
 import { JOINED_MEMBERS } from "../../core/server/joined-members.ts";
 import type { Electorate } from "../checkers/checker.ts";
 import type { Disk } from "../disk/disk.ts";
-import { nameOf } from "../ensemble.ts";
+import { nameOf } from "../run/ensemble.ts";
 
 /** The servers that `disk` lists as joined. */
 export function joinedOn(disk: Disk): string[] {

@@ -10,7 +10,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import type { Audible, TappedEnd } from "../network/packet-log.ts";
 import type { DiskRequest } from "../disk/disk.ts";
-import type { FactName } from "../facts.ts";
+import type { FactName } from "../kernel/facts.ts";
 import type { Fault } from "./table.ts";
 import type { WritePoint } from "./when.ts";
 

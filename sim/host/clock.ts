@@ -3,8 +3,8 @@
  * wrong and may be stepped. Neither is the world's clock; an actor that mixes clocks of two processes up is found out.
  */
 import type { Millis } from "../../core/actor.ts";
-import type { Micros } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 
 export interface ClockProfile {
   /** Parts per million that the process's clocks run fast (negative: slow). */

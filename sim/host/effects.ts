@@ -6,7 +6,7 @@ import type { Disk, DiskRequest, DiskVerb } from "../disk/disk.ts";
 import { describeRequest } from "../disk/format.ts";
 import type { Network } from "../network/network.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
-import type { Trace } from "../trace.ts";
+import type { Trace } from "../kernel/trace.ts";
 
 export interface Halt {
   readonly kind: "halted";

@@ -11,15 +11,15 @@ import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
 import { describeOutcome, describeRequest } from "../disk/format.ts";
 import type { Survival } from "../disk/file-image.ts";
 import { Effects } from "./effects.ts";
-import type { Micros, Subject } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
-import { HostFacts } from "../facts.ts";
+import type { Micros, Subject } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { HostFacts } from "../kernel/facts.ts";
 import type { Exit, HostParts, HostWorld } from "./types.ts";
-import { drawFrom } from "../range.ts";
+import { drawFrom } from "../kernel/range.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
 import { PauseQueue } from "./pause.ts";
-import type { Traced } from "../trace.ts";
-import { enterHandler, leaveHandler, takeTripped } from "../tripwires.ts";
+import type { Traced } from "../kernel/trace.ts";
+import { enterHandler, leaveHandler, takeTripped } from "../kernel/tripwires.ts";
 
 const Kind = { start: 0, deadline: 1, lateDeadline: 2, call: 3, stop: 4, restart: 5 } as const;
 interface Call {

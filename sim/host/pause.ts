@@ -1,5 +1,5 @@
 /** Queues the events of a paused or slow process and delivers them later, in order. */
-import type { Agenda, Micros, Subject } from "../events.ts";
+import type { Agenda, Micros, Subject } from "../kernel/events.ts";
 
 const Kind = { proceed: 0, free: 1, late: 2 } as const;
 

@@ -3,12 +3,12 @@ import type { Actor, Address, DiskOutcome, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
-import type { Agenda, Micros } from "../events.ts";
-import type { Listeners } from "../facts.ts";
+import type { Agenda, Micros } from "../kernel/events.ts";
+import type { Listeners } from "../kernel/facts.ts";
 import type { SimHost } from "./host.ts";
 import type { Network } from "../network/network.ts";
-import type { Range } from "../range.ts";
-import type { Trace, Traced } from "../trace.ts";
+import type { Range } from "../kernel/range.ts";
+import type { Trace, Traced } from "../kernel/trace.ts";
 
 /** How the last run of a host's actor ended. */
 export type Exit =

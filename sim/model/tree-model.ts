@@ -23,7 +23,7 @@ import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 import { showZxid } from "../checkers/checker.ts";
-import { nameOf as sessionName } from "../session-name.ts";
+import { nameOf as sessionName } from "../checkers/session-name.ts";
 import { dataOf } from "./quota-model.ts";
 
 export interface ModelNode {

@@ -6,7 +6,7 @@
 import type { Address, CloseCause, ConnId, Port } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
-import type { Micros, Subject } from "../events.ts";
+import type { Micros, Subject } from "../kernel/events.ts";
 import type { Network } from "./network.ts";
 import { Pipe } from "./pipe.ts";
 

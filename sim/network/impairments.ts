@@ -4,8 +4,8 @@
  */
 import type { Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { Micros } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 
 /** In addition to what is wrong with the same way otherwise. */
 export interface Impairment {

@@ -5,12 +5,12 @@
  */
 import type { Address, ConnId, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { Agenda, Micros } from "../events.ts";
+import type { Agenda, Micros } from "../kernel/events.ts";
 import type { End, Impairment, Refusal } from "./impairments.ts";
 import { Impairments } from "./impairments.ts";
 import type { Pipe } from "./pipe.ts";
-import type { Range } from "../range.ts";
-import { drawFrom } from "../range.ts";
+import type { Range } from "../kernel/range.ts";
+import { drawFrom } from "../kernel/range.ts";
 import { CAUSES, Kind, NO_CONN, Side } from "./endpoint.ts";
 import type { NetworkUser } from "./endpoint.ts";
 

@@ -20,7 +20,7 @@ import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketStream } from "../../core/protocol/quorum-packets.ts";
 import { showZxid } from "../checkers/checker.ts";
 import { SnapshotSkip, describePacket } from "./quorum-packet-format.ts";
-import { nameOf } from "../session-name.ts";
+import { nameOf } from "../checkers/session-name.ts";
 import type { End } from "./impairments.ts";
 import { afterAuthPackets } from "../../core/server/quorum-auth/handshake.ts";
 

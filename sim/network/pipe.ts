@@ -1,6 +1,6 @@
 /** One direction of a connection: a buffer that both ends read and write without copying twice. Belongs to endpoint.ts. */
 import { allocateBytes, copyBytes } from "../../core/base/bytes.ts";
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 
 const BUFFER_INITIAL = 256;
 const VIEWS_LENGTH_MAX = 128;

@@ -18,7 +18,7 @@ import {
 import type { Txn } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { showZxid } from "../checkers/checker.ts";
-import { nameOf } from "../session-name.ts";
+import { nameOf } from "../checkers/session-name.ts";
 
 export interface PacketLine {
   /** Undefined: not worth one (pings that say nothing). */

@@ -1,10 +1,10 @@
 /** The process that owns the probes' connections. */
 import type { Actor, ConnId, Millis } from "../../core/actor.ts";
-import { PORTS } from "../ensemble.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { PORTS } from "../run/ensemble.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { SimHost } from "../host/host.ts";
-import type { Simulator } from "../simulator.ts";
-import { address } from "../simulator.ts";
+import type { Simulator } from "../kernel/simulator.ts";
+import { address } from "../kernel/simulator.ts";
 import { ProbeConnection, REPLY_WITHIN } from "./connection.ts";
 
 const EVENTS_MAX = 200_000;

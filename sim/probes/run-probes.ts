@@ -1,10 +1,10 @@
 /** Runs a scenario's probes (P1). The servers are healthy by then, so each request has exactly one correct outcome. */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { Blame } from "../checkers/checker.ts";
-import type { Ensemble } from "../ensemble.ts";
-import { FAST_ENSEMBLE } from "../ensemble.ts";
+import type { Ensemble } from "../run/ensemble.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
 import { pick } from "../faults/fault-kind.ts";
-import type { Scenario } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import { acls, auditLog, logins } from "./access.ts";
 import type { ProbeContext } from "./probe.ts";
 import { flood, malformed, resume, silence } from "./sessions.ts";
@@ -17,7 +17,7 @@ import type { ProbeConnection } from "./connection.ts";
 import { ProbeFailure } from "./expect.ts";
 import { ProbeHost } from "./host.ts";
 import { modeOf } from "./probe.ts";
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 
 export const CLIENT_PROBE_NAMES = [
   "resume",

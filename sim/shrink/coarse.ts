@@ -4,11 +4,11 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { hostsOf } from "../faults/table.ts";
-import type { Scenario } from "../scenario.ts";
-import { serversOf } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { stepsOf, writesTxn } from "./drop.ts";
 import { withoutClient } from "./hosts.ts";

@@ -1,6 +1,6 @@
 /** Whatever a failure can do without: halves first, then quarters, at last one by one (Zeller's delta debugging). */
 import type { ScheduledFault } from "../faults/table.ts";
-import type { ClientPlan, Scenario } from "../scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { isWrite } from "../workload/history.ts";
 import { isRequest } from "../workload/steps.ts";
 import type { Step } from "../workload/steps.ts";

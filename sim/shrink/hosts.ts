@@ -1,7 +1,7 @@
 /** A scenario without one of its hosts. The names of those behind it move up, in every fault and step that has them. */
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { hostsOf } from "../faults/table.ts";
-import type { Scenario } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 
 const HOST = /^(server|client)(\d+)$/;

@@ -1,6 +1,6 @@
 /** The same scenario in plainer surroundings: settings, networks, disks and clocks as they are by default. */
-import type { Scenario } from "../scenario.ts";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 
 const SURROUNDINGS = ["network", "disk", "clocks", "config", "ensemble", "oneVolume"] as const;

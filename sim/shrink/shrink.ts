@@ -4,7 +4,7 @@
  */
 import type { MutantName } from "../../core/mutants.ts";
 import type { ScheduledFault } from "../faults/table.ts";
-import type { Scenario } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 import { largeRemovals } from "./coarse.ts";
 import { dropFaults, dropSteps, fewerHosts, onlyStruck } from "./drop.ts";
 import { plainClients, plainSettings, plainSurroundings, withoutClosingPhases } from "./plainer.ts";

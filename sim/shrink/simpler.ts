@@ -1,11 +1,11 @@
 /** Faults, requests and instants that say the same in fewer words. */
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { When } from "../faults/when.ts";
-import type { ClientPlan, Scenario } from "../scenario.ts";
-import { serversOf } from "../scenario.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { rounderThan } from "./plainer.ts";
 import type { Failure } from "./search.ts";

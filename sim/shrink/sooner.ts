@@ -1,7 +1,7 @@
 /** The same things sooner, with less time between them, and at rounder instants. */
 import type { Millis } from "../../core/actor.ts";
-import type { Scenario } from "../scenario.ts";
-import { DEFAULT_SCENARIO } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { DEFAULT_SCENARIO } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 
 /** What is left of a long wait. */

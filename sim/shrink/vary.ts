@@ -5,12 +5,12 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { FactName } from "../facts.ts";
+import type { FactName } from "../kernel/facts.ts";
 import { pick } from "../faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
-import type { Scenario } from "../scenario.ts";
-import { clientsOf, DEFAULT_SCENARIO, serversOf } from "../scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { clientsOf, DEFAULT_SCENARIO, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { PLAIN_SURROUNDINGS } from "./plainer.ts";
 import type { Failure } from "./search.ts";

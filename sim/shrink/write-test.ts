@@ -2,11 +2,11 @@
 import type { MutantName } from "../../core/mutants.ts";
 import { STEADY_CLOCK } from "../host/clock.ts";
 import { FAST_DISK } from "../disk/disk.ts";
-import { invariantOf } from "../invariants.ts";
+import { invariantOf } from "../checkers/invariants.ts";
 import { FAST_NETWORK } from "../network/network.ts";
-import type { Scenario } from "../scenario.ts";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, withoutDefaults } from "../scenario.ts";
-import type { Violation } from "../scenario-run.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO, withoutDefaults } from "../scenario/scenario.ts";
+import type { Violation } from "../run/run-scenario.ts";
 
 /** Profiles are written as what differs from one that has a name. */
 const PROFILES: Readonly<Record<string, readonly [name: string, value: object]>> = {

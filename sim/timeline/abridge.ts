@@ -1,5 +1,5 @@
 /** Shortens a timeline: repetitions are collapsed, and a long one keeps its milestones and its end. */
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 import type { Line } from "./interval.ts";
 import type { ServerStates } from "./server-states.ts";
 import { plural } from "./format.ts";

@@ -1,11 +1,11 @@
 /** The events of a run in order of time: the raw material of timelines and run pages. */
 import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
-import type { Micros } from "../events.ts";
-import type { FactListener, FactName } from "../facts.ts";
+import type { Micros } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Exit } from "../host/types.ts";
-import type { Simulator } from "../simulator.ts";
+import type { Simulator } from "../kernel/simulator.ts";
 import type { Call, ClientHistory, Connection, WatchTold } from "../workload/history.ts";
 
 export type RunEvent = { readonly at: Micros } & (

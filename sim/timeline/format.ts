@@ -1,5 +1,5 @@
 /** Text helpers for timelines and reports. */
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 
 /** Seconds since the world began, to the millisecond. */
 export function seconds(at: Micros): string {

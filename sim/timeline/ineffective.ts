@@ -1,8 +1,8 @@
 /** Values in a scenario that the run changes or ignores. Earlier releases accepted them, so they are notes, not errors. */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { FAST_ENSEMBLE } from "../ensemble.ts";
-import type { Scenario } from "../scenario.ts";
-import { clientsOf, serversOf } from "../scenario.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import { list } from "./format.ts";
 
 /** A server keeps at least the default number. */

@@ -3,7 +3,7 @@
  * that a milestone interrupts is split across intervals.
  */
 import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 import type { Call, Connection, WatchTold } from "../workload/history.ts";
 import type { Operation } from "./operations.ts";
 import { eventName } from "../workload/watches.ts";

@@ -3,9 +3,9 @@
  * ends the current interval.
  */
 import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../events.ts";
-import type { FactName } from "../facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../facts.ts";
+import type { Micros } from "../kernel/events.ts";
+import type { FactName } from "../kernel/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../host/types.ts";

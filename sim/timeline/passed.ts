@@ -1,7 +1,7 @@
 /** The verdict of a run without a violation. It says what waivers have excused or left unchecked. */
 import type { Budget } from "../faults/budget.ts";
 import { isOwed, PER_SERVER } from "../faults/budget.ts";
-import { INVARIANTS, labelOf } from "../invariants.ts";
+import { INVARIANTS, labelOf } from "../checkers/invariants.ts";
 import { list, sentence } from "./format.ts";
 
 const LISTED_MAX = 3;

@@ -1,6 +1,6 @@
 /** What every server is at a event of a run, by what it said last. */
 import { showZxid } from "../checkers/checker.ts";
-import { ROLE_CODES } from "../facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
 import type { RunEvent } from "./event-log.ts";
 import { list } from "./format.ts";
 

@@ -3,14 +3,14 @@
  * the operations that the violation names, and its end.
  */
 import type { MutantName } from "../../core/pipeline/state.ts";
-import { budgetFor } from "../bounds.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
+import { budgetFor } from "../scenario/bounds.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { tellFault } from "../faults/table.ts";
-import type { Scenario } from "../scenario.ts";
-import { serversOf } from "../scenario.ts";
-import type { Report, RunOptions, Violation } from "../scenario-run.ts";
-import { runScenario } from "../scenario-run.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
+import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
+import { runScenario } from "../run/run-scenario.ts";
 import { abridge } from "./abridge.ts";
 import type { RunEvent } from "./event-log.ts";
 import { EventLog } from "./event-log.ts";

@@ -1,9 +1,9 @@
 /** The end of a timeline: the violation, and the history of each transaction that it names. */
 import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../events.ts";
-import { MICROS_PER_MILLI } from "../events.ts";
-import { invariantOf, labelOf } from "../invariants.ts";
-import type { Violation } from "../scenario-run.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { invariantOf, labelOf } from "../checkers/invariants.ts";
+import type { Violation } from "../run/run-scenario.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation, Operations } from "./operations.ts";
 import { list, seconds, sentence } from "./format.ts";

@@ -11,9 +11,9 @@ import type { Image } from "../../core/storage/restore-files.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
 import type { RestoreOutcome } from "../../core/zab/restore.ts";
-import type { Micros } from "../events.ts";
-import type { FactListener, FactName } from "../facts.ts";
-import type { Simulator } from "../simulator.ts";
+import type { Micros } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Simulator } from "../kernel/simulator.ts";
 
 /** One restore, as its caller and its server's disk saw it. */
 export interface RestoreCall {

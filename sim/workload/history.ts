@@ -5,7 +5,7 @@
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import type { Micros } from "../events.ts";
+import type { Micros } from "../kernel/events.ts";
 import type { Request } from "./steps.ts";
 
 /** One request. Fields that an answer fills stay as they are when none comes: then it happened once or not at all. */

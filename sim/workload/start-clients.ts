@@ -1,8 +1,8 @@
 import type { Blame } from "../checkers/checker.ts";
-import type { Ensemble } from "../ensemble.ts";
-import { clientAddressOf } from "../ensemble.ts";
-import type { Scenario } from "../scenario.ts";
-import { clientsOf } from "../scenario.ts";
+import type { Ensemble } from "../run/ensemble.ts";
+import { clientAddressOf } from "../run/ensemble.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { clientsOf } from "../scenario/scenario.ts";
 import type { Admin } from "./admin.ts";
 import { SimClient } from "./client.ts";
 import type { ClientHistory } from "./history.ts";

@@ -6,8 +6,8 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import type { Schema } from "../schema.ts";
-import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../schema.ts";
+import type { Schema } from "../scenario/schema.ts";
+import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../scenario/schema.ts";
 
 export const CREATE_MODES = [
   "persistent",

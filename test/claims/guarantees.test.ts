@@ -1,5 +1,5 @@
 /**
- * What ZooKeeper promises its clients, and what it does not (ids as in sim/invariants.ts), each in the situation it is
+ * What ZooKeeper promises its clients, and what it does not (ids as in sim/checkers/invariants.ts), each in the situation it is
  * about. The campaign holds the same promises against whole lives (sim/judge/).
  */
 import { expect, test } from "vitest";

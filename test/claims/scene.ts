@@ -13,7 +13,7 @@ import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/checkers/checker.ts";
 import { Conversation } from "../../sim/network/packet-log.ts";
 import type { Port } from "../../sim/network/packet-log.ts";
-import { Ensemble, clientAddressOf } from "../../sim/ensemble.ts";
+import { Ensemble, clientAddressOf } from "../../sim/run/ensemble.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { FAST_NETWORK } from "../../sim/network/network.ts";
 

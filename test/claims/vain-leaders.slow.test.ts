@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
-import type { EnsembleOptions } from "../../sim/ensemble.ts";
-import { Ensemble } from "../../sim/ensemble.ts";
+import type { EnsembleOptions } from "../../sim/run/ensemble.ts";
+import { Ensemble } from "../../sim/run/ensemble.ts";
 import { FAST_NETWORK } from "../../sim/network/network.ts";
-import type { TroubleName } from "../../sim/troubles.ts";
-import { faultsOf, TROUBLE_NAMES } from "../../sim/troubles.ts";
+import type { TroubleName } from "../../sim/scenario/troubles.ts";
+import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 
 /** All begin anew, and those with the highest ids, which are elected first, have their troubles for good. */
 function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean {

@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import { packZxid } from "../../core/base/zxid.ts";
-import { nameOf } from "../../sim/ensemble.ts";
+import { nameOf } from "../../sim/run/ensemble.ts";
 import { drawScenario, runScenario } from "../../sim/index.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";

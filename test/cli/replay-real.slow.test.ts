@@ -7,7 +7,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, test } from "vitest";
 import { differencesOf } from "../../real/world.ts";
-import { scenario, writeScenario } from "../../sim/scenario.ts";
+import { scenario, writeScenario } from "../../sim/scenario/scenario.ts";
 import { until } from "../support/until.ts";
 
 const COMMAND = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));

@@ -4,8 +4,8 @@ import { beforeEach, expect, test } from "vitest";
 import type { ScenariosOptions } from "../../cli/scenarios.ts";
 import { showScenarios } from "../../cli/scenarios.ts";
 import { STORIES, storyNamed } from "../../scenarios/catalogue.ts";
-import { readScenario } from "../../sim/scenario.ts";
-import { runScenario } from "../../sim/scenario-run.ts";
+import { readScenario } from "../../sim/scenario/scenario.ts";
+import { runScenario } from "../../sim/run/run-scenario.ts";
 
 let out: string;
 let err: string;

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
-import { readFailure } from "../../sim/failure-file.ts";
+import { readFailure } from "../../sim/scenario/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
 import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { COMMAND } from "../support/project.ts";

@@ -9,7 +9,7 @@ import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { CONFIG_KEYS } from "../../net/config/keys.ts";
 import { STORIES } from "../../scenarios/catalogue.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
-import { INVARIANTS } from "../../sim/invariants.ts";
+import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
 /** Names by where they are found, such as `vivarium/sim` or `vivarium replay`. */
 export type Surface = Record<string, string[]>;

@@ -6,7 +6,7 @@ import { LOSABLE } from "../../sim/faults/lose-files.ts";
 import { corruptAndRestart } from "../../sim/faults/patterns.ts";
 import type { Fault, Scenario, ScheduledFault } from "../../sim/index.ts";
 import { drawScenario, runScenario } from "../../sim/index.ts";
-import { clientsOf, serversOf } from "../../sim/scenario.ts";
+import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 
 const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk", "oldDisk"];
 

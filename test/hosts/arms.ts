@@ -8,7 +8,7 @@ import { startNetHost } from "../../net/host/host.ts";
 import type { NetHost } from "../../net/host/host.ts";
 import type { QuorumTls } from "../../net/tls/quorum.ts";
 import type { SimHost } from "../../sim/host/host.ts";
-import { Simulator } from "../../sim/simulator.ts";
+import { Simulator } from "../../sim/kernel/simulator.ts";
 import { Probe } from "./probe.ts";
 import type { Script } from "./probe.ts";
 

@@ -5,7 +5,7 @@
 import type { MutantName } from "../../core/mutants.ts";
 import type { Scenario, ScheduledFault, When } from "../../sim/index.ts";
 import { FAST_DISK, scenario } from "../../sim/index.ts";
-import { memberLine } from "../../sim/ensemble.ts";
+import { memberLine } from "../../sim/run/ensemble.ts";
 import type { Step } from "../../sim/workload/steps.ts";
 
 type Said = Parameters<typeof scenario>[0];

@@ -7,7 +7,7 @@ import type { Mutants } from "../../core/mutants.ts";
 import { MUTANTS, STORAGE_MUTANTS } from "../../core/mutants.ts";
 import type { Scenario } from "../../sim/index.ts";
 import { runScenario } from "../../sim/index.ts";
-import { invariantOf } from "../../sim/invariants.ts";
+import { invariantOf } from "../../sim/checkers/invariants.ts";
 import { importsOf } from "../support/tidy.ts";
 import { BY_HAND } from "./by-hand.ts";
 

@@ -6,8 +6,8 @@ import { afterAll, expect, test } from "vitest";
 import { Logs } from "../../real/observe/txn-logs.ts";
 import { slowed } from "../../real/pace.ts";
 import { OrderedEvents } from "../../real/observe/ordered-events.ts";
-import type { FactName } from "../../sim/facts.ts";
-import { scenario } from "../../sim/scenario.ts";
+import type { FactName } from "../../sim/kernel/facts.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));

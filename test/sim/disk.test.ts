@@ -5,8 +5,8 @@ import { Prng } from "../../core/base/prng.ts";
 import type { DiskVerb } from "../../sim/disk/disk.ts";
 import { Disk, FAST_DISK } from "../../sim/disk/disk.ts";
 import type { Survival } from "../../sim/disk/file-image.ts";
-import type { Subject } from "../../sim/events.ts";
-import { Agenda } from "../../sim/events.ts";
+import type { Subject } from "../../sim/kernel/events.ts";
+import { Agenda } from "../../sim/kernel/events.ts";
 
 const DIRECTORY = "log/version-2";
 const A = `${DIRECTORY}/a`;

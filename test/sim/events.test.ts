@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Agenda } from "../../sim/events.ts";
+import { Agenda } from "../../sim/kernel/events.ts";
 
 test("events happen in the order of their instants, and of scheduling within one", () => {
   fc.assert(

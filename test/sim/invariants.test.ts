@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { INVARIANTS } from "../../sim/invariants.ts";
+import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
 const SIM = fileURLToPath(new URL("../../sim/", import.meta.url));
 const files = ["checkers", "checkers/history", "workload", "probes"].flatMap((folder) =>

@@ -11,7 +11,7 @@ import { Disk, FAST_DISK } from "../../sim/disk/disk.ts";
 import type { DiskVerb } from "../../sim/disk/disk.ts";
 import type { DiskFault } from "../../sim/disk/faults.ts";
 import type { Survival } from "../../sim/disk/file-image.ts";
-import { Agenda } from "../../sim/events.ts";
+import { Agenda } from "../../sim/kernel/events.ts";
 
 export type Files = ReadonlyMap<string, Uint8Array>;
 interface User {

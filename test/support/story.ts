@@ -8,8 +8,8 @@ import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/checkers/checker.ts";
 import type { DiskRequest, DiskVerb } from "../../sim/disk/disk.ts";
-import type { FactName } from "../../sim/facts.ts";
-import { ROLE_CODES } from "../../sim/facts.ts";
+import type { FactName } from "../../sim/kernel/facts.ts";
+import { ROLE_CODES } from "../../sim/kernel/facts.ts";
 
 export const SERVERS = ["a", "b", "c"] as const;
 export type Name = (typeof SERVERS)[number];

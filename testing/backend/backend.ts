@@ -2,7 +2,7 @@
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Audible } from "../../sim/network/packet-log.ts";
-import type { Micros } from "../../sim/events.ts";
+import type { Micros } from "../../sim/kernel/events.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Link, LinkEvents } from "../runtime/link.ts";

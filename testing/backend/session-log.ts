@@ -1,5 +1,5 @@
 /** Which sessions the simulated servers have opened, closed and expired. Unlike their own tables, it outlives crashes. */
-import type { FactListener, FactName } from "../../sim/facts.ts";
+import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
 
 export class SessionLog implements FactListener {
   struck: NonNullable<FactListener["struck"]> = () => {};

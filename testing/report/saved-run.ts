@@ -9,9 +9,9 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { scheduledFaultSchema } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
 import { fingerprint } from "../../sim/explore/report.ts";
-import { parseJson } from "../../sim/json.ts";
+import { parseJson } from "../../sim/scenario/json.ts";
 import type { Outcome } from "../run.ts";
-import { exactly, millis, plain, read, text, whole } from "../../sim/schema.ts";
+import { exactly, millis, plain, read, text, whole } from "../../sim/scenario/schema.ts";
 
 export interface SavedRun {
   /** Absent in format 1, whose runs did not wait for daemons. */

@@ -1,9 +1,9 @@
 /** Turns an event log into roles, fault bands, critical sections and protocol events. Open intervals end at Infinity. */
 import { showZxid } from "../../sim/checkers/checker.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/kernel/facts.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
-import { nameOf } from "../../sim/session-name.ts";
+import { nameOf } from "../../sim/checkers/session-name.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";

@@ -3,7 +3,7 @@ import type { Side } from "../../sim/network/endpoint.ts";
 import type { Hear } from "../../sim/network/packet-log.ts";
 import { Conversation } from "../../sim/network/packet-log.ts";
 import type { Pipe } from "../../sim/network/pipe.ts";
-import type { Simulator } from "../../sim/simulator.ts";
+import type { Simulator } from "../../sim/kernel/simulator.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
 

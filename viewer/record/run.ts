@@ -2,10 +2,10 @@
 import type { Mutants } from "../../core/mutants.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import { showZxid } from "../../sim/checkers/checker.ts";
-import { labelOf } from "../../sim/invariants.ts";
-import type { Violation } from "../../sim/scenario-run.ts";
-import type { Scenario } from "../../sim/scenario.ts";
-import { clientsOf, serversOf, writeScenario } from "../../sim/scenario.ts";
+import { labelOf } from "../../sim/checkers/invariants.ts";
+import type { Violation } from "../../sim/run/run-scenario.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
+import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, errorOf, Operations } from "../../sim/timeline/operations.ts";

@@ -10,12 +10,12 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Blame } from "../checker.ts";
 import { showZxid } from "../checker.ts";
-import type { Micros } from "../../events.ts";
-import { MICROS_PER_MILLI } from "../../events.ts";
-import type { FactListener, FactName } from "../../facts.ts";
-import { nameOf } from "../../session-name.ts";
-import { paceOf, touchReportOf } from "../../bounds.ts";
-import type { Scenario } from "../../scenario.ts";
+import type { Micros } from "../../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../kernel/events.ts";
+import type { FactListener, FactName } from "../../kernel/facts.ts";
+import { nameOf } from "../session-name.ts";
+import { paceOf, touchReportOf } from "../../scenario/bounds.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 

@@ -1,5 +1,5 @@
 /** A leader refuses a write as SESSIONMOVED only after the session's client has asked to resume it somewhere (E3). */
-import { nameOf } from "../../session-name.ts";
+import { nameOf } from "../session-name.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import type { Blame } from "../checker.ts";

@@ -2,8 +2,8 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
-import type { Micros } from "../../events.ts";
-import { MICROS_PER_MILLI } from "../../events.ts";
+import type { Micros } from "../../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../kernel/events.ts";
 import type { Blame, Electorate } from "../checker.ts";
 import { showZxid } from "../checker.ts";
 import type { Health } from "../health.ts";

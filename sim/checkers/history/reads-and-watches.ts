@@ -9,7 +9,7 @@ import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import type { Blame } from "../checker.ts";
 import { showZxid } from "../checker.ts";
-import type { Micros } from "../../events.ts";
+import type { Micros } from "../../kernel/events.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
 import type { OwedEvent } from "../../model/watch-model.ts";

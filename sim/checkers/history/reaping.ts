@@ -4,8 +4,8 @@ import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
 import type { Blame } from "../checker.ts";
-import type { Micros } from "../../events.ts";
-import { MICROS_PER_MILLI } from "../../events.ts";
+import type { Micros } from "../../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../kernel/events.ts";
 import type { ModelNode, TreeModel } from "../../model/tree-model.ts";
 
 /** For a txn to be committed. */

@@ -5,9 +5,9 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Blame } from "../checker.ts";
 import { showZxid } from "../checker.ts";
-import type { Micros } from "../../events.ts";
-import { MICROS_PER_MILLI } from "../../events.ts";
-import type { FactListener, FactName } from "../../facts.ts";
+import type { Micros } from "../../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../kernel/events.ts";
+import type { FactListener, FactName } from "../../kernel/facts.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Request } from "../../workload/steps.ts";
 

@@ -3,7 +3,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 
-/** What is judged, by the ids of sim/invariants.ts where it has one; a silent write is one without an answer. */
+/** What is judged, by the ids of sim/checkers/invariants.ts where it has one; a silent write is one without an answer. */
 export const PREMISES = [
   "data model",
   "C1",

@@ -4,7 +4,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import type { EnsembleConfig } from "../../../core/config.ts";
 import { LONG_MIN, PeerState } from "../../../core/protocol/election-messages.ts";
-import { nameOf } from "../../ensemble.ts";
+import { nameOf } from "../../run/ensemble.ts";
 import { pick } from "../../faults/fault-kind.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";

@@ -2,7 +2,7 @@
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { memberLine } from "../../ensemble.ts";
+import { memberLine } from "../../run/ensemble.ts";
 import { pick } from "../../faults/fault-kind.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";

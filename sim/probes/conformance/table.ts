@@ -3,7 +3,7 @@
  * counts, times and packets.
  */
 import { FAST_NETWORK } from "../../network/network.ts";
-import type { Scenario } from "../../scenario.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
 import { probeAsLeader } from "./as-leader.ts";
 import { probeAsLearner } from "./as-learner.ts";
 import { probeAsVoter } from "./as-voter.ts";

@@ -12,7 +12,7 @@ import { Tally } from "../../../sim/explore/tally.ts";
 import { tellCampaign, writeJunit } from "../../../sim/explore/tell-campaign.ts";
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
-import { MARKS, SAID } from "../../../sim/marks.ts";
+import { MARKS, SAID } from "../../../sim/run/marks.ts";
 import { idle } from "../../support/idle-actor.ts";
 
 const SEEDS = 12;

@@ -1,13 +1,13 @@
 /** What an ensemble owes under which schedule. */
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
-import { budgetFor } from "../../../sim/bounds.ts";
+import { budgetFor } from "../../../sim/scenario/bounds.ts";
 import { budgetOf, isOwed } from "../../../sim/faults/budget.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
 import { drawFaults } from "../../../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAULT_KINDS } from "../../../sim/index.ts";
-import { scenario } from "../../../sim/scenario.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
 
 const VOTERS = ["server1", "server2", "server3"];
 const OBSERVER = "server4";

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
-import { plain } from "../../../sim/schema.ts";
+import { plain } from "../../../sim/scenario/schema.ts";
 import type { ScheduledFault } from "../../../sim/faults/table.ts";
 import { FAULT_KINDS, hostsOf, kindOf, scheduledFaultSchema, tellFault } from "../../../sim/faults/table.ts";
 

@@ -1,8 +1,8 @@
 /** What people are told of a run. Instants depend on latencies and are not looked at here. */
 import { expect, test } from "vitest";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
-import type { Scenario } from "../../../sim/scenario.ts";
-import { scenario } from "../../../sim/scenario.ts";
+import type { Scenario } from "../../../sim/scenario/scenario.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
 import { Transcript } from "../../../sim/timeline/transcript.ts";
 import { formatStory, storyOf } from "../../../sim/timeline/timeline.ts";
 import { list, plural, seconds, sentence, wrap } from "../../../sim/timeline/format.ts";

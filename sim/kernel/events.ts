@@ -3,7 +3,7 @@
  * on how a heap happens to break ties. Events are recycled: the simulator makes millions of them per second, and a
  * campaign should not spend its time in the garbage collector.
  */
-import { invariant } from "../core/invariant.ts";
+import { invariant } from "../../core/invariant.ts";
 
 /** An instant of the world, or a span of it: whole microseconds since the world began. */
 export type Micros = number;

@@ -2,7 +2,7 @@
  * The same seed twice. Two runs must agree event by event; when they do not, what helps is the first event that
  * differs, not the fact that the ends do.
  */
-import type { Trace } from "./trace.ts";
+import type { Trace } from "../kernel/trace.ts";
 
 /** How many lines before the divergence a report shows. */
 const CONTEXT_LINES = 10;

@@ -3,20 +3,20 @@
  * that lets them find one another, and what a test wants to do to them. What the servers are is the caller's `boot`; what
  * happens to them are fault records (faults.ts), so that a run can be told again.
  */
-import type { Actor, Address, Millis } from "../core/actor.ts";
-import type { EnsembleConfig, ServerConfig } from "../core/config.ts";
-import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../core/config.ts";
-import type { ClockProfile } from "./host/clock.ts";
+import type { Actor, Address, Millis } from "../../core/actor.ts";
+import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import type { ClockProfile } from "../host/clock.ts";
 import { configOnDisk } from "./config-files.ts";
-import type { Survival } from "./disk/file-image.ts";
-import type { DiskProfile } from "./disk/disk.ts";
-import type { FactListener, FactName } from "./facts.ts";
-import { ROLE_CODES } from "./facts.ts";
-import { serversInRole } from "./faults/roles.ts";
-import type { Fault } from "./faults/table.ts";
-import type { SimHost } from "./host/host.ts";
-import type { SimulatorOptions } from "./simulator.ts";
-import { address, Simulator } from "./simulator.ts";
+import type { Survival } from "../disk/file-image.ts";
+import type { DiskProfile } from "../disk/disk.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
+import { serversInRole } from "../faults/roles.ts";
+import type { Fault } from "../faults/table.ts";
+import type { SimHost } from "../host/host.ts";
+import type { SimulatorOptions } from "../kernel/simulator.ts";
+import { address, Simulator } from "../kernel/simulator.ts";
 
 export interface EnsembleOptions extends SimulatorOptions {
   /** Voters; the observers' ids follow theirs. */

@@ -3,22 +3,22 @@
  * from a seed, shrunk, or written by hand, it is the same file and the same run. What is left out has a default.
  */
 import * as v from "valibot";
-import type { Millis } from "../core/actor.ts";
-import { ZXID_COUNTER_MAX } from "../core/base/zxid.ts";
-import type { EnsembleConfig, ServerConfig } from "../core/config.ts";
-import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../core/config.ts";
-import type { ClockProfile } from "./host/clock.ts";
-import { STEADY_CLOCK } from "./host/clock.ts";
-import type { DiskProfile } from "./disk/disk.ts";
-import { FAST_DISK } from "./disk/disk.ts";
-import { FAST_ELECTION, FAST_ENSEMBLE, nameOf } from "./ensemble.ts";
-import type { ScheduledFault } from "./faults/table.ts";
-import { hostsOf, scheduledFaultSchema } from "./faults/table.ts";
-import { SERVER_ROLES } from "./faults/roles.ts";
-import { hostsOfWhen } from "./faults/when.ts";
+import type { Millis } from "../../core/actor.ts";
+import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
+import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import type { ClockProfile } from "../host/clock.ts";
+import { STEADY_CLOCK } from "../host/clock.ts";
+import type { DiskProfile } from "../disk/disk.ts";
+import { FAST_DISK } from "../disk/disk.ts";
+import { FAST_ELECTION, FAST_ENSEMBLE, nameOf } from "../run/ensemble.ts";
+import type { ScheduledFault } from "../faults/table.ts";
+import { hostsOf, scheduledFaultSchema } from "../faults/table.ts";
+import { SERVER_ROLES } from "../faults/roles.ts";
+import { hostsOfWhen } from "../faults/when.ts";
 import { parseJson } from "./json.ts";
-import type { NetworkProfile } from "./network/network.ts";
-import { FAST_NETWORK } from "./network/network.ts";
+import type { NetworkProfile } from "../network/network.ts";
+import { FAST_NETWORK } from "../network/network.ts";
 import type { Schema } from "./schema.ts";
 import {
   atMost,
@@ -37,12 +37,12 @@ import {
 } from "./schema.ts";
 import type { TroubleName } from "./troubles.ts";
 import { TROUBLE_NAMES } from "./troubles.ts";
-import type { RecipePlan } from "./workload/recipes.ts";
-import { recipeSchema } from "./workload/recipes.ts";
-import type { Step } from "./workload/steps.ts";
-import { stepSchema } from "./workload/steps.ts";
-import type { ProbeName } from "./probes/run-probes.ts";
-import { allowsProbes, PROBE_NAMES } from "./probes/run-probes.ts";
+import type { RecipePlan } from "../workload/recipes.ts";
+import { recipeSchema } from "../workload/recipes.ts";
+import type { Step } from "../workload/steps.ts";
+import { stepSchema } from "../workload/steps.ts";
+import type { ProbeName } from "../probes/run-probes.ts";
+import { allowsProbes, PROBE_NAMES } from "../probes/run-probes.ts";
 
 export interface ClientPlan {
   /** What it asks for; servers keep it between minSessionTimeout and maxSessionTimeout. */
@@ -66,7 +66,7 @@ export interface Scenario {
   readonly observers: number;
   /** Runs a standalone server instead of an ensemble. Needs `voters: 1`. */
   readonly standalone?: boolean;
-  /** What differs from the defaults: those of sim/ensemble.ts and core/config.ts. */
+  /** What differs from the defaults: those of sim/run/ensemble.ts and core/config.ts. */
   readonly config: Partial<ServerConfig>;
   readonly ensemble: Partial<EnsembleConfig>;
   /** dataLogDir is not set. */

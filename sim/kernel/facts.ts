@@ -2,10 +2,10 @@
  * Facts with a name on them: what each host's actor decided, passed on to whoever listens, which is the checkers and
  * the fault schedule's protocol points.
  */
-import type { DiskOutcome, Facts, Millis, RoleName, SyncMode } from "../core/actor.ts";
-import type { DiskRequest } from "./disk/disk.ts";
-import type { Fault } from "./faults/table.ts";
-import type { Exit } from "./host/types.ts";
+import type { DiskOutcome, Facts, Millis, RoleName, SyncMode } from "../../core/actor.ts";
+import type { DiskRequest } from "../disk/disk.ts";
+import type { Fault } from "../faults/table.ts";
+import type { Exit } from "../host/types.ts";
 
 export const FACT_NAMES = [
   "logged",

@@ -3,7 +3,7 @@
  * code that reads them would pass here once and never replay. The traps are put in place for a run and ask a flag, so
  * they cost one store per event, and they are taken away when the run returns, so nobody else ever meets them.
  */
-import { invariant } from "../core/invariant.ts";
+import { invariant } from "../../core/invariant.ts";
 
 /** Always a bug in the code under test. The simulator throws it out of the run; it is never a simulated crash. */
 export class TripwireError extends Error {

@@ -1,10 +1,10 @@
 /** How long everybody may take to come round once nothing goes wrong any more, by a scenario's settings. */
-import type { Millis } from "../core/actor.ts";
-import { FAST_ENSEMBLE } from "./ensemble.ts";
-import type { Budget } from "./faults/budget.ts";
-import { budgetOf } from "./faults/budget.ts";
-import type { ScheduledFault } from "./faults/table.ts";
-import { hostsOf } from "./faults/table.ts";
+import type { Millis } from "../../core/actor.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { Budget } from "../faults/budget.ts";
+import { budgetOf } from "../faults/budget.ts";
+import type { ScheduledFault } from "../faults/table.ts";
+import { hostsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
 import { serversOf } from "./scenario.ts";
 

@@ -2,11 +2,11 @@
  * What a server that is started finds of its ensemble on its disk, as net reads it: the members that the static file leads
  * to, and those that were proposed last. Only reconfigurations change them.
  */
-import type { EnsembleConfig } from "../core/config.ts";
-import { decodeUtf8, encodeUtf8 } from "../core/jute/utf8.ts";
-import { QuorumConfig } from "../core/quorum/config.ts";
-import { nextFileName } from "../core/server/dynamic-config.ts";
-import type { Disk } from "./disk/disk.ts";
+import type { EnsembleConfig } from "../../core/config.ts";
+import { decodeUtf8, encodeUtf8 } from "../../core/jute/utf8.ts";
+import { QuorumConfig } from "../../core/quorum/config.ts";
+import { nextFileName } from "../../core/server/dynamic-config.ts";
+import type { Disk } from "../disk/disk.ts";
 
 const STATIC_FILE = "zoo.cfg";
 const DYNAMIC_FILE = /^dynamicConfigFile=(.*\.dynamic\.([0-9a-f]+))$/m;

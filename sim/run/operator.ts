@@ -2,19 +2,19 @@
  * Whoever looks after a run's servers: starts again what has ended, does what a server asks of its operator before it
  * starts, and complains of ends that nothing excuses.
  */
-import type { DiskOutcome } from "../core/actor.ts";
-import { EXIT_DATA_DIRECTORY } from "../core/exit-codes.ts";
-import type { Blame } from "./checkers/checker.ts";
-import type { DiskTruth } from "./checkers/disk-truth.ts";
-import type { DiskRequest } from "./disk/disk.ts";
-import type { FactListener, FactName } from "./facts.ts";
-import type { Budget } from "./faults/budget.ts";
-import { hasGivenUp } from "./faults/budget.ts";
-import type { Fault } from "./faults/table.ts";
-import type { SimHost } from "./host/host.ts";
-import type { Exit } from "./host/types.ts";
+import type { DiskOutcome } from "../../core/actor.ts";
+import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
+import type { Blame } from "../checkers/checker.ts";
+import type { DiskTruth } from "../checkers/disk-truth.ts";
+import type { DiskRequest } from "../disk/disk.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Budget } from "../faults/budget.ts";
+import { hasGivenUp } from "../faults/budget.ts";
+import type { Fault } from "../faults/table.ts";
+import type { SimHost } from "../host/host.ts";
+import type { Exit } from "../host/types.ts";
 import type { Marks } from "./marks.ts";
-import type { Scenario } from "./scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
 
 /** How a server names the place from which on a log cannot be read. */
 const DAMAGE = /^(\S+) is damaged at offset (\d+):/;

@@ -2,19 +2,19 @@
  * Branches of the protocol that a campaign must have seen: one that never did has not tested them. Each is recognised by
  * what servers decide or say, or by what clients heard, so that it costs nothing to those who do not ask.
  */
-import type { Zxid } from "../core/base/zxid.ts";
-import { counterOf } from "../core/base/zxid.ts";
-import { Reader } from "../core/jute/reader.ts";
-import { Code } from "../core/protocol/codes.ts";
-import { OpCode } from "../core/protocol/op-codes.ts";
-import type { TxnEntry } from "../core/protocol/txns.ts";
-import { REPAIR_FINISHED } from "../core/server/repair.ts";
-import { TORN_TAIL_CUT } from "../core/storage/torn-tail.ts";
-import { RESTORE_FINISHED } from "../core/zab/restore.ts";
-import type { FactListener, FactName } from "./facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "./facts.ts";
-import type { ClientHistory } from "./workload/history.ts";
-import { isWrite } from "./workload/history.ts";
+import type { Zxid } from "../../core/base/zxid.ts";
+import { counterOf } from "../../core/base/zxid.ts";
+import { Reader } from "../../core/jute/reader.ts";
+import { Code } from "../../core/protocol/codes.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import type { TxnEntry } from "../../core/protocol/txns.ts";
+import { REPAIR_FINISHED } from "../../core/server/repair.ts";
+import { TORN_TAIL_CUT } from "../../core/storage/torn-tail.ts";
+import { RESTORE_FINISHED } from "../../core/zab/restore.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
+import type { ClientHistory } from "../workload/history.ts";
+import { isWrite } from "../workload/history.ts";
 
 /** All there are, in the order in which people are told of them. */
 export const MARKS = [

@@ -2,9 +2,9 @@
  * What may be wrong with one server for as long as anybody likes, while the others do without it. Liveness that is judged
  * only when everything is well again forgives whoever stands still until then.
  */
-import type { Prng } from "../core/base/prng.ts";
-import type { Electorate } from "./checkers/checker.ts";
-import type { Fault } from "./faults/table.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import type { Electorate } from "../checkers/checker.ts";
+import type { Fault } from "../faults/table.ts";
 
 /** Each leaves the server alive enough to take part in something, an election above all. */
 export const TROUBLE_NAMES = [

@@ -1,5 +1,5 @@
 /** An interval of integers to draw from: `[least, most]`, both possible. */
-import type { Prng } from "../core/base/prng.ts";
+import type { Prng } from "../../core/base/prng.ts";
 
 export type Range = readonly [least: number, most: number];
 

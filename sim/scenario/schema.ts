@@ -1,7 +1,7 @@
 /** The vocabulary of a scenario file, as schemas: what reads it says where it is wrong and what would be right. */
 import * as v from "valibot";
 import type { GenericSchema } from "valibot";
-import type { Millis } from "../core/actor.ts";
+import type { Millis } from "../../core/actor.ts";
 
 /** Reads anything, and gives a `T` or says what is wrong. */
 export type Schema<T> = GenericSchema<unknown, T>;

@@ -1,16 +1,16 @@
 /** A failure file is a scenario file that also records the failure, so that a replay can tell whether it reproduced. */
 import * as v from "valibot";
-import type { MutantName, Mutants } from "../core/mutants.ts";
-import { MUTANT_NAMES } from "../core/mutants.ts";
-import { fingerprint } from "./explore/report.ts";
-import { labelOf } from "./invariants.ts";
+import type { MutantName, Mutants } from "../../core/mutants.ts";
+import { MUTANT_NAMES } from "../../core/mutants.ts";
+import { fingerprint } from "../explore/report.ts";
+import { labelOf } from "../checkers/invariants.ts";
 import { parseJson } from "./json.ts";
-import type { Report, Violation } from "./scenario-run.ts";
-import { runScenario } from "./scenario-run.ts";
+import type { Report, Violation } from "../run/run-scenario.ts";
+import { runScenario } from "../run/run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
 import { FORMAT_VERSION, readScenario, ScenarioError, writeScenario } from "./scenario.ts";
 import { exactly, millis, oneOf, read, text } from "./schema.ts";
-import { Trace } from "./trace.ts";
+import { Trace } from "../kernel/trace.ts";
 
 export interface RecordedFailure {
   /** The package's version and, after "+", the build's fingerprint as in report.json. */

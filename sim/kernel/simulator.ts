@@ -3,26 +3,26 @@
  * agenda, the network, the hosts and the fault schedule; it does not know what the actors are. The same seed and the
  * same inputs give the same run on every engine, and {@link Simulator.hash} says so.
  */
-import type { Actor, Address, DiskOutcome, Millis } from "../core/actor.ts";
-import { Prng } from "../core/base/prng.ts";
-import { invariant } from "../core/invariant.ts";
-import type { ClockProfile } from "./host/clock.ts";
-import { Clock, STEADY_CLOCK } from "./host/clock.ts";
-import type { DiskProfile, DiskRequest } from "./disk/disk.ts";
-import { Disk, FAST_DISK } from "./disk/disk.ts";
+import type { Actor, Address, DiskOutcome, Millis } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { invariant } from "../../core/invariant.ts";
+import type { ClockProfile } from "../host/clock.ts";
+import { Clock, STEADY_CLOCK } from "../host/clock.ts";
+import type { DiskProfile, DiskRequest } from "../disk/disk.ts";
+import { Disk, FAST_DISK } from "../disk/disk.ts";
 import type { Micros, Subject } from "./events.ts";
 import { Agenda, MICROS_PER_MILLI } from "./events.ts";
 import type { FactListener } from "./facts.ts";
-import type { FaultWorld } from "./faults/fault-kind.ts";
-import type { Fault, ScheduledFault } from "./faults/table.ts";
-import { hostsOf, kindOf } from "./faults/table.ts";
-import type { ResolveName } from "./faults/roles.ts";
-import { resolveRoles, SERVER_ROLES } from "./faults/roles.ts";
-import { Triggers } from "./faults/triggers.ts";
-import type { Exit, HostWorld, Listening } from "./host/types.ts";
-import { SimHost } from "./host/host.ts";
-import type { NetworkProfile } from "./network/network.ts";
-import { FAST_NETWORK, Network } from "./network/network.ts";
+import type { FaultWorld } from "../faults/fault-kind.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
+import { hostsOf, kindOf } from "../faults/table.ts";
+import type { ResolveName } from "../faults/roles.ts";
+import { resolveRoles, SERVER_ROLES } from "../faults/roles.ts";
+import { Triggers } from "../faults/triggers.ts";
+import type { Exit, HostWorld, Listening } from "../host/types.ts";
+import { SimHost } from "../host/host.ts";
+import type { NetworkProfile } from "../network/network.ts";
+import { FAST_NETWORK, Network } from "../network/network.ts";
 import type { Range } from "./range.ts";
 import type { Traced } from "./trace.ts";
 import { Trace } from "./trace.ts";
