@@ -15,7 +15,7 @@ import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import { STEADY_CLOCK } from "../host/clock.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
-import type { Report, RunOptions, Violation } from "./run-scenario.ts";
+import type { Report, RunOptions, Violation } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
 import { checkRestores } from "../checkers/history/restores.ts";

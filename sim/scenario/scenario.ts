@@ -56,6 +56,10 @@ export interface ClientPlan {
   readonly readOnly?: boolean;
 }
 
+/** In the order in which they run. docs/simulator.md says what each checks. */
+export const PHASE_NAMES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
+export type PhaseName = (typeof PHASE_NAMES)[number];
+
 export interface Scenario {
   readonly name: string;
   /** One sentence for a catalogue. */
@@ -79,6 +83,8 @@ export interface Scenario {
   readonly faults: readonly ScheduledFault[];
   /** From here on nothing goes wrong any more, and everybody has to come round. */
   readonly calmAt: Millis;
+  /** The optional phases that run after the recovery. Absent: all. */
+  readonly phases?: readonly PhaseName[];
   /** What is wrong with a leader at the end of all, for good, so that the others have to find another one. Absent: nothing. */
   readonly trouble?: TroubleName;
   /** Small internal sizes: bytes of batches, reads and windows; nodes per snapshot slice; committed txns in memory. */
@@ -305,6 +311,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   ),
   faults: v.optional(v.array(scheduledFaultSchema), []),
   calmAt: v.optional(atMost(millis, CALM_MAX), DEFAULT_SCENARIO.calmAt),
+  phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
   trouble: v.exactOptional(oneOf(TROUBLE_NAMES)),
   sizes: v.exactOptional(
     exactly({ bytes: v.pipe(count, v.minValue(128, "expected 128 or more")), nodes: count, txns: count }),
@@ -361,6 +368,10 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
     yield "weights: cannot be combined with reconfigEnabled";
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
+  if (scenario.phases !== undefined && scenario.standalone === true) yield "phases: a standalone server has none";
+  const needsService = [scenario.phases?.[0], scenario.probes?.[0], scenario.trouble].some((one) => one !== undefined);
+  if (needsService && scenario.phases?.includes("service") === false)
+    yield 'phases: the other phases, "probes" and "trouble" need "service"; add it to the list';
   const everybody = [...servers, ...clientsOf(scenario)];
   const roles = scenario.standalone === true ? ["servers"] : SERVER_ROLES;
   const strangers = (names: readonly string[], where: string, hosts: readonly string[]): string[] =>

@@ -61,7 +61,7 @@ export function faultsOf(trouble: TroubleName, host: string, others: readonly st
  * The leader, and as many more of `names` as a quorum can do without; bad lines may be anybody's. Nobody when there is no quorum
  * without the leader.
  */
-export function whoIsUnwell(
+export function chooseFaulty(
   trouble: TroubleName,
   names: readonly string[],
   electorate: Electorate,

@@ -1,0 +1,237 @@
+/** The state of one run of an ensemble: its servers, clients and checkers, and the first violation. The phases drive it. */
+import type { Actor, Millis } from "../../core/actor.ts";
+import { Peer } from "../../core/server/peer.ts";
+import type { EnsembleCheckers } from "../checkers/all.ts";
+import { ensembleCheckers } from "../checkers/all.ts";
+import type { Blame } from "../checkers/checker.ts";
+import { epochQuorums } from "../checkers/epoch-quorums.ts";
+import { Fallbacks } from "../checkers/fallbacks.ts";
+import { Files } from "../checkers/files.ts";
+import { Health } from "../checkers/health.ts";
+import { Terms } from "../checkers/history/expiry.ts";
+import { CommitTimes } from "../checkers/history/timeliness.ts";
+import { SnapshotPace } from "../checkers/snapshot-pace.ts";
+import { Voters, votersIn } from "../checkers/voters.ts";
+import type { ServerDatabase } from "../checkers/whole-state.ts";
+import { WholeState } from "../checkers/whole-state.ts";
+import { Waivers } from "../faults/waivers.ts";
+import { STEADY_CLOCK } from "../host/clock.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import { Probes } from "../probes/run-probes.ts";
+import { lateBy, patienceOf } from "../scenario/bounds.ts";
+import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { PhaseName } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
+import { PHASE_NAMES } from "../scenario/scenario.ts";
+import { Admin } from "../workload/admin.ts";
+import type { SimClient } from "../workload/client.ts";
+import { ClientHistory } from "../workload/history.ts";
+import { startClients } from "../workload/start-clients.ts";
+import { Ensemble } from "./ensemble.ts";
+import { Marks } from "./marks.ts";
+import { Operator, canRepair } from "./operator.ts";
+import type { Report, RunOptions, Violation } from "./report.ts";
+
+const EVENTS_MAX = 2_000_000;
+/** Conditions are evaluated at this interval; most events change none of them. */
+const LOOK_MICROS = 5000;
+
+/** What a run looks into servers for. */
+interface Inside extends Actor {
+  readonly database: ServerDatabase | undefined;
+}
+
+export class EnsembleRun {
+  readonly scenario: Scenario;
+  readonly ensemble: Ensemble;
+  readonly checkers: EnsembleCheckers;
+  readonly history: ClientHistory;
+  readonly clients: SimClient[];
+  readonly marks: Marks = new Marks();
+  readonly epochs: Epochs = new Epochs();
+  readonly commits: CommitTimes = new CommitTimes(() => this.ensemble.world.now);
+  readonly terms: Terms = new Terms(() => this.ensemble.world.now);
+  readonly admin: Admin = new Admin(() => this.ensemble.world);
+  readonly premises: Map<string, number> = new Map();
+  readonly waivers: Waivers;
+  readonly files: Files;
+  readonly states: WholeState;
+  readonly health: Health;
+  readonly snapshots: SnapshotPace;
+  readonly probes: Probes;
+  readonly operator: Operator;
+  readonly voters: Voters;
+  /** The bound on electing a leader that all servers follow. */
+  readonly patience: Millis;
+  readonly #phases: readonly PhaseName[];
+  violation: Violation | undefined;
+  /** The ensemble stalled, as it must: too many servers are damaged. It ends the run, and the history is still checked. */
+  excused: Violation | undefined;
+  /** Servers that stay faulty in the last phase. */
+  faulty: readonly string[] = [];
+
+  constructor(scenario: Scenario, options: RunOptions) {
+    this.scenario = scenario;
+    const { mutants, brief = false } = options;
+    this.#phases = (scenario.phases ?? PHASE_NAMES).filter((name) => !brief || name !== "idle");
+    this.patience = patienceOf(scenario);
+    const names = serversOf(scenario);
+    this.waivers = new Waivers(scenario, (host) => this.ensemble.host(host).disk, options.budget);
+    const voters = (this.voters = new Voters(
+      names.slice(0, scenario.voters),
+      (zxid) => this.checkers.truth.payloads.get(zxid),
+      scenario.weights,
+    ));
+    const { blame } = this;
+    this.checkers = ensembleCheckers(
+      blame,
+      (host) => this.ensemble.host(host).disk.files(),
+      new Set(names),
+      () => voters.current,
+      scenario.ensemble.initialCounter,
+      scenario.oneVolume,
+    );
+    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, blame, canRepair(scenario));
+    const { truth } = this.checkers;
+    this.probes = new Probes(scenario, blame);
+    this.snapshots = new SnapshotPace(scenario.config, blame);
+    this.files = new Files(scenario.config, () => this.ensemble.world, truth, blame);
+    this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), blame);
+    this.health = new Health(() => this.ensemble.world.now, lateBy(scenario));
+    this.ensemble = new Ensemble({
+      ...scenario,
+      ...featureSettings(scenario, this.probes.audit),
+      servers: scenario.voters,
+      listeners: [
+        this.waivers,
+        this.files,
+        this.snapshots,
+        this.checkers.listener,
+        this.states,
+        this.health,
+        new Fallbacks(truth, blame),
+        ...(scenario.config.reconfigEnabled === true ? [] : [epochQuorums(voters.current, truth, blame)]),
+        voters,
+        this.marks,
+        this.epochs,
+        this.commits,
+        this.terms,
+        this.operator,
+        this.admin,
+        ...(options.listeners ?? []),
+      ],
+      onExit: (host, exit) => this.operator.onExit(host, exit, this.probes.provoked !== undefined),
+      boot: (config, seed) => {
+        const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
+        return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
+      },
+      clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
+    });
+    const { world } = this.ensemble;
+    this.history = new ClientHistory(
+      () => world.now,
+      (server) => this.epochs.of(server),
+    );
+    this.checkers.repairs.network = world.network;
+    options.attach?.(world, this.history, this.checkers.truth);
+    this.clients = startClients(scenario, this.ensemble, this.history, blame, this.admin);
+    this.ensemble.start();
+  }
+
+  report(): Report {
+    const { world } = this.ensemble;
+    for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
+    this.premises.set("whole state", this.states.premises);
+    this.premises.set("P1", this.probes.count);
+    this.marks.heard(this.history);
+    return {
+      hash: world.hash,
+      violation: this.violation === this.excused ? this.waivers.deferredViolation(this.now) : this.violation,
+      events: world.events,
+      lasted: this.now,
+      premises: this.premises,
+      marks: this.marks.seen,
+      waived: { givesUp: this.waivers.givesUp },
+      conformance: this.probes.conformance,
+    };
+  }
+
+  has(phase: PhaseName): boolean {
+    return this.#phases.includes(phase);
+  }
+
+  get now(): Millis {
+    return Math.floor(this.ensemble.world.now / MICROS_PER_MILLI);
+  }
+  get isOver(): boolean {
+    return this.violation !== undefined;
+  }
+
+  isServed(): boolean {
+    return this.admin.isIdle && this.clients.every((client) => client.settled);
+  }
+
+  databaseOf(name: string): ServerDatabase | undefined {
+    return (this.ensemble.host(name).actor as Inside | undefined)?.database;
+  }
+
+  runTo(until: Millis): void {
+    const end = this.ensemble.world.run({ until, events: EVENTS_MAX, when: () => this.isOver });
+    if (end === "events") this.blame("L1", "the run exceeds its event limit");
+  }
+
+  expect(invariant: string, otherwise: string, within: Millis, condition: () => boolean): void {
+    const end = this.runUntil(within, condition);
+    if (end !== "when" && !condition()) this.blame(invariant, `${otherwise} (${end}, ${within} ms)`);
+  }
+
+  runUntil(within: Millis, condition: () => boolean): string {
+    if (this.isOver) return "when";
+    const { world } = this.ensemble;
+    let look = 0;
+    const when = (): boolean => {
+      if (this.isOver) return true;
+      if (world.now < look) return false;
+      look = world.now + LOOK_MICROS;
+      return condition();
+    };
+    return world.run({ until: this.now + within, events: EVENTS_MAX, when });
+  }
+
+  readonly blame: Blame = (invariant, what, when = this.ensemble.world.now) => {
+    if (this.isOver || this.probes.provoked?.includes(invariant) || this.waivers.excuses(invariant, what)) return;
+    this.violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
+    if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;
+    if (this.scenario.strict === true) return;
+    this.excused = this.violation;
+    this.marks.mark("too many damaged to repair");
+  };
+
+  /** No quorum is left without the servers that wait for a repair. A power loss alone excuses nothing. */
+  #isBeyondRepair(): boolean {
+    const { repairs, truth, commits } = this.checkers;
+    if (this.operator.refusing.size > 0) return true;
+    if (![...repairs.waiting].some((host) => truth.mayBeDamaged(host))) return false;
+    const usable = this.ensemble.names.filter((host) => !repairs.waiting.has(host) && !this.faulty.includes(host));
+    // A reconfiguration that is logged and not committed needs a quorum of its voters too.
+    const pending = [...truth.payloads].flatMap(([zxid, txn]) => (zxid > commits.newest && votersIn(txn)) || []);
+    return [this.voters.current, ...pending].some((voters) => !voters.isQuorum(new Set(usable)));
+  }
+}
+
+/** The epoch that each server has adopted. */
+class Epochs implements FactListener {
+  readonly hears: readonly FactName[] = ["adopted"];
+  readonly #epochs: Map<string, number> = new Map();
+  newest = 0;
+  of(server: string): number {
+    return this.#epochs.get(server) ?? 0;
+  }
+  fact(host: string, name: FactName, a: number | bigint): void {
+    if (name !== "adopted") return;
+    this.#epochs.set(host, Number(a));
+    this.newest = Math.max(this.newest, Number(a));
+  }
+}

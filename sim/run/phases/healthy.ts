@@ -1,0 +1,80 @@
+/** Phases without faults, in which sessions expire, files are purged, and no server leaves its role. */
+import type { Millis } from "../../../core/actor.ts";
+import { nameOf } from "../../checkers/session-name.ts";
+import { joinedOn } from "../../faults/wipes.ts";
+import { expiryOf, silenceOf } from "../../scenario/bounds.ts";
+import type { EnsembleRun } from "../ensemble-run.ts";
+
+const IDLE_UNTIL: Millis = 30_000;
+
+/** No server or link fails in this phase, so no server may leave its role, unless an epoch runs out of zxids. */
+export function stayHealthy(run: EnsembleRun): void {
+  // Without `service`, a fault may still have a late effect.
+  if (!run.has("service")) return;
+  const { names, roles } = run.ensemble;
+  const before = names.map((name) => roles.of(name));
+  const healthySince = run.ensemble.world.now;
+  if (!run.isOver) run.probes.runClients(run.ensemble);
+  if (run.has("expiry")) expireSession(run);
+  else if (run.has("idle")) run.runTo(IDLE_UNTIL);
+  run.files.checkPurged(healthySince);
+  run.snapshots.check();
+  checkJoined(run);
+  const moved = names.find((name, i) => roles.of(name) !== before[i]);
+  if (moved !== undefined && !run.scenario.ensemble.initialCounter)
+    run.blame("L5", `${moved} left its role although nothing failed`);
+}
+
+function checkJoined(run: EnsembleRun): void {
+  const { voters } = run.ensemble;
+  if (run.scenario.config.reconfigEnabled === true) return;
+  for (const name of voters) {
+    const joined = joinedOn(run.ensemble.host(name).disk);
+    const missing = voters.find((voter) => !joined.includes(voter));
+    if (missing !== undefined) run.blame("R4", `${name} has not recorded that ${missing} has joined`);
+  }
+}
+
+/** The first client dies, and the others pause for over half of their timeout. Only its session expires, and in time. */
+function expireSession(run: EnsembleRun): void {
+  const [dying, ...others] = run.clients;
+  if (run.isOver || dying === undefined) return;
+  const { session } = dying;
+  const expired = run.clients.map((client) => client.expired);
+  run.ensemble.crash("client1");
+  // A client that resumes may change servers, which ends a local session.
+  const isKept = run.scenario.ensemble.localSessionsEnabled !== true;
+  others.forEach((client, i) => {
+    if (!isKept) return;
+    const lasts = silenceOf(run.scenario, client.timeout);
+    run.ensemble.strike({ kind: "pause", host: `client${i + 2}`, lasts });
+  });
+  expectEnd(run, (one) => one === session, expiryOf(run.scenario, 0));
+  if (run.has("idle")) run.runTo(IDLE_UNTIL);
+  // Sessions that clients abandoned earlier expire too.
+  const longest = Math.max(...run.clients.map((_, i) => expiryOf(run.scenario, i)));
+  expectEnd(run, (one) => others.every((client) => client.session !== one), longest);
+  run.clients.forEach((client, i) => {
+    if (client.expired > expired[i]!) run.blame("E2", `client${i + 1} lost a session that it kept alive`);
+  });
+}
+
+/** Sessions that no client keeps alive end within `bound`. */
+function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound: Millis): void {
+  // The leader decides. The verdict compares the other servers with it.
+  let left = "a session";
+  const isOver = (): boolean => {
+    const leader = run.ensemble.leader();
+    const database = leader === undefined ? undefined : run.databaseOf(leader);
+    if (database === undefined) return false;
+    const found = Array.from(database.sessions.committed(), ([session]) => session).find(isDead);
+    if (found !== undefined) left = `session ${nameOf(found)}`;
+    return found === undefined;
+  };
+  // A new leader gives every session its whole timeout again.
+  for (let epoch = -1; epoch < run.epochs.newest && !isOver();) {
+    epoch = run.epochs.newest;
+    run.runUntil(bound, isOver);
+  }
+  run.expect("E2", `${left} of a dead client does not expire in time`, 0, isOver);
+}

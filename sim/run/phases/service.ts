@@ -1,0 +1,85 @@
+/** Phases in which a recovered ensemble must serve its clients promptly. */
+import type { Millis } from "../../../core/actor.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { lateBy } from "../../scenario/bounds.ts";
+import { lastSteps } from "../../workload/last-steps.ts";
+import { Script } from "../../workload/program.ts";
+import type { Step } from "../../workload/steps.ts";
+import type { EnsembleRun } from "../ensemble-run.ts";
+
+/** How long a learner is paused, and how long other servers may take for a request meanwhile. */
+const PAUSED_FOR: Millis = 600;
+const PROMPTLY: Millis = 300;
+/** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
+const TOLD_WITHIN: Millis = 100;
+
+/** Once half-open connections have timed out, every client writes and reads. */
+export function serveClients(run: EnsembleRun): void {
+  const { patience } = run;
+  run.runTo(run.now + lateBy(run.scenario));
+  run.expect("L1", "a server with a half-open connection does not rejoin", patience, () => run.ensemble.united());
+  const all = run.clients.map((_, i) => i);
+  // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
+  const missed = ask(run, all, patience) && ask(run, all, patience);
+  run.expect("L1", "clients are not served", patience, () => run.isServed());
+  if (missed !== undefined) run.blame("L1", `a request of ${missed} gets no reply after all faults healed`);
+}
+
+/** All clients watch a node that the first one creates. Each gets its event without sending a request. */
+export function notifyWatchers(run: EnsembleRun): void {
+  const { patience } = run;
+  const all = run.clients.map((_, i) => i);
+  const path = "/calm0";
+  ask(run, all, patience, [{ at: 0, op: "exists", path, watch: true }]);
+  const term = termOf(run);
+  const before = run.clients.map(({ told }) => told);
+  ask(run, [0], patience, [{ at: 0, op: "create", path }]);
+  // An ACL or a quota may have refused it.
+  if (run.history.calls.at(-1)?.err !== Code.OK) return;
+  const isTold = (i: number): boolean => run.clients[i]!.told > before[i]!;
+  run.runUntil(TOLD_WITHIN, () => all.every(isTold));
+  const late = all.find((i) => !isTold(i));
+  if (late === undefined || termOf(run) !== term) return;
+  run.blame("W11", `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${TOLD_WITHIN} ms`);
+}
+
+/** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
+export function pauseLearner(run: EnsembleRun): void {
+  const { patience } = run;
+  const { world, names } = run.ensemble;
+  const leader = run.ensemble.leader();
+  if (run.isOver || leader === undefined) return;
+  const clientsAt = (server: string): number => run.clients.filter((client) => client.server === server).length;
+  const [late] = names.filter((name) => name !== leader).sort((a, b) => clientsAt(a) - clientsAt(b));
+  const electorate = run.voters.current;
+  const others = new Set(electorate.voters.filter((name) => name !== late));
+  if (late === undefined || !electorate.isQuorum(others)) return;
+  const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
+  world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: PAUSED_FOR } });
+  run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
+  run.runUntil(patience, () => run.ensemble.host(late).paused);
+  const missed = ask(run, asking, PROMPTLY);
+  if (missed !== undefined) run.blame("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
+  run.expect("L1", `${late} does not rejoin`, patience, () => run.ensemble.united() && run.isServed());
+}
+
+/** These clients send requests. Returns one that got no reply in time although the leader did not change. */
+function ask(run: EnsembleRun, asking: readonly number[], within: Millis, given?: readonly Step[]): string | undefined {
+  if (run.isOver) return undefined;
+  const term = termOf(run);
+  const owed = asking.map((i) => {
+    const client = run.clients[i]!;
+    const steps = given ?? lastSteps(i, run.scenario.ensemble);
+    client.play(new Script(steps));
+    run.ensemble.host(`client${i + 1}`).run((cx) => client.look(cx));
+    return client.answered + steps.length;
+  });
+  run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));
+  const missed = asking.find((i, k) => run.clients[i]!.answered < owed[k]!);
+  return missed === undefined || termOf(run) !== term ? undefined : `client${missed + 1}`;
+}
+
+/** Changes when an epoch begins or runs out of zxids, which may leave a request without a reply. */
+function termOf(run: EnsembleRun): number {
+  return run.epochs.newest + (run.marks.seen.get("epoch ran out of zxids") ?? 0);
+}

@@ -1,0 +1,70 @@
+/** The last phase: the committed history must explain what clients were told, and the state of every server. */
+import { Reader } from "../../../core/jute/reader.ts";
+import type { TxnEntry } from "../../../core/protocol/txns.ts";
+import { readTxnEntry } from "../../../core/protocol/txns.ts";
+import { majorityOf, showZxid } from "../../checkers/checker.ts";
+import { checkHistory, rulesOf } from "../../checkers/history/check-history.ts";
+import { checkExpiry } from "../../checkers/history/expiry.ts";
+import { checkMoves } from "../../checkers/history/moves.ts";
+import { checkProgress } from "../../checkers/history/progress.ts";
+import { checkReaping } from "../../checkers/history/reaping.ts";
+import { checkRestores } from "../../checkers/history/restores.ts";
+import { checkTimeliness } from "../../checkers/history/timeliness.ts";
+import { votersIn } from "../../checkers/voters.ts";
+import { staleFor } from "../../scenario/bounds.ts";
+import type { EnsembleRun } from "../ensemble-run.ts";
+
+const CONFIG_NODE = "/zookeeper/config";
+
+/** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
+export function judge(run: EnsembleRun): void {
+  const stalled = run.violation;
+  if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.excused) return;
+  run.violation = undefined;
+  const first = run.databaseOf(run.ensemble.names[0]!);
+  const tip = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
+  const chain = run.checkers.agreement.historyUpTo(tip, run.checkers.truth.payloads);
+  if (chain !== undefined) checkChain(run, chain, stalled === undefined);
+  else if (stalled === undefined) run.blame("I6", `the history up to ${showZxid(tip)} cannot be reconstructed`);
+  run.violation ??= stalled;
+}
+
+function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean): void {
+  const { payloads } = run.checkers.truth;
+  const txns = chain
+    .filter((zxid) => payloads.has(zxid))
+    .map((zxid): TxnEntry => readTxnEntry(new Reader(payloads.get(zxid)!))!);
+  run.marks.happened(txns);
+  const { blame } = run;
+  const rules = rulesOf(run.scenario);
+  const { calls } = run.history;
+  const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), blame);
+  run.premises.set("B1", run.admin.restores.length);
+  const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, blame });
+  for (const [name, times] of premises) run.premises.set(name, times);
+  const late = checkTimeliness(calls, chain, run.commits.of, staleFor(run.scenario), blame);
+  run.premises.set("C8", late);
+  run.premises.set(
+    "end of a silent session",
+    checkExpiry(txns, run.history, run.terms, run.health, run.scenario, blame),
+  );
+  checkMoves(txns, run.history, run.terms, blame);
+  const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
+  const electorates = [majorityOf(run.ensemble.voters, run.scenario.weights), ...configs];
+  run.premises.set("L7", checkProgress(run.terms, run.commits.of, run.health, electorates, blame));
+  if (!compare) return;
+  const since = run.terms.leaders.get(run.epochs.newest)?.since ?? Infinity;
+  const { now } = run.ensemble.world;
+  const removed = premises.get("removal by servers")!;
+  const walls = run.ensemble.names.map((name) => run.ensemble.host(name).clock.wall(now));
+  const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
+  checkReaping(model, { removed, committed: run.commits.of, since, now, wall }, run.scenario.config, blame);
+  for (const name of run.ensemble.names) {
+    const { tree, sessions } = run.databaseOf(name)!;
+    const difference = model.difference(tree, CONFIG_NODE) ?? model.sessionDifference(sessions.committed());
+    if (difference !== undefined) run.blame("D6", `at the end, on ${name}, ${difference}`);
+    for (const owner of tree.sessionsWithEphemerals()) {
+      if (!model.sessions.has(owner)) run.blame("E1", `at the end ${name} has ephemeral nodes of a closed session`);
+    }
+  }
+}
