@@ -2,7 +2,8 @@
  * Which voters have ever adopted a leader's history. An empty directory cannot tell a first start from a wiped volume,
  * but the other members can: each keeps this set in `version-2/joinedMembers`, and sends it with every election message.
  */
-import type { Context, FileName } from "../actor.ts";
+import type { Context, FileName, Millis } from "../actor.ts";
+import { DISK_RETRY_INTERVAL } from "../limits.ts";
 import type { MemberReport } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
@@ -28,6 +29,7 @@ export class JoinedMembers {
   readonly #withoutReport = new Set<number>();
   #stored = "";
   #isWriting = false;
+  #retryAt: Millis = Infinity;
 
   constructor(view: QuorumView, disk: DiskRunner) {
     this.#view = view;
@@ -52,8 +54,10 @@ export class JoinedMembers {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
     const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
     for (const id of isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed) this.#add(id);
-    this.#stored = this.#text;
-    if (text !== this.#stored) this.#warnOf(io.cx, yield* attempt(writeSmallFile(io, JOINED_MEMBERS, this.#stored)));
+    const loaded = this.#text;
+    const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
+    if (error instanceof StorageError) this.#onFailure(io.cx, error);
+    else this.#stored = loaded;
   }
 
   onHeard(cx: Context, from: number, report: MemberReport | undefined): void {
@@ -73,6 +77,13 @@ export class JoinedMembers {
 
   add(cx: Context, ids: readonly number[]): void {
     if (this.#addAll(cx, ids)) this.hasNews = true;
+  }
+
+  /** Repeats a write that failed, once it is due. */
+  retry(cx: Context): void {
+    if (cx.now < this.#retryAt) return;
+    this.#retryAt = Infinity;
+    this.#store(cx);
   }
 
   /** True if the set has grown. */
@@ -100,16 +111,16 @@ export class JoinedMembers {
       (io) => writeSmallFile(io, JOINED_MEMBERS, text),
       (then, error) => {
         this.#isWriting = false;
-        if (error instanceof StorageError) return this.#warnOf(then, error);
+        if (error instanceof StorageError) return this.#onFailure(then, error);
         this.#stored = text;
         this.#store(then);
       },
     );
   }
 
-  /** Not fatal: the set stays in memory, and after a restart the other members send it again. */
-  #warnOf(cx: Context, error: StorageError | void): void {
-    if (error instanceof StorageError)
-      cx.facts.log("warn", "the list of joined members could not be written", { failure: error.message });
+  /** Not fatal: the set stays in memory until a retry succeeds. */
+  #onFailure(cx: Context, error: StorageError): void {
+    this.#retryAt = cx.now + DISK_RETRY_INTERVAL;
+    cx.facts.log("warn", "the list of joined members could not be written", { failure: error.message });
   }
 }

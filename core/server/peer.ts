@@ -517,6 +517,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   /** The end of every event. */
   #end(cx: Context): void {
     this.#role?.flush(cx);
+    if (this.#serves) this.#joined.retry(cx);
     if (this.#joined.hasNews && this.#serves) {
       this.#joined.hasNews = false;
       this.#election.announceReport(cx);

@@ -42,3 +42,16 @@ test("a server whose snapshot is ahead of its log reports no digest mismatch whi
   });
   expect(violations(given, 4)).toEqual([]);
 });
+
+test("a failed write of the list of joined members is retried", () => {
+  const fault = {
+    kind: "diskError",
+    host: "server2",
+    verb: "rename",
+    name: "joinedMembers",
+    error: "io",
+    times: 99,
+  } as const;
+  const given = scenario({ calmAt: 500, faults: [{ when: { at: 0 }, fault }] });
+  expect(violations(given, 2)).toEqual([]);
+});

@@ -1,5 +1,6 @@
 /** Phases without faults, in which sessions expire, files are purged, and no server leaves its role. */
 import type { Millis } from "../../../core/actor.ts";
+import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { nameOf } from "../../checkers/session-name.ts";
 import { joinedOn } from "../../faults/wipes.ts";
 import { expiryOf, silenceOf } from "../../scenario/bounds.ts";
@@ -29,8 +30,13 @@ function checkJoined(run: EnsembleRun): void {
   const { voters } = run.ensemble;
   if (run.scenario.config.reconfigEnabled === true) return;
   for (const name of voters) {
-    const joined = joinedOn(run.ensemble.host(name).disk);
-    const missing = voters.find((voter) => !joined.includes(voter));
+    const findMissing = (): string | undefined => {
+      const joined = joinedOn(run.ensemble.host(name).disk);
+      return voters.find((voter) => !joined.includes(voter));
+    };
+    // A write that failed before the faults healed is retried.
+    run.runUntil(2 * DISK_RETRY_INTERVAL, () => findMissing() === undefined);
+    const missing = findMissing();
     if (missing !== undefined) run.blame("R4", `${name} has not recorded that ${missing} has joined`);
   }
 }
