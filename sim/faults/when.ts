@@ -96,7 +96,7 @@ const AT_FACT: Schema<When> = exactly({
 });
 /** What lines of a transcript begin with. */
 const OTHER_WORDS = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING", "greeting", "connect", "session", "event"];
-const FIRST_WORDS: ReadonlySet<string> = new Set([
+export const FIRST_WORDS: ReadonlySet<string> = new Set([
   ...OTHER_WORDS,
   ...Object.values(PacketType).map(packetName),
   ...Object.values(OpCode).map(opName),

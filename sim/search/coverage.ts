@@ -1,0 +1,37 @@
+/** Fault-point coverage. It consists of sums, so the coverage of seeds and shards adds up. */
+import { grouped } from "../timeline/format.ts";
+
+/** By kind of point that a run passed, then by fault: how often it struck there. Zero if it was never tried. */
+export type Coverage = Record<string, Record<string, number>>;
+
+const UNTRIED_SHOWN = 3;
+
+export function addCoverage(sum: Coverage, more: Readonly<Coverage>): Coverage {
+  for (const [kind, faults] of Object.entries(more)) {
+    const row = (sum[kind] ??= {});
+    for (const [fault, times] of Object.entries(faults)) row[fault] = (row[fault] ?? 0) + times;
+  }
+  return sum;
+}
+
+/** Lines: how many pairs of kind and fault were tried, and some that were not, from the least tried kinds. */
+export function formatCoverage(coverage: Readonly<Coverage>): string[] {
+  const rows = Object.keys(coverage)
+    .sort()
+    .map((kind) => {
+      const faults = Object.keys(coverage[kind]!).sort();
+      const untried = faults.filter((fault) => coverage[kind]![fault] === 0);
+      return { kind, untried, tried: faults.length - untried.length };
+    });
+  if (rows.length === 0) return [];
+  const tried = rows.reduce((sum, row) => sum + row.tried, 0);
+  const all = rows.reduce((sum, row) => sum + row.untried.length, tried);
+  const examples = rows
+    .filter(({ untried }) => untried.length > 0)
+    .sort((a, b) => a.tried - b.tried)
+    .slice(0, UNTRIED_SHOWN);
+  return [
+    `fault points: tried ${grouped(tried)} of ${grouped(all)} pairs of a fault and a kind of point (${grouped(rows.length)} kinds seen)`,
+    ...examples.map(({ kind, untried }, i) => `  not tried: ${untried[i % untried.length]} at "${kind}"`),
+  ];
+}

@@ -1,0 +1,22 @@
+/** The kind of a line of the transcript. Requests that servers treat alike are one kind. */
+import { FIRST_WORDS } from "../faults/when.ts";
+
+const SPECIAL = ["createSession", "closeSession", "reconfig", "multi", "sync", "setWatches2", "auth"];
+const SESSION_WORDS = ["connect", "session", "event"];
+const CARRIERS = ["PROPOSAL", "INFORM", "REQUEST"];
+const WRITE = /^(create|delete|set)/;
+
+/** Undefined if no trigger can name the line. */
+export function messageKind(says: string, isBetweenServers: boolean): string | undefined {
+  const words = says.split(/[ :,]/, 4);
+  const first = words[0]!;
+  if (!FIRST_WORDS.has(first)) return undefined;
+  if (isBetweenServers) {
+    if (!CARRIERS.includes(first)) return first;
+    // A zxid is two words.
+    const op = words[first === "REQUEST" ? 1 : 3]!;
+    return SPECIAL.includes(op) ? `${first} ${op}` : first;
+  }
+  if (SESSION_WORDS.includes(first) || SPECIAL.includes(first)) return first;
+  return WRITE.test(first) ? "write" : "read";
+}

@@ -1,0 +1,106 @@
+/** The faults that the planner places at a server's point. None of them may cost an acknowledged write. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import type { Survival } from "../disk/file-image.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { Fault } from "../faults/table.ts";
+import type { FaultNames, ServerPoint } from "./server-points.ts";
+
+/** A point, and what a fault needs to know besides. */
+export interface Site extends ServerPoint {
+  readonly random: Prng;
+  /** The servers other than {@link ServerPoint.server}. */
+  readonly others: readonly string[];
+  /** Either shorter than any timeout, or long enough for the other servers to go on without this one. */
+  readonly lasts: Millis;
+}
+
+interface PlacedFault {
+  /** The kind of its records, for `--only`. */
+  readonly kind: Fault["kind"];
+  readonly needs?: "peers" | "disk";
+  readonly draw: (site: Site) => Fault[];
+}
+
+const SURVIVALS: readonly Survival[] = ["nothing", "nothing", "nothing", "everything", "prefix", "sectors", "mixed"];
+
+export const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
+  crash: { kind: "crash", draw: (site) => [crash(site, site.server)] },
+  "power loss": { kind: "crash", draw: (site) => [powerLoss(site, site.server)] },
+  "power loss of all servers": {
+    kind: "crash",
+    needs: "peers",
+    // They return in any order, so any quorum may decide what was committed.
+    draw: (site) =>
+      [site.server, ...site.others].map((host) =>
+        powerLoss({ ...site, lasts: 1 + site.random.below(site.lasts) }, host),
+      ),
+  },
+  "crash of a peer": {
+    kind: "crash",
+    needs: "peers",
+    draw: (site) => [(site.random.chance(1, 2) ? crash : powerLoss)(site, otherServer(site))],
+  },
+  "graceful stop": { kind: "stop", draw: ({ server }) => [{ kind: "stop", host: server }] },
+  pause: { kind: "pause", draw: ({ server, lasts }) => [{ kind: "pause", host: server, lasts }] },
+  partition: {
+    kind: "partition",
+    needs: "peers",
+    draw: ({ server, others, random, lasts }) => {
+      const groups = random.chance(1, 2) ? [[server], others] : [others, [server]];
+      return [{ kind: "partition", groups, oneWay: random.chance(1, 3), lasts }];
+    },
+  },
+  "connection reset": {
+    kind: "cut",
+    needs: "peers",
+    draw: (site) => {
+      const peers = site.random.chance(1, 3) ? site.others : [site.peer ?? otherServer(site)];
+      return peers.map((to) => ({ kind: "cut", from: site.server, to, how: "reset" }));
+    },
+  },
+  "slow link": {
+    kind: "slow",
+    needs: "peers",
+    draw: (site) => {
+      const { server, random, lasts } = site;
+      const [from, to] = random.chance(1, 2) ? [server, otherServer(site)] : [otherServer(site), server];
+      return [{ kind: "slow", from, to, by: 1 + random.below(lasts), lasts }];
+    },
+  },
+  "slow disk": {
+    kind: "slowDisk",
+    draw: ({ server, random, lasts }) => [{ kind: "slowDisk", host: server, by: 1 + random.below(60), lasts }],
+  },
+  "disk error": {
+    kind: "diskError",
+    needs: "disk",
+    draw: ({ server, disk, random }) => [
+      { kind: "diskError", host: server, ...disk!, error: random.chance(1, 3) ? "full" : "io", times: 1 },
+    ],
+  },
+};
+
+/** `only`: kinds of fault records; all if absent. */
+export function faultNames(servers: number, only?: readonly string[]): FaultNames {
+  const allowed = Object.entries(SERVER_FAULTS).filter(
+    ([, { kind, needs }]) => (only?.includes(kind) ?? true) && (needs !== "peers" || servers > 1),
+  );
+  return {
+    atDisk: allowed.map(([name]) => name),
+    elsewhere: allowed.flatMap(([name, { needs }]) => (needs === "disk" ? [] : [name])),
+  };
+}
+
+function crash({ random, lasts }: Site, host: string): Fault {
+  return { kind: "crash", host, seed: random.next(), down: lasts };
+}
+
+function powerLoss({ random, lasts }: Site, host: string): Fault {
+  return { kind: "crash", host, power: pick(random, SURVIVALS), seed: random.next(), down: lasts };
+}
+
+/** The other end of the message, or else the leader, or else any other server. */
+function otherServer({ peer, leader, others, random }: Site): string {
+  return [peer, leader].find((name) => name !== undefined && others.includes(name)) ?? pick(random, others);
+}
