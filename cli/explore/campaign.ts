@@ -15,6 +15,9 @@ export interface Plan {
   readonly workers: number;
 }
 
+/** The scenario is that of the failing run; there is none if its worker hung. */
+type OnFailure = (failure: Failure, scenario: Outcome["scenario"]) => void;
+
 /** Thousands of times what a seed takes: beyond it, a handler is looping. */
 const SEED_CPU_MS = 60_000;
 /** Seeds queued per worker. */
@@ -27,7 +30,7 @@ export class Campaign {
   readonly #tally: Tally;
   readonly #choices: Choices;
   readonly #pool: WorkerPool<SeedTask, Outcome>;
-  readonly #onFailure: (failure: Failure) => void;
+  readonly #onFailure: OnFailure;
   /** Done before their turn, by seed. */
   readonly #early: Map<number, Outcome> = new Map();
   readonly #began: number = performance.now();
@@ -37,7 +40,7 @@ export class Campaign {
   #finish: () => void = () => {};
 
   /** `onFailure` gets the first failure of each kind, and the one that ends the campaign. */
-  constructor(plan: Plan, choices: Choices, tally: Tally, onFailure: (failure: Failure) => void) {
+  constructor(plan: Plan, choices: Choices, tally: Tally, onFailure: OnFailure) {
     this.#plan = plan;
     this.#tally = tally;
     this.#onFailure = onFailure;
@@ -105,7 +108,7 @@ export class Campaign {
       const failure = this.#tally.add(next);
       if (failure === undefined) continue;
       const isLast = !this.#plan.keepGoing || this.#tally.isFull;
-      if (isLast || failure.times === 1) this.#onFailure(failure);
+      if (isLast || failure.times === 1) this.#onFailure(failure, next.scenario);
       // What others have found meanwhile belongs to seeds that come later.
       if (isLast) return this.#finish();
     }

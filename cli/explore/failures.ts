@@ -1,9 +1,9 @@
 /** What `explore` does with a failure: saves it at once, and after the campaign shrinks it, prints it and draws it. */
 import path from "node:path";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
-import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import type { Failure } from "../../sim/explore/report.ts";
-import { tellFailure } from "../../sim/explore/tell-campaign.ts";
+import { tellChoices, tellFailure } from "../../sim/explore/tell-campaign.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/scenario/failure-file.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
 import { formatStory, storyOf } from "../../sim/timeline/timeline.ts";
@@ -22,13 +22,18 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 /** Prints and saves a failure as it was found. Returns the slow rest of the work, which shrinks only if `mayShrink`. */
 export function reportFailure(
   failure: Failure,
+  found: Scenario | undefined,
   choices: Choices,
   options: ExploreOptions,
 ): (mayShrink: boolean) => Promise<void> {
   const { out = DEFAULT_DIRECTORY, shrinkSeconds: seconds, open } = options;
   const { seed, invariant, what, at, hash } = failure;
   const mutants = new Set(choices.mutant && [choices.mutant]);
-  const found = scenarioOf(seed, choices);
+  if (found === undefined) {
+    const flags = tellChoices(choices).replace("the defaults", "");
+    print(`seed ${seed} did not finish: ${what}\n  npx vivarium explore --from ${seed} --seeds 1 ${flags}\n`);
+    return () => Promise.resolve();
+  }
   const name = [...mutants, found.name].join("-");
   const save = (as: string, text: string): void => {
     try {

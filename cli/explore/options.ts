@@ -23,6 +23,7 @@ export interface ExploreOptions {
   readonly set?: Settings;
   readonly mutant?: MutantName;
   readonly standalone?: true;
+  readonly planner?: boolean;
   readonly keepGoing?: true;
   readonly workers: number;
   readonly shrink: boolean;
@@ -55,6 +56,10 @@ export function standaloneOption(): Option {
   return new Option("--standalone", "seeds crash a standalone server instead of an ensemble").conflicts("servers");
 }
 
+export function plannerOption(): Option {
+  return new Option("--no-planner", "a seed is one run with a random schedule, and no faults are placed");
+}
+
 export function addOptions(command: Command): Command {
   return command
     .addOption(seedIsNoOption())
@@ -81,6 +86,7 @@ export function addOptions(command: Command): Command {
         "comma-separated server settings, e.g. reconfigEnabled=true,tickTime=500; an unknown name lists them",
       ).argParser(settings),
     )
+    .addOption(plannerOption())
     .addOption(new Option("--mutant <name>", "plant a known bug; an unknown name lists them").argParser(mutant))
     .option("-k, --keep-going", "do not stop at a failure: collect the first of each kind")
     .addOption(
@@ -117,12 +123,13 @@ Exit code: 0 all invariants held, 1 one was violated, 2 invalid options or unusa
     );
 }
 
-export function choicesOf({ servers, only, set, mutant, standalone }: ExploreOptions): Choices {
+export function choicesOf({ servers, only, set, mutant, standalone, planner }: ExploreOptions): Choices {
   return {
     ...(servers !== undefined && { servers }),
     ...(only !== undefined && { only }),
     ...set,
     ...(standalone && { standalone }),
+    ...(planner === false && { planner }),
     ...(mutant !== undefined && { mutant }),
   };
 }

@@ -4,6 +4,7 @@ import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
 import { Tally } from "../../sim/explore/tally.ts";
 import { tellCampaign } from "../../sim/explore/tell-campaign.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { Campaign } from "./campaign.ts";
 import type { CampaignDirectory } from "./directory.ts";
 import { reportFailure } from "./failures.ts";
@@ -39,7 +40,9 @@ export class Exploration {
     this.#tally = new Tally(before);
     const lasts = minutes * 60_000 - before.seconds * 1000;
     const plan = { seeds, lasts, keepGoing, workers };
-    this.#campaign = new Campaign(plan, before.choices, this.#tally, (failure) => this.#tell(failure));
+    this.#campaign = new Campaign(plan, before.choices, this.#tally, (failure, scenario) =>
+      this.#tell(failure, scenario),
+    );
     this.#line = new ProgressLine(() => {
       const { lasted } = this.#campaign;
       const done = minutes === Infinity ? this.#tally.count / seeds.count : 1 - (lasts - lasted) / (minutes * 60_000);
@@ -115,9 +118,9 @@ export class Exploration {
     }
   }
 
-  #tell(failure: Failure): void {
+  #tell(failure: Failure, scenario: Scenario | undefined): void {
     this.#line.clear();
-    this.#followUps.push(reportFailure(failure, this.#choices, this.#options));
+    this.#followUps.push(reportFailure(failure, scenario, this.#choices, this.#options));
   }
 }
 

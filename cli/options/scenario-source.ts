@@ -6,7 +6,7 @@ import { decodeText } from "../../net/config/read-file.ts";
 import { STORIES, storyNamed } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
-import { scenarioOf } from "../../sim/explore/explore-seed.ts";
+import { scenarioToReplay } from "../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { RecordedFailure } from "../../sim/scenario/failure-file.ts";
 import { readFailure, writeFailure } from "../../sim/scenario/failure-file.ts";
@@ -28,12 +28,12 @@ export interface Source {
   readonly warnings?: readonly string[];
 }
 
-/** Throws a {@link UsageError}. `choices` are for seeds. */
-export async function scenarioFrom(what: string, choices: Choices): Promise<Source> {
+/** Throws a {@link UsageError}. `choices` and `bugs` are for seeds. */
+export async function scenarioFrom(what: string, choices: Choices, bugs: readonly string[] | false): Promise<Source> {
   if (/^\d+$/.test(what)) {
     const seed = Number(what);
     if (!Number.isSafeInteger(seed)) throw new UsageError(`${what} is too large for a seed`);
-    return { scenario: scenarioOf(seed, choices) };
+    return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs)) };
   }
   const written = storyNamed(what) ?? (isFile(what) ? await fromFile(what) : undefined);
   if (written !== undefined) {

@@ -18,7 +18,7 @@ import { Transcript } from "../../sim/timeline/transcript.ts";
 import type { Story } from "../../sim/timeline/timeline.ts";
 import { formatLine, formatStory, storyOf } from "../../sim/timeline/timeline.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
-import { servers, settings, standaloneOption } from "../explore/options.ts";
+import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import { StartError } from "../../net/start-error.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
 import { mutantsFrom, scenarioFrom } from "../options/scenario-source.ts";
@@ -42,6 +42,7 @@ export interface ReplayOptions extends PageOptions {
   readonly mutant: readonly string[] | false;
   readonly latencies?: number;
   readonly standalone?: true;
+  readonly planner?: boolean;
   readonly strict?: true;
   readonly full?: true;
   readonly transcript?: true;
@@ -74,6 +75,7 @@ export function register(command: Command): void {
     .argument("[what]", "a seed, a scenario file (JSON, JS or TS), a run page, or a name from the catalogue")
     .addOption(seedOption())
     .addOption(standaloneOption())
+    .addOption(plannerOption())
     .addOption(new Option("--servers <n>", "number of voters for a seed, as in explore").argParser(servers))
     .addOption(
       new Option("--only <list>", "fault kinds for a seed; hosts for --transcript and --packets").argParser(words),
@@ -131,13 +133,18 @@ Exit code: 0 all invariants held or were waived, 1 one was violated or a step go
 export async function replay(what: string, options: ReplayOptions, terminal: Terminal): Promise<number> {
   try {
     const { hosts, kinds } = sortOut(options.only ?? []);
-    const source = await scenarioFrom(what, {
-      ...(options.servers !== undefined && { servers: options.servers }),
-      ...(kinds.length > 0 && { only: kinds }),
-      ...options.set,
-      ...(options.real && { standalone: false }),
-      ...(options.standalone && { standalone: true }),
-    });
+    const source = await scenarioFrom(
+      what,
+      {
+        ...(options.servers !== undefined && { servers: options.servers }),
+        ...(kinds.length > 0 && { only: kinds }),
+        ...options.set,
+        ...(options.real && { standalone: false, planner: false }),
+        ...(options.standalone && { standalone: true }),
+        ...(options.planner === false && { planner: false }),
+      },
+      options.mutant,
+    );
     for (const warning of source.warnings ?? []) terminal.complain(warning);
     const scenario = options.strict ? { ...source.scenario, strict: true } : source.scenario;
     requireHosts(scenario, hosts);

@@ -14,7 +14,7 @@ import { formatStory, storyOf } from "../../sim/timeline/timeline.ts";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import { replace } from "../explore/directory.ts";
-import { faultKinds, servers, settings, standaloneOption } from "../explore/options.ts";
+import { faultKinds, plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import type { Terminal } from "../replay/command.ts";
 import { oneMore, TERMINAL } from "../replay/command.ts";
 import { argumentOrSeed, seedOption } from "../options/seed.ts";
@@ -31,6 +31,7 @@ export interface ShrinkCommandOptions {
   /** Of the processor's time: other work on the machine does not make a result worse. */
   readonly seconds: number;
   readonly standalone?: true;
+  readonly planner?: boolean;
   readonly out: string;
 }
 
@@ -53,6 +54,7 @@ export function register(command: Command): void {
     .addOption(new Option("--only <kinds>", "fault kinds for a seed").argParser(faultKinds))
     .addOption(new Option("--set <settings>", "server settings for a seed, as in explore").argParser(settings))
     .addOption(standaloneOption())
+    .addOption(plannerOption())
     .addHelpText(
       "after",
       `
@@ -77,12 +79,17 @@ Exit code: 0 the failure was shrunk, 2 nothing fails or invalid input.`,
 export async function shrinkFailure(what: string, options: ShrinkCommandOptions, terminal: Terminal): Promise<number> {
   const { only, servers: voters, seconds: within, out } = options;
   try {
-    const { scenario, failure } = await scenarioFrom(what, {
-      ...(voters && { servers: voters }),
-      ...(only && { only }),
-      ...options.set,
-      ...(options.standalone && { standalone: true }),
-    });
+    const { scenario, failure } = await scenarioFrom(
+      what,
+      {
+        ...(voters && { servers: voters }),
+        ...(only && { only }),
+        ...options.set,
+        ...(options.standalone && { standalone: true }),
+        ...(options.planner === false && { planner: false }),
+      },
+      options.mutant,
+    );
     const mutants = mutantsFrom(options.mutant, failure);
     prepareDirectory(out, "--out");
     const shrunk = await shrinkInThread({ scenario, mutants, seconds: within });

@@ -4,15 +4,16 @@ import type { ServerConfig } from "../../core/config.ts";
 import { isForgetful } from "../faults/budget.ts";
 import { pick } from "../faults/fault-kind.ts";
 import { FAST_NETWORK } from "../network/network.ts";
-import { CLIENT_PROBE_NAMES, allowsProbes } from "../probes/run-probes.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.ts";
+import { withPhases } from "./draw-phases.ts";
 
 /** Invalid paths, and valid ones that look invalid or need several bytes per character. */
 const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/...", "/.x", "é", "木"];
 
 const RESTORES_ONE_IN = 8;
+/** Larger than anything in a generated run. */
+export const USUAL_SLICES = { bytes: 65_536, nodes: 1000 };
 
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
@@ -30,6 +31,7 @@ export function withFeatures(base: Scenario): Scenario {
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
   const maySlice = isFast && config.closeSessionTxnEnabled !== false;
+  const slices = maySlice && !rarely(4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : USUAL_SLICES;
   const mayWeigh =
     !standalone &&
     config.reconfigEnabled !== true &&
@@ -37,20 +39,14 @@ export function withFeatures(base: Scenario): Scenario {
   const drawn: Scenario = {
     ...base,
     config,
-    ...(rarely(2) &&
-      maySlice && { sizes: { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6), txns: 1 + prng.below(20) } }),
+    ...(!rarely(3) &&
+      config.commitLogCount === undefined && { sizes: { ...slices, txns: 1 + prng.below(pick(prng, [3, 20])) } }),
     ...(rarely(8) && mayWeigh && { weights: Array.from({ length: base.voters }, () => 1 + prng.below(3)) }),
     ...(rarely(16) && isFast && !standalone && { quorumSasl: true }),
     ...(rarely(16) && { connectionTokens: 1 + prng.below(3) }),
     ...(rarely(6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
-  const fitting = CONFORMANCE_NAMES.filter((name) => conformanceFits(name, drawn));
-  const probes = [
-    ...CLIENT_PROBE_NAMES.filter(() => rarely(3)),
-    ...fitting.filter(() => prng.chance(2, fitting.length)),
-  ];
-  const probed = rarely(3) && isFast && allowsProbes(drawn) ? { ...drawn, probes } : drawn;
-  return withRestores(probed, new Prng(base.seed).fork("restores"));
+  return withRestores(withPhases(drawn, prng, "many"), new Prng(base.seed).fork("restores"));
 }
 
 /** A backup and one or two restores, often just before a fault. A restore would break what recipes promise. */

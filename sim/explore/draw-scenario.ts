@@ -18,7 +18,6 @@ import type { NetworkProfile } from "../network/network.ts";
 import { FAST_NETWORK } from "../network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
-import { TROUBLE_NAMES } from "../scenario/troubles.ts";
 import type { Step } from "../workload/steps.ts";
 import { mayOwn } from "../workload/last-steps.ts";
 import { RECIPE_NAMES } from "../workload/recipes.ts";
@@ -87,7 +86,6 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     clocks: clocksDiffer ? servers.map(() => drawClock(dice)) : [],
     faults,
     calmAt,
-    trouble: pick(dice.fork("trouble"), TROUBLE_NAMES),
   });
 }
 
@@ -154,7 +152,7 @@ function drawOnlookers(
   return [plan("setData", pick(dice, others)), plan("getData", late), plan("getData", pick(dice, others))];
 }
 
-function drawConfig(dice: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
+export function drawConfig(dice: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
   const rarely = (of: number): boolean => dice.chance(1, of);
   const { tickTime = drawnTick, reconfigEnabled } = fixed;
   return {
@@ -168,7 +166,6 @@ function drawConfig(dice: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> 
     ...(rarely(6) && { flushDelay: 1 + dice.below(4) }),
     ...(rarely(4) && { maxBatchSize: 1 + dice.below(4) }),
     ...(rarely(6) && { globalOutstandingLimit: 1 + dice.below(4) }),
-    ...(rarely(2) && { commitLogCount: 1 + dice.below(rarely(2) ? 3 : 20) }),
     ...(rarely(4) && { serializeLastProcessedZxid: false }),
     ...(rarely(8) && { digestEnabled: false }),
     ...(rarely(8) && { closeSessionTxnEnabled: false }),
@@ -184,7 +181,7 @@ function drawConfig(dice: Prng, drawnTick: Millis, fixed: Partial<ServerConfig> 
   };
 }
 
-function drawEnsembleConfig(dice: Prng): Partial<EnsembleConfig> {
+export function drawEnsembleConfig(dice: Prng): Partial<EnsembleConfig> {
   const rarely = (of: number): boolean => dice.chance(1, of);
   return {
     initLimit: 4 + dice.below(8),

@@ -22,7 +22,7 @@ export interface Taste {
   readonly deep: boolean;
 }
 
-const KIND_NAMES = [
+export const REQUEST_KINDS = [
   "create",
   "setData",
   "delete",
@@ -40,7 +40,7 @@ const KIND_NAMES = [
   "visit",
   "emptied",
 ] as const;
-type Kind = (typeof KIND_NAMES)[number] | "reconfig";
+type Kind = (typeof REQUEST_KINDS)[number] | "reconfig";
 
 /** `reconfigs`: servers may get a vote, or lose it; then nobody is kept from anything. */
 export function drawTaste(dice: Prng, extendedTypes: boolean, reconfigs: boolean): Taste {
@@ -52,7 +52,7 @@ export function drawTaste(dice: Prng, extendedTypes: boolean, reconfigs: boolean
   if (rarely(8)) modes.push("container", "container", "container");
   if (extendedTypes) modes.push("persistentWithTtl", "persistentSequentialWithTtl");
   const acts: Kind[] = ["create", "setData", "read"];
-  for (const kind of KIND_NAMES) {
+  for (const kind of REQUEST_KINDS) {
     if (!dice.chance(1, 3)) continue;
     for (let times = 1 + dice.below(4); times > 0; times--) acts.push(kind);
   }

@@ -1,19 +1,21 @@
 /**
- * One seed of a campaign: drawn, lived through, judged. The same seed and the same choices come to the same outcome on
- * every machine, in every thread; every hundredth seed is lived through twice to see that this is so.
+ * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every machine
+ * and in every thread; the last run of every hundredth seed is repeated to verify that.
  */
-import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { findDivergence, formatDivergence } from "../run/determinism.ts";
-import type { Budget } from "../faults/budget.ts";
-import type { Mark } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
+import type { Coverage } from "../search/coverage.ts";
+import { drawConformance } from "./draw-conformance.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
+import { drawSmall, OPERATION_FROM } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
+import type { SearchOptions, Triggered } from "./search-seed.ts";
+import { SeedSearch } from "./search-seed.ts";
 
 /** What a campaign asks of all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
@@ -23,56 +25,95 @@ export interface Choices extends Omit<DrawOptions, "servers"> {
   readonly mutant?: MutantName;
   /** A standalone server instead of an ensemble. Absent: in some seeds, unless servers, faults or settings are chosen. */
   readonly standalone?: boolean;
+  /** False: each seed is one run with a random schedule. */
+  readonly planner?: boolean;
 }
 
 /** Plain data: it goes from thread to thread. */
 export interface Outcome {
   readonly seed: number;
-  /** Over every event of the run. */
+  readonly runs: readonly Omit<Report, "violation" | "conformance">[];
+  /** Of the last run, which is the one that failed if any did. */
   readonly hash: number;
   readonly violation: Violation | undefined;
-  readonly events: number;
-  readonly lasted: Millis;
-  readonly premises: ReadonlyMap<string, number>;
-  readonly marks: ReadonlyMap<Mark, number>;
-  readonly waived?: Budget;
+  /** Of the run that failed. */
+  readonly scenario?: Scenario;
+  readonly coverage: Coverage;
+  readonly triggered: Triggered;
 }
 
 const TWICE_EVERY = 100;
 /** A prime, so that shards and the determinism check get their share. */
 const STANDALONE_EVERY = 13;
-const NOTHING: ReadonlyMap<never, number> = new Map<never, number>();
+/** The other seeds have small scenarios. */
+const RANDOM_ONE_IN = 3;
+/** About ten runs of a small scenario, or two of a random one. */
+const EVENTS_PER_SEED = 10_000;
 
+/** The seed's first scenario, from which the planner derives the others. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
-  const isDefault = [choices.servers, choices.only, choices.config, choices.ensemble].every((one) => one === undefined);
-  if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
-    return drawStandalone(seed, choices);
-  const { servers, ...options } = choices;
-  if (servers === undefined) return drawScenario(seed, options);
-  const [least, most] = servers;
-  return drawScenario(seed, { ...options, servers: least + new Prng(seed).fork("servers").below(most - least + 1) });
+  return generate(seed, choices).scenario;
 }
 
-export function exploreSeed(seed: number, choices: Choices): Outcome {
-  const options: RunOptions = choices.mutant === undefined ? {} : { mutants: new Set([choices.mutant]) };
+function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | "events"> & { scenario: Scenario } {
+  const { servers, planner = true, ...rest } = choices;
+  const random = new Prng(seed).fork("servers");
+  const options = { ...rest, ...(servers && { servers: servers[0] + random.below(servers[1] - servers[0] + 1) }) };
+  const probe = drawConformance(seed, options, choices.standalone === true);
+  if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
+  const events = planner ? EVENTS_PER_SEED : 0;
+  const isDefault = [servers, choices.only, choices.config, choices.ensemble].every((one) => one === undefined);
+  if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
+    return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
+  const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
+  if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
+  return { scenario: drawScenario(seed, options), from: 0, events };
+}
+
+/** The scenario that fails in this seed with these planted bugs, or else its first one. */
+export function scenarioToReplay(seed: number, choices: Choices, mutants: ReadonlySet<MutantName>): Scenario {
+  return (
+    (choices.planner === false ? undefined : exploreSeed(seed, choices, mutants).scenario) ?? scenarioOf(seed, choices)
+  );
+}
+
+export function exploreSeed(
+  seed: number,
+  choices: Choices,
+  mutants: ReadonlySet<MutantName> = new Set(choices.mutant && [choices.mutant]),
+): Outcome {
+  const options: RunOptions = { mutants };
+  let search: SeedSearch | undefined;
   try {
-    const scenario = scenarioOf(seed, choices);
-    const report = runScenario(scenario, options);
-    const stray = seed % TWICE_EVERY === 0 ? findStray(scenario, report, options) : undefined;
-    return { seed, ...report, violation: stray ?? report.violation };
+    const { scenario: first, ...limits } = generate(seed, choices);
+    search = new SeedSearch(first, { ...options, ...limits, only: choices.only });
+    search.run();
+    const { reports, scenario, coverage, triggered } = search;
+    const last = reports.at(-1)!;
+    const violation = (seed % TWICE_EVERY === 0 ? findStray(scenario, last, options) : undefined) ?? last.violation;
+    const runs = reports.map(({ hash, events, lasted, premises, marks, waived }) => ({
+      hash,
+      events,
+      lasted,
+      premises,
+      marks,
+      ...(waived && { waived }),
+    }));
+    return { seed, runs, hash: last.hash, violation, coverage, triggered, ...(violation && { scenario }) };
   } catch (error) {
     // What an actor throws is judged in the run; this is the simulator's own.
-    return lostOutcome(seed, error instanceof Error ? `${error.name}: ${error.message}` : String(error));
+    const what = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    return { ...lostOutcome(seed, what), ...(search && { scenario: search.scenario }) };
   }
 }
 
-/** A seed that came to no end. */
+/** The outcome of a seed that threw or hung. */
 export function lostOutcome(seed: number, what: string): Outcome {
   const violation = { invariant: "the simulator", what, at: 0 };
-  return { seed, hash: 0, violation, events: 0, lasted: 0, premises: NOTHING, marks: NOTHING };
+  return { seed, runs: [], hash: 0, violation, coverage: {}, triggered: { generated: 0, struck: 0 } };
 }
 
-/** Lives through it once more; if that is another life, says where the two part. */
+/** Repeats a run. If the two differ, the violation says where. */
 export function findStray(scenario: Scenario, first: Report, options: RunOptions): Violation | undefined {
   const { hash, lasted } = runScenario(scenario, options);
   if (hash === first.hash) return undefined;

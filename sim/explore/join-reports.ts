@@ -1,7 +1,7 @@
 /** Reports of parts of a campaign as one. */
 import type { CampaignReport, Failure, Seeds } from "./report.ts";
 import { ReportError } from "./report.ts";
-import { addHash, causeOf, formatHash, together } from "./tally.ts";
+import { addHash, addSearch, causeOf, formatHash, together } from "./tally.ts";
 import { tellChoices } from "./tell-campaign.ts";
 
 export interface NamedReport {
@@ -30,6 +30,7 @@ function join(one: CampaignReport, other: CampaignReport): CampaignReport {
     marks: joinTallies(one.marks, other.marks),
     premises: joinTallies(one.premises, other.premises),
     ...(one.waivers && other.waivers && { waivers: joinTallies(one.waivers, other.waivers) }),
+    ...(one.search && other.search && { search: addSearch(one.search, other.search) }),
     failures: joinFailures([...one.failures, ...other.failures]),
   };
 }

@@ -8,6 +8,7 @@ import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/scenario.ts";
 import { parseJson } from "../scenario/json.ts";
 import type { Schema } from "../scenario/schema.ts";
 import { count, flag, millis, oneOf, text, whole } from "../scenario/schema.ts";
+import type { Coverage } from "../search/coverage.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import type { Choices } from "./explore-seed.ts";
 import { exploreSeed } from "./explore-seed.ts";
@@ -38,6 +39,17 @@ export interface Failure {
   readonly also: readonly number[];
 }
 
+/** Sums over all runs of all seeds. */
+export interface SearchSums {
+  runs: number;
+  /** Generated faults that wait for a protocol point, and how many of them struck. */
+  triggers: number;
+  struck: number;
+  /** By invariant: runs in which it was violated under a waiver. */
+  readonly excused: Record<string, number>;
+  readonly faultPoints: Coverage;
+}
+
 export interface CampaignReport {
   readonly choices: Choices;
   /** Hexadecimal; equal for builds that do the same. */
@@ -56,6 +68,8 @@ export interface CampaignReport {
   readonly premises: Readonly<Record<string, number>>;
   /** Runs under each waiver. Absent in reports of older releases. */
   readonly waivers?: Readonly<Record<string, number>>;
+  /** Absent in reports of older releases, which had one run for each seed. */
+  readonly search?: SearchSums;
   readonly failures: readonly Failure[];
 }
 
@@ -74,6 +88,7 @@ const REPORT = v.strictObject({
     config: v.exactOptional(SERVER_SETTINGS.schema),
     ensemble: v.exactOptional(ENSEMBLE_SETTINGS.schema),
     standalone: v.exactOptional(flag),
+    planner: v.exactOptional(flag),
     mutant: v.exactOptional(oneOf(MUTANT_NAMES) as Schema<MutantName>),
   }),
   build: hexadecimal,
@@ -89,6 +104,15 @@ const REPORT = v.strictObject({
   marks: tallies,
   premises: tallies,
   waivers: v.exactOptional(tallies),
+  search: v.exactOptional(
+    v.strictObject({
+      runs: whole,
+      triggers: whole,
+      struck: whole,
+      excused: tallies,
+      faultPoints: v.record(v.string(), tallies),
+    }),
+  ),
   failures: v.array(
     v.strictObject({
       seed: whole,
@@ -146,7 +170,10 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
 
 let cachedFingerprint: string | undefined;
 
-/** One seed's run stands for all: a change of the protocol, of the generator or of a latency changes it. */
+/** A few runs stand for all: a change of the protocol, of the generators, of the planner or of a latency changes them. */
 export function fingerprint(): string {
-  return (cachedFingerprint ??= runScenario(drawScenario(1)).hash.toString(16));
+  cachedFingerprint ??= [runScenario(drawScenario(1)), exploreSeed(1, {})]
+    .map(({ hash }) => hash.toString(16))
+    .join("");
+  return cachedFingerprint;
 }

@@ -2,8 +2,9 @@
  * What a campaign came to, outcome by outcome. Sums only, so that it stays small however long a campaign is, and so that
  * shards of one can be joined: also the hash is a sum, over every seed with the hash of its run.
  */
+import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";
-import type { CampaignReport, Failure, Seeds } from "./report.ts";
+import type { CampaignReport, Failure, SearchSums, Seeds } from "./report.ts";
 import { ALSO_MAX } from "./report.ts";
 
 /** So many different failures are enough to work on. */
@@ -15,6 +16,7 @@ export class Tally {
   readonly #marks: Map<string, number>;
   readonly #failures: Map<string, Failure> = new Map();
   readonly #waivers: Record<string, number>;
+  readonly #search: SearchSums;
   readonly #seeds: Seeds;
   #count: number;
   #hash: bigint;
@@ -32,6 +34,7 @@ export class Tally {
     this.#premises = new Map(Object.entries(report.premises));
     this.#marks = new Map(Object.entries(report.marks));
     this.#waivers = { ...report.waivers };
+    this.#search = addSearch(report.search);
     for (const failure of report.failures) this.#failures.set(causeOf(failure), failure);
   }
 
@@ -58,15 +61,13 @@ export class Tally {
 
   /** Outcomes come in the order of their seeds. Returns the failure if it is one; `times` counts those like it. */
   add(outcome: Outcome): Failure | undefined {
-    const { seed, hash, violation, events, lasted, premises, marks } = outcome;
+    const { seed, hash, violation, runs, coverage, triggered } = outcome;
     this.#count++;
-    this.#hash = addHash(this.#hash, digestOf(seed, hash));
-    this.#events += events;
-    this.#simulated += lasted;
-    for (const [name, times] of premises) this.#premises.set(name, (this.#premises.get(name) ?? 0) + times);
-    for (const [mark, times] of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + times);
-    for (const name of new Set(outcome.waived?.givesUp.map(({ what }) => what)))
-      this.#waivers[name] = (this.#waivers[name] ?? 0) + 1;
+    for (const run of runs) this.#addRun(seed, run);
+    this.#search.runs += runs.length;
+    this.#search.triggers += triggered.generated;
+    this.#search.struck += triggered.struck;
+    addCoverage(this.#search.faultPoints, coverage);
     if (violation === undefined) return undefined;
     const failure: Failure = { seed, ...violation, hash: hash.toString(16), times: 1, also: [] };
     const cause = causeOf(failure);
@@ -74,6 +75,18 @@ export class Tally {
     const all = known === undefined ? failure : together(known, failure);
     this.#failures.set(cause, all);
     return { ...failure, times: all.times };
+  }
+
+  #addRun(seed: number, { hash, events, lasted, premises, marks, waived }: Outcome["runs"][number]): void {
+    this.#hash = addHash(this.#hash, digestOf(seed, hash));
+    this.#events += events;
+    this.#simulated += lasted;
+    for (const [name, times] of premises) this.#premises.set(name, (this.#premises.get(name) ?? 0) + times);
+    for (const [mark, times] of marks) this.#marks.set(mark, (this.#marks.get(mark) ?? 0) + times);
+    const givesUp = waived?.givesUp ?? [];
+    for (const name of new Set(givesUp.map(({ what }) => what))) this.#waivers[name] = (this.#waivers[name] ?? 0) + 1;
+    for (const id of new Set(givesUp.flatMap(({ excused = [] }) => excused.map(({ invariant }) => invariant))))
+      this.#search.excused[id] = (this.#search.excused[id] ?? 0) + 1;
   }
 
   /** `seconds`: of real time, all in all. */
@@ -89,9 +102,22 @@ export class Tally {
       marks: Object.fromEntries(this.#marks),
       premises: Object.fromEntries(this.#premises),
       waivers: { ...this.#waivers },
+      search: addSearch(this.#search),
       failures: [...this.#failures.values()],
     };
   }
+}
+
+/** A new object with the sums of the given ones. */
+export function addSearch(...parts: readonly (SearchSums | undefined)[]): SearchSums {
+  const sum: SearchSums = { runs: 0, triggers: 0, struck: 0, excused: {}, faultPoints: {} };
+  for (const part of parts) {
+    if (part === undefined) continue;
+    for (const key of ["runs", "triggers", "struck"] as const) sum[key] += part[key];
+    for (const [id, runs] of Object.entries(part.excused)) sum.excused[id] = (sum.excused[id] ?? 0) + runs;
+    addCoverage(sum.faultPoints, part.faultPoints);
+  }
+  return sum;
 }
 
 /** What is the same for failures that are likely to be one bug: everything but who and which. */

@@ -3,6 +3,7 @@ import { tellFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
+import { formatCoverage } from "../search/coverage.ts";
 import { grouped, plural } from "../timeline/format.ts";
 import type { Choices } from "./explore-seed.ts";
 import type { CampaignReport, Failure } from "./report.ts";
@@ -17,23 +18,39 @@ export function tellCampaign(report: CampaignReport): string[] {
   const expected = report.choices.standalone === true ? STANDALONE_MARKS : MARKS;
   const missing = expected.filter((mark) => marks[mark] === undefined);
   const idle = Object.keys(premises).filter((name) => premises[name] === 0);
+  const { search } = report;
+  const runs = search?.runs ?? done;
   const waivers = Object.entries(report.waivers ?? {})
-    .map(([name, runs]) => `${name} ${runs} (${((100 * runs) / done).toFixed(1)} %)`)
+    .map(([name, times]) => `${name} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
     .sort();
   return [
     `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
-      `${plural(Math.round(simulatedSeconds), "simulated second")}, ${plural(events, "event")}`,
+      `${plural(runs, "run")}, ${plural(Math.round(simulatedSeconds), "simulated second")}, ${plural(events, "event")}`,
     ...(finished || failures.length === 0
       ? [
           `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
           ...(missing.length === 0 ? [] : [`not covered: ${missing.join(", ")}`]),
+          ...formatCoverage(search?.faultPoints ?? {}),
+          ...(search === undefined || search.triggers === 0
+            ? []
+            : [`faults at protocol points: ${grouped(search.struck)} of ${grouped(search.triggers)} struck`]),
           ...(waivers.length === 0 ? [] : [`runs under a waiver: ${waivers.join(", ")}`]),
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
       : []),
-    failures.length === 0 ? "All invariants held" : `violated: ${failures.map(tellTimes).join("; ")}`,
+    failures.length === 0 ? tellPass(report) : `violated: ${failures.map(tellTimes).join("; ")}`,
     `hash ${hash}`,
   ];
+}
+
+/** A waiver of uptime lets a server exit, and waives no invariant. */
+function tellPass({ waivers = {}, search }: CampaignReport): string {
+  if (Object.keys(waivers).every((name) => name === "uptime")) return "All invariants held";
+  const excused = Object.entries(search?.excused ?? {})
+    .map(([id, runs]) => `${labelOf(id)} in ${plural(runs, "run")}`)
+    .sort();
+  const rest = excused.length === 0 ? "" : `; violated under a waiver: ${excused.join(", ")}`;
+  return `No violation of an invariant that was not waived${rest}`;
 }
 
 /** A checker may look after several invariants, and is named after all of them. */
@@ -65,10 +82,11 @@ export function tellFailure({ seed, invariant, what, at }: Failure, scenario: Sc
 }
 
 /** The options that a campaign was given: equal ones read equal. */
-export function tellChoices({ servers, only, mutant, standalone, ...settings }: Choices): string {
+export function tellChoices({ servers, only, mutant, standalone, planner, ...settings }: Choices): string {
   const set = writeSettings(settings);
   const said = [
     standalone && "--standalone",
+    planner === false && "--no-planner",
     servers && `--servers ${servers.join("..")}`,
     only && `--only ${only.join(",")}`,
     set && `--set ${set}`,

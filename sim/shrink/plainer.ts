@@ -17,6 +17,7 @@ export const PLAIN_SURROUNDINGS: Pick<Scenario, (typeof SURROUNDINGS)[number]> =
 /** The optional closing phases are much of the cost of a run that passes. */
 export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario> {
   const { trouble: _trouble, probes: _probes, ...rest } = scenario;
+  if (scenario.phases !== undefined) yield { ...rest, phases: [] };
   yield rest;
 }
 

@@ -1,0 +1,29 @@
+/** The conformance probes are example tests, which more runs do not improve. Each has one seed in every 5,000. */
+import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.ts";
+import { allowsProbes } from "../probes/run-probes.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { scenario } from "../scenario/scenario.ts";
+import type { DrawOptions } from "./draw-scenario.ts";
+
+/** The length of a default campaign. */
+const PERIOD = 5000;
+/** The probes have consecutive seeds from here. */
+const FIRST = 500;
+
+/** Undefined unless a probe has this seed and fits the options. */
+export function drawConformance(seed: number, options: DrawOptions, standalone: boolean): Scenario | undefined {
+  const name = CONFORMANCE_NAMES[(seed % PERIOD) - FIRST];
+  if (name === undefined) return undefined;
+  const probed = scenario({
+    name: `${standalone ? "standalone-" : ""}seed-${seed}`,
+    about: `The conformance probe "${name}".`,
+    seed,
+    config: { ...(name === "reconfig" && { reconfigEnabled: true, skipAcl: true }), ...options.config },
+    ...(standalone
+      ? { standalone, voters: 1 }
+      : { voters: options.servers ?? 3, ensemble: { ...options.ensemble }, phases: ["service"] }),
+    calmAt: 200,
+    probes: [name],
+  });
+  return allowsProbes(probed) && conformanceFits(name, probed) ? probed : undefined;
+}

@@ -1,0 +1,27 @@
+/** Draws the optional phases of a generated run. Most bugs show without them, so most runs end with the recovery. */
+import type { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import { FAST_NETWORK } from "../network/network.ts";
+import { allowsProbes, CLIENT_PROBE_NAMES } from "../probes/run-probes.ts";
+import type { PhaseName, Scenario } from "../scenario/scenario.ts";
+import { TROUBLE_NAMES } from "../scenario/troubles.ts";
+
+/** One run in so many has optional phases. They would be most of the cost of a short run. */
+const ONE_IN = { few: 12, many: 2 };
+
+/** Replaces the scenario's `phases`, `trouble` and `probes`. */
+export function withPhases(base: Scenario, random: Prng, share: keyof typeof ONE_IN): Scenario {
+  const { phases: _phases, trouble: _trouble, probes: _probes, ...scenario } = base;
+  const rarely = (of: number): boolean => random.chance(1, of);
+  const { network, standalone = false } = scenario;
+  if (!rarely(ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: [] };
+  const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
+  const probes = rarely(5) &&
+    isFast &&
+    allowsProbes(scenario) && { probes: CLIENT_PROBE_NAMES.filter(() => rarely(3)) };
+  if (standalone) return { ...scenario, ...probes };
+  const phases: PhaseName[] = ["service"];
+  for (const name of ["watches", "pausedLearner", "expiry"] as const) if (rarely(2)) phases.push(name);
+  if (rarely(16)) phases.push("idle");
+  return { ...scenario, ...probes, phases, ...(rarely(2) && { trouble: pick(random, TROUBLE_NAMES) }) };
+}

@@ -1,0 +1,117 @@
+/** Generates a scenario of under a second around one rare operation, with requests of every kind in flight during it. */
+import type { Millis } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import { scenario, serversOf } from "../scenario/scenario.ts";
+import type { Step } from "../workload/steps.ts";
+import { USUAL_SLICES } from "./draw-features.ts";
+import { withPhases } from "./draw-phases.ts";
+import type { DrawOptions } from "./draw-scenario.ts";
+import { drawConfig, drawDisk, drawEnsembleConfig } from "./draw-scenario.ts";
+import type { Taste } from "./draw-steps.ts";
+import { drawSteps, drawTaste, REQUEST_KINDS } from "./draw-steps.ts";
+import type { Operation } from "./operations.ts";
+import { OPERATIONS } from "./operations.ts";
+
+/** By then the first leader serves. */
+const WARM_UP: Millis = 120;
+/** The planner places faults from here on. */
+export const OPERATION_FROM: Millis = 180;
+const SYNC_LIMIT = 2;
+
+/** Undefined if the options rule out the operation that the seed draws. */
+export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | undefined {
+  const random = new Prng(seed).fork("small");
+  const rarely = (of: number): boolean => random.chance(1, of);
+  const voters = options.servers ?? (rarely(10) ? 4 + random.below(2) : 3);
+  const observers = rarely(4) ? 1 : 0;
+  const servers = serversOf({ voters, observers });
+  const tickTime = options.config?.tickTime ?? FAST_ENSEMBLE.tickTime;
+  if (voters < 2) return undefined;
+  const leader = servers[voters - 1]!;
+  const learner = observers > 0 && rarely(2) ? servers.at(-1)! : servers[random.below(voters - 1)]!;
+  const timeout = ((options.ensemble?.syncLimit ?? SYNC_LIMIT) + 1) * tickTime;
+  const name = pick(random, Object.keys(OPERATIONS));
+  const operation = OPERATIONS[name]!({ random, servers, leader, learner, at: OPERATION_FROM + 20, timeout });
+  const { faults = [] } = operation;
+  if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
+
+  const config = drawConfig(random.fork("config"), tickTime, {
+    snapCount: 2 + random.below(rarely(2) ? 20 : 200),
+    purgeInterval: rarely(4) ? 20 + random.below(200) : 0,
+    ...operation.config,
+    ...options.config,
+  });
+  const ensemble = {
+    ...drawEnsembleConfig(random.fork("ensemble")),
+    syncLimit: SYNC_LIMIT,
+    finalizeWait: 5 + random.below(20),
+    ...operation.ensemble,
+    ...options.ensemble,
+  };
+  const taste = drawTaste(random, config.extendedTypesEnabled === true, config.reconfigEnabled === true);
+  const homes = [leader, learner, pick(random, servers)].slice(0, rarely(3) ? 3 : 2);
+  const sizes = {
+    bytes: 128 + random.below(4000),
+    nodes: 1 + random.below(6),
+    txns: pick(random, [1, 4, 20, 500]),
+    ...operation.sizes,
+  };
+  const small = scenario({
+    name: `seed-${seed}`,
+    about: `A small scenario around the operation "${name}".`,
+    seed,
+    voters,
+    observers,
+    config,
+    ensemble,
+    oneVolume: rarely(2),
+    disk: drawDisk(random.fork("disk")),
+    clients: homes.map((home, i) => ({
+      ...drawClient(random, taste, operation, home, servers, i === 0),
+      sessionTimeout: ((operation.sessionTimeout ?? 600 + random.below(1400)) * tickTime) / FAST_ENSEMBLE.tickTime,
+      ...(config.readOnlyModeEnabled === true && rarely(2) && { readOnly: true }),
+    })),
+    faults,
+    calmAt: Math.ceil(Math.max(...operation.moments)) + 80,
+    ...(config.commitLogCount === undefined && {
+      // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
+      sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...USUAL_SLICES } : sizes,
+    }),
+  });
+  return withPhases(small, random, "few");
+}
+
+function drawClient(
+  random: Prng,
+  drawn: Taste,
+  { moments, acts = [], modes = [], steps: own = [] }: Operation,
+  home: string,
+  servers: readonly string[],
+  isFirst: boolean,
+): Pick<ClientPlan, "pipeline" | "steps"> {
+  const taste: Taste = {
+    ...drawn,
+    directories: Math.min(drawn.directories, 2),
+    acts: [
+      ...(random.chance(1, 2) ? drawn.acts : REQUEST_KINDS),
+      "create",
+      "create",
+      "setData",
+      "delete",
+      ...acts,
+      ...acts,
+    ],
+    modes: [...drawn.modes, ...modes],
+  };
+  const burst = (moment: Millis): Millis[] => {
+    const spread = pick(random, [3, 10, 30]);
+    return Array.from({ length: 1 + random.below(4) }, () => Math.floor(moment - spread / 3 + random.below(spread)));
+  };
+  const times = [WARM_UP, WARM_UP, ...moments].flatMap(burst).sort((a, b) => a - b);
+  const goHome: Step = { at: 0, op: "reconnect", to: home };
+  const steps = [goHome, ...(isFirst ? own : []), ...drawSteps(random, taste, times, servers)];
+  return { pipeline: 1 + random.below(8), steps: steps.sort((a, b) => a.at - b.at) };
+}

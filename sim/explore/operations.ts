@@ -1,0 +1,157 @@
+/** The rare operations that small scenarios are built around, each with the settings, faults and requests that it needs. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { Step } from "../workload/steps.ts";
+import type { Taste } from "./draw-steps.ts";
+
+export interface Cast {
+  readonly random: Prng;
+  readonly servers: readonly string[];
+  /** The first leader: the voter with the highest id. */
+  readonly leader: string;
+  /** Another server, which may be an observer. */
+  readonly learner: string;
+  /** When the operation begins. */
+  readonly at: Millis;
+  /** After this long a server gives up on a silent peer. */
+  readonly timeout: Millis;
+}
+
+export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" | "faults">> {
+  readonly sizes?: Partial<NonNullable<Scenario["sizes"]>>;
+  /** Requests are in flight at each of these. */
+  readonly moments: readonly Millis[];
+  /** Kinds of request that the clients add to their others. */
+  readonly acts?: Taste["acts"];
+  readonly modes?: Taste["modes"];
+  /** Of the first client, which is at the leader. */
+  readonly steps?: readonly Step[];
+  readonly sessionTimeout?: Millis;
+}
+
+export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
+  diff: (cast) => ({ ...missTxns(cast), sizes: { txns: 500 } }),
+  "diff-from-disk": (cast) => ({
+    ...missTxns(cast),
+    sizes: { txns: 1 + cast.random.below(3) },
+    ensemble: { snapshotSizeFactor: 100 },
+  }),
+  snap: (cast) => ({ ...missTxns(cast), sizes: { txns: 1, nodes: 1 }, ensemble: { snapshotSizeFactor: -1 } }),
+  join: ({ learner, at }) => ({ faults: [crash(learner, 0, at)], moments: [at, at + 10] }),
+  trunc: strandLeader,
+  failover: ({ random, leader, at }) => {
+    const down = 1 + random.below(200);
+    const stop: ScheduledFault = { when: { at }, fault: { kind: "stop", host: leader } };
+    return {
+      faults: [random.chance(1, 4) ? stop : crash(leader, at, down, random)],
+      moments: [at, at + 40, at + down],
+    };
+  },
+  restart: ({ random, servers, at }) => ({
+    faults: servers.map((host) => crash(host, at, 1 + random.below(100), random)),
+    moments: [at, at + 100],
+  }),
+  snapshot: ({ random, servers, at }) => ({
+    config: { snapCount: 2 + random.below(12) },
+    sizes: { nodes: 1 },
+    faults: servers.map((host) => crash(host, at + 50, 1 + random.below(10), random)),
+    moments: [at, at + 10, at + 20, at + 30],
+    acts: ["delete", "multi", "setACL", "visit"],
+  }),
+  reconfig: (cast) => ({
+    ...(cast.random.chance(1, 2) ? missTxns(cast) : { moments: [cast.at, cast.at + 100] }),
+    config: { reconfigEnabled: true, skipAcl: true },
+    acts: ["reconfig", "reconfig"],
+  }),
+  "session-move": ({ random, leader, learner, at }) => {
+    const [from, to] = random.chance(1, 2) ? [leader, learner] : [learner, leader];
+    const slow: Fault = { kind: "slow", from, to, by: 5 + random.below(60), lasts: 150 };
+    return {
+      faults: [{ when: { at }, fault: slow }],
+      moments: [at, at + 50, at + 100],
+      acts: ["moveOn", "reconnect", "reconnect", "watch", "watch", "addWatch", "sync"],
+    };
+  },
+  "session-end": ({ random, at }) => {
+    const sessionTimeout = 300;
+    const lasts = sessionTimeout - 50 + random.below(200);
+    return {
+      sessionTimeout,
+      faults: [{ when: { at: at + 20 }, fault: { kind: "pause", host: `client${1 + random.below(2)}`, lasts } }],
+      moments: [at, at + 20 + lasts],
+      acts: ["abandon", "visit", "create", "watch"],
+      modes: ["ephemeral", "ephemeral", "ephemeralSequential"],
+    };
+  },
+  "session-upgrade": ({ at }) => ({
+    ensemble: { localSessionsEnabled: true, localSessionsUpgradingEnabled: true },
+    moments: [at, at + 50],
+    acts: ["abandon", "visit", "multi", "multi", "moveOn"],
+    modes: ["ephemeral", "ephemeral"],
+  }),
+  reaping: ({ random, at }) => ({
+    config: {
+      extendedTypesEnabled: true,
+      containerCheckInterval: 20 + random.below(60),
+      containerMaxPerMinute: pick(random, [2000, 10_000]),
+    },
+    moments: [at, at + 40, at + 80, at + 120],
+    acts: ["emptied", "emptied", "create"],
+    modes: ["container"],
+  }),
+  rollover: ({ random, at }) => ({
+    ensemble: { initialCounter: 0xffff_ffff - 12 - random.below(25) },
+    moments: [at, at + 40, at + 80],
+  }),
+  "read-only": ({ servers, learner, at, timeout }) => ({
+    config: { readOnlyModeEnabled: true },
+    faults: [isolate(learner, servers, at, 3 * timeout)],
+    moments: [at, at + 2 * timeout, at + 3 * timeout],
+  }),
+  restore: ({ at }) => ({
+    steps: [
+      { at: at - 50, op: "backup" },
+      { at, op: "restore" },
+    ],
+    moments: [at, at + 60],
+  }),
+};
+
+/** A learner is away while txns commit, and more are in flight when it returns. */
+function missTxns({ random, learner, at }: Cast): Operation {
+  const down = 30 + random.below(60);
+  return { faults: [crash(learner, at, down, random)], moments: [at, at + down / 2, at + down, at + down + 10] };
+}
+
+/** The leader logs txns that no other server gets, and returns as a follower. */
+function strandLeader({ random, servers, leader, at, timeout }: Cast): Operation {
+  const steps = Array.from({ length: 1 + random.below(3) }, (_, i): Step => ({
+    at: at + 1,
+    op: "create",
+    path: `/lost${i}`,
+  }));
+  const back = at + timeout + 150;
+  return {
+    steps,
+    faults: [
+      isolate(leader, servers, at, back - at),
+      // After a restart it has applied them.
+      ...(random.chance(1, 2) ? [crash(leader, at + 30, 1 + random.below(100))] : []),
+    ],
+    moments: random.chance(1, 2) ? [at, back] : [at, back - 50, back],
+  };
+}
+
+/** With `random`, it may be a power loss. */
+function crash(host: string, at: Millis, down: Millis, random?: Prng): ScheduledFault {
+  const power = random?.chance(1, 2) === true && { power: pick(random, ["nothing", "mixed"] as const) };
+  return { when: { at }, fault: { kind: "crash", host, seed: random?.next() ?? 0, down, ...power } };
+}
+
+function isolate(host: string, servers: readonly string[], at: Millis, lasts: Millis): ScheduledFault {
+  const groups = [[host], servers.filter((name) => name !== host)];
+  return { when: { at }, fault: { kind: "partition", groups, oneWay: false, lasts } };
+}
