@@ -1,7 +1,10 @@
-/** Generates a scenario of under a second around one rare operation, with requests of every kind in flight during it. */
+/** Generates a scenario of about a second around one rare operation, with requests of every kind in flight during it. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
+import type { DiskProfile } from "../disk/disk.ts";
+import { FAST_DISK } from "../disk/disk.ts";
 import { pick } from "../faults/fault-kind.ts";
+import { FAST_NETWORK } from "../network/network.ts";
 import { FAST_ENSEMBLE } from "../run/ensemble.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
@@ -9,23 +12,29 @@ import type { Step } from "../workload/steps.ts";
 import { USUAL_SLICES } from "./draw-features.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
-import { drawConfig, drawDisk, drawEnsembleConfig } from "./draw-scenario.ts";
+import { drawConfig, drawEnsembleConfig } from "./draw-scenario.ts";
 import type { Taste } from "./draw-steps.ts";
 import { drawSteps, drawTaste, REQUEST_KINDS } from "./draw-steps.ts";
 import type { Operation } from "./operations.ts";
-import { OPERATIONS } from "./operations.ts";
+import { drawOperations, OPERATIONS } from "./operations.ts";
 
 /** By then the first leader serves. */
 const WARM_UP: Millis = 120;
 /** The planner places faults from here on. */
 export const OPERATION_FROM: Millis = 180;
 const SYNC_LIMIT = 2;
+const DISKS: readonly DiskProfile[] = [
+  FAST_DISK,
+  { ...FAST_DISK, sync: [50, 4000] },
+  { ...FAST_DISK, append: [1, 400], sync: [100, 4000], names: [5, 1500], notify: [1, 300] },
+];
 
 /** Undefined if the options rule out the operation that the seed draws. */
 export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | undefined {
   const random = new Prng(seed).fork("small");
   const rarely = (of: number): boolean => random.chance(1, of);
-  const voters = options.servers ?? (rarely(10) ? 4 + random.below(2) : 3);
+  const name = pick(random, Object.keys(OPERATIONS));
+  const voters = options.servers ?? (rarely(name === "reconfig" ? 2 : 10) ? 4 + random.below(2) : 3);
   const observers = rarely(4) ? 1 : 0;
   const servers = serversOf({ voters, observers });
   const tickTime = options.config?.tickTime ?? FAST_ENSEMBLE.tickTime;
@@ -33,8 +42,15 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
   const leader = servers[voters - 1]!;
   const learner = observers > 0 && rarely(2) ? servers.at(-1)! : servers[random.below(voters - 1)]!;
   const timeout = ((options.ensemble?.syncLimit ?? SYNC_LIMIT) + 1) * tickTime;
-  const name = pick(random, Object.keys(OPERATIONS));
-  const operation = OPERATIONS[name]!({ random, servers, leader, learner, at: OPERATION_FROM + 20, timeout });
+  const operation = drawOperations(name, {
+    random,
+    servers,
+    voters: servers.slice(0, voters),
+    leader,
+    learner,
+    at: OPERATION_FROM + 20,
+    timeout,
+  });
   const { faults = [] } = operation;
   if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
 
@@ -52,9 +68,11 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
     ...options.ensemble,
   };
   const taste = drawTaste(random, config.extendedTypesEnabled === true, config.reconfigEnabled === true);
+  const isQuiet = rarely(3);
+  const isSlow = rarely(2);
   const homes = [leader, learner, pick(random, servers)].slice(0, rarely(3) ? 3 : 2);
   const sizes = {
-    bytes: 128 + random.below(4000),
+    bytes: (isSlow ? 2000 : 128) + random.below(4000),
     nodes: 1 + random.below(6),
     txns: pick(random, [1, 4, 20, 500]),
     ...operation.sizes,
@@ -68,14 +86,23 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
     config,
     ensemble,
     oneVolume: rarely(2),
-    disk: drawDisk(random.fork("disk")),
+    // Slow links and disks make an operation last, so that requests and faults meet it.
+    network: isSlow ? { ...FAST_NETWORK, latency: [50, 2000], segmentation: "whole" } : FAST_NETWORK,
+    disk: pick(random, DISKS),
     clients: homes.map((home, i) => ({
-      ...drawClient(random, taste, operation, home, servers, i === 0),
+      ...drawClient(
+        random,
+        taste,
+        isQuiet ? { ...operation, moments: operation.moments.filter(() => rarely(3)) } : operation,
+        home,
+        servers,
+        i === 0,
+      ),
       sessionTimeout: ((operation.sessionTimeout ?? 600 + random.below(1400)) * tickTime) / FAST_ENSEMBLE.tickTime,
       ...(config.readOnlyModeEnabled === true && rarely(2) && { readOnly: true }),
     })),
     faults,
-    calmAt: Math.ceil(Math.max(...operation.moments)) + 80,
+    calmAt: Math.max(...operation.moments) + 80,
     ...(config.commitLogCount === undefined && {
       // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
       sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...USUAL_SLICES } : sizes,

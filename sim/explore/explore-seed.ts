@@ -67,7 +67,7 @@ function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | 
     return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
   const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
-  return { scenario: drawScenario(seed, options), from: 0, events };
+  return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: events / 2 };
 }
 
 /** The scenario that fails in this seed with these planted bugs, or else its first one. */
@@ -90,7 +90,9 @@ export function exploreSeed(
     search.run();
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
-    const violation = (seed % TWICE_EVERY === 0 ? findStray(scenario, last, options) : undefined) ?? last.violation;
+    const violation =
+      (seed % TWICE_EVERY === 0 ? findStray(scenario, runScenario(scenario, options), options) : undefined) ??
+      last.violation;
     const runs = reports.map(({ hash, events, lasted, premises, marks, waived }) => ({
       hash,
       events,

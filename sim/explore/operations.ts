@@ -1,7 +1,7 @@
 /** The rare operations that small scenarios are built around, each with the settings, faults and requests that it needs. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { pick, pickOther } from "../faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
@@ -10,7 +10,8 @@ import type { Taste } from "./draw-steps.ts";
 export interface Cast {
   readonly random: Prng;
   readonly servers: readonly string[];
-  /** The first leader: the voter with the highest id. */
+  readonly voters: readonly string[];
+  /** Of voters with equal histories, the one with the highest id leads. */
   readonly leader: string;
   /** Another server, which may be an observer. */
   readonly learner: string;
@@ -27,9 +28,11 @@ export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" 
   /** Kinds of request that the clients add to their others. */
   readonly acts?: Taste["acts"];
   readonly modes?: Taste["modes"];
-  /** Of the first client, which is at the leader. */
+  /** Of the first client. */
   readonly steps?: readonly Step[];
   readonly sessionTimeout?: Millis;
+  /** Another server probably leads afterwards. */
+  readonly deposes?: true;
 }
 
 export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
@@ -48,6 +51,7 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     return {
       faults: [random.chance(1, 4) ? stop : crash(leader, at, down, random)],
       moments: [at, at + 40, at + down],
+      deposes: true,
     };
   },
   restart: ({ random, servers, at }) => ({
@@ -75,12 +79,19 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
       acts: ["moveOn", "reconnect", "reconnect", "watch", "watch", "addWatch", "sync"],
     };
   },
-  "session-end": ({ random, at }) => {
+  "session-end": ({ random, leader, learner, at }) => {
     const sessionTimeout = 300;
     const lasts = sessionTimeout - 50 + random.below(200);
+    // The leader does not hear of a session for about its timeout, and keeps its learners meanwhile.
+    const fault = pick<Fault>(random, [
+      { kind: "pause", host: "client1", lasts },
+      { kind: "pause", host: "client2", lasts },
+      { kind: "slow", from: learner, to: leader, by: lasts, lasts },
+    ]);
     return {
       sessionTimeout,
-      faults: [{ when: { at: at + 20 }, fault: { kind: "pause", host: `client${1 + random.below(2)}`, lasts } }],
+      ensemble: { syncLimit: 6 },
+      faults: [{ when: { at: at + 20 }, fault }],
       moments: [at, at + 20 + lasts],
       acts: ["abandon", "visit", "create", "watch"],
       modes: ["ephemeral", "ephemeral", "ephemeralSequential"],
@@ -106,11 +117,15 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     ensemble: { initialCounter: 0xffff_ffff - 12 - random.below(25) },
     moments: [at, at + 40, at + 80],
   }),
-  "read-only": ({ servers, learner, at, timeout }) => ({
-    config: { readOnlyModeEnabled: true },
-    faults: [isolate(learner, servers, at, 3 * timeout)],
-    moments: [at, at + 2 * timeout, at + 3 * timeout],
-  }),
+  "read-only": ({ servers, learner, at, timeout }) => {
+    // A server looks for a leader for two seconds first.
+    const lasts = timeout + 2200;
+    return {
+      config: { readOnlyModeEnabled: true },
+      faults: [isolate(learner, servers, at, lasts)],
+      moments: [at + lasts - 100, at + lasts],
+    };
+  },
   restore: ({ at }) => ({
     steps: [
       { at: at - 50, op: "backup" },
@@ -120,9 +135,32 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
   }),
 };
 
+/** What may follow an operation, to show what that one left behind. */
+const SEQUELS = ["failover", "failover", "trunc", "trunc", "diff", "restart"];
+
+/** The named operation, and up to two more after it. The settings of the first one prevail. */
+export function drawOperations(name: string, first: Cast): Operation {
+  const { random, servers, voters } = first;
+  let cast = first;
+  let last = OPERATIONS[name]!(cast);
+  let all = last;
+  for (let more = pick(random, [0, 0, 1, 2]); more > 0; more--) {
+    const leader = last.deposes ? voters.findLast((voter) => voter !== cast.leader)! : cast.leader;
+    cast = { ...cast, leader, learner: pickOther(random, servers, leader), at: Math.max(...last.moments) + 60 };
+    last = OPERATIONS[pick(random, SEQUELS)]!(cast);
+    all = {
+      ...all,
+      faults: [...(all.faults ?? []), ...(last.faults ?? [])],
+      moments: [...all.moments, ...last.moments],
+      steps: [...(all.steps ?? []), ...(last.steps ?? [])],
+    };
+  }
+  return all;
+}
+
 /** A learner is away while txns commit, and more are in flight when it returns. */
 function missTxns({ random, learner, at }: Cast): Operation {
-  const down = 30 + random.below(60);
+  const down = 2 * (15 + random.below(30));
   return { faults: [crash(learner, at, down, random)], moments: [at, at + down / 2, at + down, at + down + 10] };
 }
 
@@ -133,9 +171,12 @@ function strandLeader({ random, servers, leader, at, timeout }: Cast): Operation
     op: "create",
     path: `/lost${i}`,
   }));
+  steps.unshift({ at: at - 50, op: "reconnect", to: leader });
   const back = at + timeout + 150;
   return {
     steps,
+    sizes: { txns: 500 },
+    deposes: true,
     faults: [
       isolate(leader, servers, at, back - at),
       // After a restart it has applied them.

@@ -1,15 +1,17 @@
 /** The runs of one seed: its scenario, and then those that the planner derives from it. They depend on the seed alone. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { Fault } from "../faults/table.ts";
-import type { FactListener } from "../kernel/facts.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { ScheduledFault } from "../faults/table.ts";
+import type { Simulator } from "../kernel/simulator.ts";
 import type { Report, RunOptions } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
+import type { Placement } from "../search/planner.ts";
 import { Planner } from "../search/planner.ts";
-import { faultNames } from "../search/server-faults.ts";
+import { DISK_ERROR, faultNames, faultsAt } from "../search/server-faults.ts";
 import type { ServerPoint } from "../search/server-points.ts";
 import { ServerPoints } from "../search/server-points.ts";
 import { deriveScenario } from "./derive-scenario.ts";
@@ -17,7 +19,7 @@ import { deriveScenario } from "./derive-scenario.ts";
 export interface SearchOptions extends Pick<RunOptions, "mutants"> {
   /** Kinds of fault; all if absent. */
   readonly only?: readonly string[] | undefined;
-  /** Faults are placed from this time on. */
+  /** Faults are placed from this time on. The kinds of point before it are the common ones. */
   readonly from: Millis;
   /** No run is derived once the seed's runs have had this many events. */
   readonly events: number;
@@ -28,6 +30,9 @@ export interface Triggered {
   generated: number;
   struck: number;
 }
+
+/** How many faults may follow the one that a derived run is made for. */
+const FOLLOWING = [0, 2, 4, 6, 8];
 
 export class SeedSearch {
   readonly reports: Report[] = [];
@@ -51,42 +56,77 @@ export class SeedSearch {
 
   /** Stops at the first violation. */
   run(): void {
-    const { from, only, events } = this.#options;
-    const first = this.#runOne(from, undefined);
-    this.#planner.record(this.scenario, first.points);
+    const { reports } = this;
+    this.#runFirst();
     // One more fault could make the schedule's data loss one that no ensemble survives, and waive most invariants.
-    if (this.reports[0]!.waived?.givesUp.some(({ what }) => what !== "uptime") === true) return;
-    while (
-      this.reports.at(-1)!.violation === undefined &&
-      this.reports.reduce((sum, one) => sum + one.events, 0) < events
-    ) {
+    if (reports[0]!.waived?.givesUp.some(({ what }) => what !== "uptime") === true) return;
+    const spent = (): number => reports.reduce((sum, { events }) => sum + events, 0);
+    while (reports.at(-1)!.violation === undefined && spent() < this.#options.events) {
       const placement = this.#planner.next();
       if (placement === undefined) return;
-      const { scenario, placed } = deriveScenario(placement, this.#random, only?.includes("crash") ?? true);
-      this.scenario = scenario;
-      const { points, struck } = this.#runOne(placed, placement.schedule);
-      if (struck.has(placed)) this.#planner.record(scenario, points, placement);
+      this.#runDerived(placement);
     }
   }
 
-  #runOne(from: Millis | Fault, parent: Scenario | undefined): { points: readonly ServerPoint[]; struck: Set<Fault> } {
+  #runFirst(): void {
     const { scenario } = this;
-    const { mutants, only, events } = this.#options;
-    const struck = new Set<Fault>();
-    const listener: FactListener = {
-      hears: [],
-      fact() {},
-      struck: (fault, scheduled = fault) => void struck.add(scheduled),
+    const points: ServerPoint[] = [];
+    const recorder = this.#run((point) => {
+      if (point.at < this.#options.from) this.#planner.markCommon(point.kind);
+      else points.push(point);
+    });
+    this.#count(scenario.faults, recorder);
+    if (this.#options.events > 0) this.#planner.record(scenario, points);
+  }
+
+  #runDerived({ schedule: parent, point: first, fault: firstFault }: Placement<Scenario, ServerPoint>): void {
+    const placed = faultsAt(first, firstFault, parent, this.#random);
+    const more = pick(this.#random, FOLLOWING);
+    const mayRestart = this.#options.only?.includes("crash") ?? true;
+    const derived = deriveScenario(parent, first, { placed, more, mayRestart }, this.#random);
+    this.scenario = derived;
+    const choose = this.#planner.follow(more);
+    const points: ServerPoint[] = [];
+    const tried: [ServerPoint, string][] = [[first, firstFault]];
+    const recorder = this.#run((point, world) => {
+      if (!point.follows(placed[0]!.fault)) return;
+      points.push(point);
+      const fault = choose(point);
+      // It is too late to fail an operation that has taken effect.
+      if (fault === undefined || fault === DISK_ERROR) return;
+      const added = faultsAt(point, fault, derived, this.#random);
+      for (const one of added) world.strikeAfterEvent(one.fault);
+      this.scenario = { ...this.scenario, faults: [...this.scenario.faults, ...added] };
+      tried.push([point, fault]);
+    });
+    this.#count([...placed, ...this.scenario.faults.slice(derived.faults.length)], recorder);
+    this.#planner.record(this.scenario, points);
+    if (recorder.hasStruck(placed[0]!.fault)) for (const one of tried) this.#planner.countTried(...one);
+    // The checkers' time bounds did not allow for the faults that were added, so the complete scenario decides.
+    if (this.scenario !== derived && this.reports.at(-1)!.violation !== undefined)
+      this.reports.splice(-1, 1, runScenario(this.scenario, this.#runOptions));
+  }
+
+  get #runOptions(): RunOptions {
+    const { mutants } = this.#options;
+    return mutants === undefined ? {} : { mutants };
+  }
+
+  #run(onPoint: (point: ServerPoint, world: Simulator) => void): ServerPoints {
+    const { scenario } = this;
+    const faults = faultNames(serversOf(scenario).length, this.#options.only);
+    let recorder: ServerPoints | undefined;
+    const attach = (world: Simulator): void => {
+      recorder = new ServerPoints(world, scenario, faults, (point) => onPoint(point, world));
+      if (this.#options.events === 0) recorder.stop();
     };
-    const faults = faultNames(serversOf(scenario).length, only);
-    let points: readonly ServerPoint[] = [];
-    const attach: RunOptions["attach"] = (world) => {
-      if (events > 0) ({ points } = new ServerPoints(world, scenario, faults, from));
-    };
-    this.reports.push(runScenario(scenario, { ...(mutants && { mutants }), listeners: [listener], attach }));
-    const generated = scenario.faults.filter((one) => !("at" in one.when) && parent?.faults.includes(one) !== true);
-    this.triggered.generated += generated.length;
-    this.triggered.struck += generated.filter(({ fault }) => struck.has(fault)).length;
-    return { points, struck };
+    this.reports.push(runScenario(scenario, { ...this.#runOptions, attach }));
+    return recorder!;
+  }
+
+  #count(faults: readonly ScheduledFault[], recorder: ServerPoints): void {
+    const waiting = faults.filter(({ when }) => !("at" in when));
+    this.triggered.generated += waiting.length;
+    this.triggered.struck += waiting.filter(({ fault }) => recorder.hasStruck(fault)).length;
   }
 }

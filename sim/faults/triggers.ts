@@ -42,6 +42,10 @@ export class Triggers implements FactListener {
     triggers.push({ when, fault, left: when.nth });
     this.#waiting.set(when.host, triggers);
   }
+  /** As if its point had come in the event that is happening. */
+  fire(fault: Fault): void {
+    this.#struck.push(fault);
+  }
   disarm(): void {
     this.#waiting.clear();
     this.#said.disarm();

@@ -178,6 +178,11 @@ export class Simulator implements Subject, FaultWorld {
     this.#triggers.arm({ when, fault });
   }
 
+  /** For a listener or a tap: the fault strikes as it would with a trigger for what was just heard. */
+  strikeAfterEvent(fault: Fault): void {
+    this.#triggers.fire(fault);
+  }
+
   /** Runs `call` between events. */
   at(instant: Millis, call: () => void): void {
     this.#agenda.schedule(instant * MICROS_PER_MILLI, this, Kind.call, 0, { call });

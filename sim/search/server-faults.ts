@@ -3,11 +3,14 @@ import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../disk/file-image.ts";
 import { pick } from "../faults/fault-kind.ts";
-import type { Fault } from "../faults/table.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
 import type { FaultNames, ServerPoint } from "./server-points.ts";
 
 /** A point, and what a fault needs to know besides. */
-export interface Site extends ServerPoint {
+interface Site extends ServerPoint {
   readonly random: Prng;
   /** The servers other than {@link ServerPoint.server}. */
   readonly others: readonly string[];
@@ -19,14 +22,18 @@ interface PlacedFault {
   /** The kind of its records, for `--only`. */
   readonly kind: Fault["kind"];
   readonly needs?: "peers" | "disk";
+  /** How much likelier than others it is; 1 if absent. */
+  readonly weight?: number;
   readonly draw: (site: Site) => Fault[];
 }
 
 const SURVIVALS: readonly Survival[] = ["nothing", "nothing", "nothing", "everything", "prefix", "sectors", "mixed"];
 
-export const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
-  crash: { kind: "crash", draw: (site) => [crash(site, site.server)] },
-  "power loss": { kind: "crash", draw: (site) => [powerLoss(site, site.server)] },
+export const DISK_ERROR = "disk error";
+
+const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
+  crash: { kind: "crash", weight: 2, draw: (site) => [crash(site, site.server)] },
+  "power loss": { kind: "crash", weight: 2, draw: (site) => [powerLoss(site, site.server)] },
   "power loss of all servers": {
     kind: "crash",
     needs: "peers",
@@ -53,6 +60,7 @@ export const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   },
   "connection reset": {
     kind: "cut",
+    weight: 2,
     needs: "peers",
     draw: (site) => {
       const peers = site.random.chance(1, 3) ? site.others : [site.peer ?? otherServer(site)];
@@ -70,9 +78,16 @@ export const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   },
   "slow disk": {
     kind: "slowDisk",
-    draw: ({ server, random, lasts }) => [{ kind: "slowDisk", host: server, by: 1 + random.below(60), lasts }],
+    draw: ({ server, others, random, lasts }) =>
+      (random.chance(1, 2) ? [server] : [server, ...others]).map((host) => ({
+        kind: "slowDisk",
+        host,
+        by: 1 + random.below(pick(random, [8, 40, 200])),
+        lasts,
+      })),
   },
-  "disk error": {
+  [DISK_ERROR]: {
+    weight: 8,
     kind: "diskError",
     needs: "disk",
     draw: ({ server, disk, random }) => [
@@ -86,10 +101,22 @@ export function faultNames(servers: number, only?: readonly string[]): FaultName
   const allowed = Object.entries(SERVER_FAULTS).filter(
     ([, { kind, needs }]) => (only?.includes(kind) ?? true) && (needs !== "peers" || servers > 1),
   );
+  const atDisk = allowed.flatMap(([name, { weight = 1 }]) => Array<string>(weight).fill(name));
   return {
-    atDisk: allowed.map(([name]) => name),
-    elsewhere: allowed.flatMap(([name, { needs }]) => (needs === "disk" ? [] : [name])),
+    atDisk,
+    elsewhere: atDisk.filter((name) => name !== DISK_ERROR),
   };
+}
+
+/** The records of the fault with this name, at a point of a run of `scenario`. */
+export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, random: Prng): ScheduledFault[] {
+  const { tickTime = FAST_ENSEMBLE.tickTime } = scenario.config;
+  const { syncLimit = 5 } = scenario.ensemble;
+  const lasts = pick(random, [0, 0, 60, (syncLimit + 1) * tickTime]) + 1 + random.below(60);
+  const others = serversOf(scenario).filter((server) => server !== point.server);
+  // A disk error is armed before the operation that it fails.
+  const when = name === DISK_ERROR ? point.trigger("before") : point.trigger();
+  return SERVER_FAULTS[name]!.draw({ ...point, random, others, lasts }).map((fault) => ({ when, fault }));
 }
 
 function crash({ random, lasts }: Site, host: string): Fault {

@@ -1,4 +1,4 @@
-/** Records the points that a scenario's servers pass while faults may strike: protocol steps, disk operations and messages. */
+/** Reports the points that a scenario's servers pass while faults may strike: protocol steps, disk operations and messages. */
 import type { Millis } from "../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "../disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
@@ -30,6 +30,8 @@ export interface ServerPoint extends FaultPoint {
   readonly disk: { readonly verb: DiskVerb; readonly name: string } | undefined;
   /** The trigger for this point, or for the server's point before it. */
   readonly trigger: (before?: "before") => ProtocolPoint;
+  /** Whether a fault of the run struck before it. */
+  readonly follows: (fault: Fault) => boolean;
 }
 
 /** The faults that can be placed at disk operations, and elsewhere. */
@@ -50,7 +52,6 @@ const SYNCS = new Map<number, string>(Object.entries(SYNC_CODES).map(([name, cod
 const STARTING = "starting server";
 
 export class ServerPoints implements FactListener {
-  readonly points: ServerPoint[] = [];
   /** Everything since the run began: a trigger counts from there. */
   readonly #events: Event[] = [];
   readonly #states = new Map<string, string>();
@@ -58,20 +59,30 @@ export class ServerPoints implements FactListener {
   readonly #world: Simulator;
   readonly #faults: FaultNames;
   readonly #conversation: Conversation;
-  #from: Millis;
-  #after: Fault | undefined;
+  readonly #onPoint: (point: ServerPoint) => void;
+  /** For each fault that has struck, the number of events before it. */
+  readonly #struck = new Map<Fault, number>();
   #leader: string | undefined;
   #isOn = true;
 
-  /** Keeps the points from a time on, or after a fault has struck. */
-  constructor(world: Simulator, scenario: Scenario, faults: FaultNames, from: Millis | Fault) {
+  constructor(world: Simulator, scenario: Scenario, faults: FaultNames, onPoint: (point: ServerPoint) => void) {
     this.#world = world;
     this.#scenario = scenario;
     this.#faults = faults;
-    [this.#from, this.#after] = typeof from === "number" ? [from, undefined] : [Infinity, from];
+    this.#onPoint = onPoint;
     const ports = ["election", "quorum", "client"] as const;
     this.#conversation = new Conversation(ports, (...said) => this.#heard(...said)).listen(world.network);
     world.hear(this);
+  }
+
+  hasStruck(fault: Fault): boolean {
+    return this.#struck.has(fault);
+  }
+
+  /** Reports no more points. */
+  stop(): void {
+    this.#isOn = false;
+    this.#conversation.stop();
   }
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
@@ -94,7 +105,7 @@ export class ServerPoints implements FactListener {
   }
 
   struck(fault: Fault, scheduled: Fault = fault): void {
-    if (scheduled === this.#after) this.#from = 0;
+    if (!this.#struck.has(scheduled)) this.#struck.set(scheduled, this.#events.length);
   }
 
   ended(host: string): void {
@@ -112,17 +123,20 @@ export class ServerPoints implements FactListener {
 
   #pass(event: Event, server: string, step: string, peer?: string, disk?: ServerPoint["disk"]): void {
     const at = Math.floor(this.#world.now / MICROS_PER_MILLI);
-    if (at >= this.#scenario.calmAt) {
-      this.#isOn = false;
-      return this.#conversation.stop();
-    }
+    if (at >= this.#scenario.calmAt) return this.stop();
     const index = this.#events.push(event) - 1;
-    if (at < this.#from || !server.startsWith("server")) return;
-    const kind = `${this.#states.get(server) ?? STARTING}, ${step}`;
-    const faults = disk === undefined ? this.#faults.elsewhere : this.#faults.atDisk;
-    const trigger = (before?: "before"): ProtocolPoint =>
-      this.#triggerOf(before ? this.#previous(index, server) : index);
-    this.points.push({ kind, faults, at, server, peer, leader: this.#leader, disk, trigger });
+    if (!server.startsWith("server")) return;
+    this.#onPoint({
+      kind: `${this.#states.get(server) ?? STARTING}, ${step}`,
+      faults: disk === undefined || !mayFail(disk) ? this.#faults.elsewhere : this.#faults.atDisk,
+      at,
+      server,
+      peer,
+      leader: this.#leader,
+      disk,
+      trigger: (before) => this.#triggerOf(before ? this.#previous(index, server) : index),
+      follows: (fault) => (this.#struck.get(fault) ?? Infinity) <= index,
+    });
   }
 
   #previous(index: number, server: string): number {
@@ -151,4 +165,9 @@ export class ServerPoints implements FactListener {
     const nth = count((one) => "says" in one && one.from === from && one.to === to && one.says.startsWith(says));
     return { says, from, to, nth };
   }
+}
+
+/** A failed sync of the log may lose data, so it would waive invariants. */
+function mayFail({ verb, name }: NonNullable<ServerPoint["disk"]>): boolean {
+  return verb !== "sync" || (name !== "" && name !== "/log.");
 }
