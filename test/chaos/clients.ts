@@ -10,6 +10,9 @@ const TIMEOUT = 60_000;
 /** Fewer acknowledged writes would not be worth the name of a load. */
 const ACKNOWLEDGED_MIN = 50;
 
+/** Compiled once for all ensembles of this process. */
+let classPaths: Promise<[string, string]> | undefined;
+
 interface RealClient {
   readonly name: string;
   readonly process: Process;
@@ -25,11 +28,14 @@ export class RealClients {
 
   static async start(hosts: string): Promise<RealClients> {
     const kazoo = repositoryPath("test/interop/clients/ensemble_load.py");
+    classPaths ??= Promise.all([compileJava("JavaLoad"), compileJava("CuratorLoad", CURATOR_JARS)]);
+    const [java, curator] = await classPaths;
+    const args = [hosts, `${ACKNOWLEDGED_MIN}`];
     const clients = [
       // Debian's Python, which has Debian's kazoo.
-      { name: "kazoo", process: new Process("/usr/bin/python3", [kazoo, hosts]) },
-      { name: "Java's client", process: startJava(await compileJava("JavaLoad"), "JavaLoad", [hosts]) },
-      { name: "Curator", process: startJava(await compileJava("CuratorLoad", CURATOR_JARS), "CuratorLoad", [hosts]) },
+      { name: "kazoo", process: new Process("/usr/bin/python3", [kazoo, ...args]) },
+      { name: "Java's client", process: startJava(java, "JavaLoad", args) },
+      { name: "Curator", process: startJava(curator, "CuratorLoad", args) },
     ];
     const all = new RealClients(clients);
     await all.#await("is ready", (process) => process.output.includes("ready"));
@@ -47,17 +53,16 @@ export class RealClients {
     this.#tell("resume");
   }
 
-  /** Ends their sessions, and gives a line for each; throws with what went wrong. */
+  /** Waits until each has written enough, ends their sessions, and gives a line for each; throws with what went wrong. */
   async stop(): Promise<readonly string[]> {
+    await this.#await(`has ${ACKNOWLEDGED_MIN} writes acknowledged`, (process) => /^enough$/m.test(process.output));
     this.#tell("stop");
     await Promise.all(this.#clients.map(({ process }) => Promise.race([process.ended, limit()])));
     return this.#clients.map(({ name, process: { code, output } }) => {
       const acknowledged = Number(/^acknowledged (\d+)$/m.exec(output)?.[1]);
       if (code !== 0) throw new Error(`${name} ended with ${code}: ${output}`);
       if (!(acknowledged >= ACKNOWLEDGED_MIN)) {
-        throw new Error(
-          `${name} needs more rounds, or a faster machine: fewer than ${ACKNOWLEDGED_MIN} writes\n${output}`,
-        );
+        throw new Error(`${name} reports fewer than ${ACKNOWLEDGED_MIN} acknowledged writes\n${output}`);
       }
       return `${name}: ${acknowledged} writes acknowledged, none lost`;
     });

@@ -18,8 +18,8 @@ import org.apache.zookeeper.KeeperException;
  * Curator under faults: sessions that count together at the ensemble args[0] until standard input says stop. No two may
  * be told the same count, no count may be lost. (No locks: InterProcessMutex of 5.4 throws "Path cannot be null" when its
  * first connection is lost, on Apache's servers too.) "pause" is answered with "paused" when nothing is under way, until
- * "resume". Prints "acknowledged N" and "problem ..." lines; exit code 1 when
- * there are any.
+ * "resume". Prints "enough" when args[1] writes are acknowledged, and at the end "acknowledged N" and "problem ..." lines;
+ * exit code 1 when there are any.
  */
 public class CuratorLoad {
     static final int CLIENTS = 3;
@@ -45,7 +45,7 @@ public class CuratorLoad {
         }
         List<Thread> threads = new ArrayList<>();
         for (CuratorFramework client : clients) {
-            Thread thread = new Thread(() -> count(client));
+            Thread thread = new Thread(() -> count(client, Integer.parseInt(args[1])));
             thread.start();
             threads.add(thread);
         }
@@ -75,7 +75,7 @@ public class CuratorLoad {
         System.exit(problems.isEmpty() ? 0 : 1);
     }
 
-    static void count(CuratorFramework client) {
+    static void count(CuratorFramework client, int enough) {
         DistributedAtomicLong counter = new DistributedAtomicLong(client, COUNTER, new RetryForever(50));
         long last = 0;
         try {
@@ -94,7 +94,9 @@ public class CuratorLoad {
                     problems.add("counted " + value.postValue() + " after " + last + ", or twice");
                 }
                 last = value.postValue();
-                counted.incrementAndGet();
+                if (counted.incrementAndGet() == enough) {
+                    System.out.println("enough");
+                }
             }
         } catch (Exception e) {
             e.printStackTrace();

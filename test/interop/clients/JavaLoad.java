@@ -14,7 +14,8 @@ import org.apache.zookeeper.data.Stat;
 
 /**
  * Apache ZooKeeper's Java client under faults: writes and reads at the ensemble args[0] until standard input says stop,
- * then checks what it was told. "pause" is answered with "paused" when nothing is under way, until "resume". Prints "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
+ * then checks what it was told. "pause" is answered with "paused" when nothing is under way, until "resume". Prints "enough" when
+ * args[1] writes are acknowledged, and at the end "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
  */
 public class JavaLoad {
     static final String HOME = "/java";
@@ -80,7 +81,7 @@ public class JavaLoad {
         System.out.println("ready");
         int acknowledged = 0;
         try {
-            acknowledged = load(zk, session);
+            acknowledged = load(zk, session, Integer.parseInt(args[1]));
         } catch (KeeperException e) {
             problems.add(e.toString());
         }
@@ -92,10 +93,11 @@ public class JavaLoad {
         System.exit(problems.isEmpty() ? 0 : 1);
     }
 
-    static int load(ZooKeeper zk, long session) throws Exception {
+    static int load(ZooKeeper zk, long session, int enough) throws Exception {
         int sent = 0;
         int acked = 0;
         int acknowledged = 0;
+        boolean told = false;
         long zxid = 0;
         List<String> nodes = new ArrayList<>();
         while (!stopped) {
@@ -117,6 +119,10 @@ public class JavaLoad {
                     nodes.add(node);
                     acknowledged++;
                 }
+            }
+            if (!told && acknowledged >= enough) {
+                told = true;
+                System.out.println("enough");
             }
             Stat stat = new Stat();
             byte[] read = attempt(() -> zk.getData(HOME + "/counter", false, stat));

@@ -1,6 +1,7 @@
 """kazoo under faults: writes and reads at the ensemble argv[1] until standard input says stop, then checks what it was told.
 
-"pause" is answered with "paused" when nothing is under way, until "resume". Prints "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
+"pause" is answered with "paused" when nothing is under way, until "resume". Prints "enough" when argv[2] writes are
+acknowledged, and at the end "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
 """
 
 import logging
@@ -74,6 +75,7 @@ threading.Thread(target=listen, daemon=True).start()
 print("ready", flush=True)
 
 sent = acked = acknowledged = 0
+told = False
 zxid = 0
 nodes = []
 while not stopped.is_set():
@@ -91,6 +93,9 @@ while not stopped.is_set():
                 problems.append("%s after %s" % (node, nodes[-1]))
             nodes.append(node)
             acknowledged += 1
+    if not told and acknowledged >= int(sys.argv[2]):
+        told = True
+        print("enough", flush=True)
     read = attempt(client.get, HOME + "/counter")
     if read is not None:
         value = int(read[0])
