@@ -51,7 +51,8 @@ async function main(): Promise<void> {
   let done = 0;
   for (const [index, { kinds, mixed, share }] of parts.entries()) {
     const last = index === parts.length - 1;
-    const own = last ? rounds - done : Math.round(rounds * share);
+    // Rounded down, so that from three rounds on every ensemble gets one.
+    const own = last ? rounds - done : Math.floor(rounds * share);
     if (own === 0) continue;
     const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds: kindsOf(kinds) });
     try {
