@@ -9,6 +9,8 @@ import { frame, Wire } from "../../differential/wire.ts";
 
 const TIMEOUT = 20_000;
 const LONGEST_PING_INTERVAL = 2000;
+/** Three requests each: well below globalOutstandingLimit. */
+const NODES_AT_ONCE = 100;
 const PING = frame(encodeRequest({ type: 11 }, Xids.ping, 0));
 
 export interface Answer {
@@ -112,29 +114,34 @@ export class RawClient {
 export async function dumpTree(client: RawClient): Promise<Map<string, string>> {
   const nodes = new Map<string, string>();
   const open = ["/"];
-  for (let path = open.pop(); path !== undefined; path = open.pop()) {
-    const [data, acl, children] = await Promise.all([
-      client.ask({ type: 4, path, watch: false }),
-      client.ask({ type: 6, path }),
-      client.ask({ type: 8, path, watch: false }),
-    ]);
-    const bytes = data.body.buffer();
-    const names = (readStringVector(children.body) ?? []).map(String).toSorted((a, b) => (a < b ? -1 : 1));
-    for (const name of names) open.push(path === "/" ? `/${name}` : `${path}/${name}`);
-    const text = bytes === null ? "null" : Buffer.from(bytes).toString("latin1");
-    nodes.set(
-      path,
-      [
-        statText(readStat(data.body)),
-        readAclVector(acl.body)!
-          .map(({ perms, scheme, id }) => `${perms} ${scheme} ${id}`)
-          .join(", "),
-        `[${names.join(" ")}]`,
-        text.length > 200 ? `${text.length} bytes ${text.slice(0, 20)}` : JSON.stringify(text),
-      ].join(" | "),
-    );
+  while (open.length > 0) {
+    const batch = await Promise.all(open.splice(-NODES_AT_ONCE).map((path) => readNode(client, path)));
+    for (const { path, names, line } of batch) {
+      nodes.set(path, line);
+      for (const name of names) open.push(path === "/" ? `/${name}` : `${path}/${name}`);
+    }
   }
   return nodes;
+}
+
+async function readNode(client: RawClient, path: string) {
+  const [data, acl, children] = await Promise.all([
+    client.ask({ type: 4, path, watch: false }),
+    client.ask({ type: 6, path }),
+    client.ask({ type: 8, path, watch: false }),
+  ]);
+  const bytes = data.body.buffer();
+  const names = (readStringVector(children.body) ?? []).map(String).toSorted((a, b) => (a < b ? -1 : 1));
+  const text = bytes === null ? "null" : Buffer.from(bytes).toString("latin1");
+  const line = [
+    statText(readStat(data.body)),
+    readAclVector(acl.body)!
+      .map(({ perms, scheme, id }) => `${perms} ${scheme} ${id}`)
+      .join(", "),
+    `[${names.join(" ")}]`,
+    text.length > 200 ? `${text.length} bytes ${text.slice(0, 20)}` : JSON.stringify(text),
+  ].join(" | ");
+  return { path, names, line };
 }
 
 function statText(stat: Stat): string {

@@ -53,6 +53,9 @@ export const DEFAULTS: Readonly<Record<string, string | number | boolean>> = {
   preAllocSize: 64,
 };
 
+/** A server of Apache's that is still starting may accept `srvr` and never answer: it is asked again after so many ms. */
+const WORD_TIMEOUT = 500;
+
 export const LOG4J = `log4j.rootLogger=WARN, FILE
 log4j.appender.FILE=org.apache.log4j.FileAppender
 log4j.appender.FILE.File=\${zookeeper.log.dir}/zookeeper.log
@@ -95,7 +98,7 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
   try {
     await eventually(`${kind} serves on port ${port}`, options.startTimeout ?? 60_000, async () => {
       if (process_.code !== undefined) throw new Error(`${kind} ended with ${process_.code} at start`);
-      return (await fourLetterWord(port, "srvr"))?.includes("Mode: ") === true;
+      return (await fourLetterWord(port, "srvr", WORD_TIMEOUT))?.includes("Mode: ") === true;
     });
   } catch (error) {
     await process_.stop("SIGKILL");
