@@ -1,4 +1,26 @@
-import { defineConfig } from "vitest/config";
+import { existsSync } from "node:fs";
+import path from "node:path";
+import { defineConfig, type Plugin } from "vitest/config";
+
+const ROOT = import.meta.dirname;
+const DIST = path.join(ROOT, "dist");
+
+/**
+ * With CI set, an import of the product gets the built module, and Node loads it. Through vitest's module runner the
+ * simulator takes half as long again. Not the default, because `npx vitest` does not build first.
+ */
+export const builtInCi: Plugin = {
+  name: "built-in-ci",
+  enforce: "pre",
+  apply: () => Boolean(process.env["CI"]),
+  config: () => ({ test: { server: { deps: { external: [/\/dist\//] } } } }),
+  resolveId(source, importer) {
+    if (importer === undefined || !/^\..*\.ts$/.test(source)) return undefined;
+    const file = path.relative(ROOT, path.resolve(path.dirname(importer), source));
+    const built = path.join(DIST, file.replace(/ts$/, "js"));
+    return !file.startsWith("test/") && existsSync(built) ? built : undefined;
+  },
+};
 
 /** Needs to be there before the testing kit is, which replaces what it looks at. */
 const FIRST = "test/testing/real-work.test.ts";
@@ -37,7 +59,11 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: "first", include: [FIRST] } },
-      { extends: true, test: { name: "slow", include: [SLOW], isolate: false, testTimeout: 120_000 } },
+      {
+        extends: true,
+        plugins: [builtInCi],
+        test: { name: "slow", include: [SLOW], isolate: false, testTimeout: 120_000 },
+      },
     ],
   },
 });
