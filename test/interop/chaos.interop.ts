@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
 
-const RUNS = Number(process.env["CHAOS_RUNS"] ?? 10);
+const RUNS = Number(process.env["CHAOS_RUNS"] ?? 6);
 const timeout = 600_000;
 const JARS = ["zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-nop"];
 const directory = temporaryDirectory("chaos");

@@ -7,8 +7,8 @@ import { serverUnderTest } from "./support/servers.ts";
 const SEED = Number(process.env["CHAOS_SEED"] ?? "1");
 
 test.each([
-  { servers: 3, rounds: 8 },
-  { servers: 5, rounds: 4 },
+  { servers: 3, rounds: 3 },
+  { servers: 5, rounds: 2 },
 ])("$servers servers lose nothing in $rounds rounds of faults", { timeout: 300_000 }, async ({ servers, rounds }) => {
   const kinds = Array.from({ length: servers }, () => serverUnderTest());
   const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds });

@@ -11,7 +11,7 @@ import { freePort, temporaryDirectory } from "./support/processes.ts";
 import { type Answer, RawClient } from "./support/raw-client.ts";
 import { type RunningServer, serverUnderTest, startServer } from "./support/servers.ts";
 
-const ROUNDS = Number(process.env["KILL9_ROUNDS"] ?? "25");
+const ROUNDS = Number(process.env["KILL9_ROUNDS"] ?? "10");
 const SEED = Number(process.env["KILL9_SEED"] ?? "1");
 const WRITERS = 4;
 /** Requests that each writer keeps in flight. */

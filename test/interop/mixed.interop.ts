@@ -79,7 +79,7 @@ test.each([
   load = await Load.start(ensemble!, { seed: 1 });
   await verify();
   const led = new Set<ServerKind>();
-  for (let i = 0; i < 4; i++) {
+  for (let i = 0; i < 2; i++) {
     const leader = await ensemble!.awaitLeader(TIMEOUT);
     led.add(leader.kind);
     await leader.kill();
@@ -164,7 +164,7 @@ test.each([
   load = await Load.start(ensemble!, { seed: 2 });
   const leader = await ensemble!.awaitLeader(TIMEOUT);
   expect(leader.id).toBe(3);
-  for (let i = 0; i < 6; i++) {
+  for (let i = 0; i < 4; i++) {
     const follower = members[i % 2]!;
     await follower.kill();
     await load.awaitProgress(TIMEOUT);
@@ -270,7 +270,7 @@ test.each([
   const { members } = await start(world.kinds, { config: { ...QUICK, snapCount: 5000 } });
   load = await Load.start(ensemble!, { seed: 5, window: 16, pace: 0 });
   const { ledger } = load;
-  const kills = 10;
+  const kills = 4;
   for (let kill = 1; kill <= kills; kill++) {
     const goal = (world.writes * kill) / kills;
     await eventually(`${goal} writes`, 120_000, () => ledger.acknowledged >= goal);

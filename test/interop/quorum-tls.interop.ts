@@ -44,7 +44,7 @@ test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
     ensemble = await Ensemble.start({ kinds, proxied: false, config: { ...QUICK, ...TLS, sslQuorum: true } });
     load = await Load.start(ensemble, { seed: 1 });
     await verify();
-    for (let i = 0; i < 3; i++) {
+    for (let i = 0; i < 2; i++) {
       const leader = await ensemble.awaitLeader(TIMEOUT);
       await leader.kill();
       await load.awaitProgress(TIMEOUT);

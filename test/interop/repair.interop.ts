@@ -35,7 +35,7 @@ const DAMAGE: ((files: ReturnType<typeof filesOf>, prng: Prng) => void)[] = [
 ];
 
 /** REPAIR_ROUNDS=50 is the full campaign. */
-const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? 12);
+const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? 6);
 
 test.each([
   { leader: "vivarium", rounds: Math.ceil(ROUNDS / 2) },

@@ -150,10 +150,10 @@ test("what if: bugs and faults are edited, kept in the address, and downloaded f
   await text("h1").toContain("E1");
 });
 
-test("the trace hash in the browser equals Node's for 50 seeds", async () => {
+test("the trace hash in the browser equals Node's for 15 seeds", async () => {
   await open("4643.html", { tab: "what if", scenario: "{}" });
   await text("header").toContain("unnamed");
-  for (let seed = 1; seed <= 50; seed++) {
+  for (let seed = 1; seed <= 15; seed++) {
     await enter("Generate from seed", String(seed));
     await text("header [role=status]").toBe(`trace hash ${runScenario(scenarioOf(seed, {})).hash.toString(16)}`);
   }

@@ -146,12 +146,13 @@ test("one at a time", () =>
   }), 180_000);
 `;
 
-test("a naive lock fails with a story, and with our mutex it passes a thousand runs", { timeout: 180_000 }, () => {
+test("a naive lock fails with a story, and with our mutex it passes 200 runs", { timeout: 180_000 }, () => {
   writeFileSync(path.join(project, "lock.test.js"), NAIVE);
   const naive = run(project, "npx", "vitest", "run", "lock.test.js");
   expect(naive.code).toBe(1);
   expect(naive.stdout + naive.stderr).toContain("To replay");
   const ours = NAIVE.replace("import {", 'import { Mutex } from "vivarium/recipes";\nimport {')
+    .replace("runs: 1000", "runs: 200")
     .replace(/^.*while.*\n/m, "")
     .replace("lock.run(() => sleep(200))", 'new Mutex(zk, "/lock").run(() => lock.run(() => sleep(200)))')
     .replace("zk.close();\n      }", "zk.close();\n      }, { restartAfter: 100 }");

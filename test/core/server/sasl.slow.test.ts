@@ -112,7 +112,7 @@ test.each<Stage[]>([
   ["accepts", "sends", "sends"],
   ["sends", "sends", "requires"],
 ])("servers (%s, %s, %s) recover, and the client logs in again on each connection", (...stages) => {
-  for (let seed = 1; seed <= 25; seed++) run(seed, stages);
+  for (let seed = 1; seed <= 12; seed++) run(seed, stages);
   expect(run(1, stages)).toBe(run(1, stages));
 });
 
