@@ -24,7 +24,7 @@ import { writeSetWatches2Request } from "../../core/protocol/requests.ts";
 import type { Admin } from "./admin.ts";
 import { typeOf, writeBody } from "./encode.ts";
 import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
-import type { Call, ClientHistory, Connection, Rearmed } from "./history.ts";
+import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "./history.ts";
 import type { Program } from "./program.ts";
 import { ReadOnlyVisit } from "./read-only-visit.ts";
 import type { Act, Request } from "./steps.ts";
@@ -77,6 +77,8 @@ export class SimClient implements Actor {
   #xid = 0;
   #sent: Call[] = [];
   #rearming: Rearmed | undefined;
+  /** Those without a reply on this connection, oldest first. */
+  #keepAlives: KeepAlive[] = [];
   /** Set while it is at a server that serves reads only, where its program has to wait. */
   #visit: ReadOnlyVisit | undefined;
   #heardAt: Millis = 0;
@@ -140,6 +142,7 @@ export class SimClient implements Actor {
   onConnected(cx: Context): void {
     const { resumed, now } = this.#options.history;
     if (!resumed.has(this.#session)) resumed.set(this.#session, now);
+    if (this.#session !== SESSION_NONE) this.#noteSent("resume");
     writeConnectRequest(this.#begin(), {
       protocolVersion: 0,
       lastZxidSeen: Math.max(this.#lastZxid, this.#toldZxid) as Zxid,
@@ -249,7 +252,7 @@ export class SimClient implements Actor {
   #onFrame(cx: Context, r: Reader): void {
     if (this.#timeout === 0) return this.#onConnectResponse(cx, r);
     const { xid, zxid, err } = readReplyHeader(r);
-    if (xid === Xids.ping) return;
+    if (xid === Xids.ping) return this.#noteAnswered("ping");
     if (this.#visit !== undefined) {
       const wrong = this.#visit.onReply(xid, zxid, err);
       if (wrong !== undefined) this.#blame("C2", `${wrong} at a read-only server`);
@@ -269,6 +272,7 @@ export class SimClient implements Actor {
     if (xid === Xids.setWatches && this.#rearming !== undefined) {
       heard.push({ kind: "rearmed", at, zxid, watches: this.#rearming });
       this.#rearming = undefined;
+      this.#noteAnswered("setWatches");
       // No server that is behind it may serve this client from now on: it has been told that nothing changed until then.
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
       return;
@@ -308,6 +312,7 @@ export class SimClient implements Actor {
       this.#visit = new ReadOnlyVisit((xid, request) => this.#send(cx, xid, request));
       return;
     }
+    this.#noteAnswered("resume");
     this.#session = sessionId;
     this.#password = passwd === null ? NO_PASSWORD : passwd.slice();
     this.#timeout = timeOut;
@@ -324,6 +329,7 @@ export class SimClient implements Actor {
     const watches = this.#watches.toRearm(this.#lastZxid);
     if (watches === undefined) return;
     this.#rearming = watches;
+    this.#noteSent("setWatches");
     const out = this.#begin();
     writeRequestHeader(out, Xids.setWatches, OpCode.setWatches2);
     writeSetWatches2Request(out, {
@@ -337,7 +343,16 @@ export class SimClient implements Actor {
     this.#finish(cx);
   }
 
+  #noteSent(kind: KeepAlive["kind"]): void {
+    this.#keepAlives.push(this.#options.history.keepAlive(kind, this.#session, this.#server));
+  }
+  #noteAnswered(kind: KeepAlive["kind"]): void {
+    const at = this.#keepAlives.findIndex((one) => one.kind === kind);
+    if (at >= 0) this.#keepAlives.splice(at, 1)[0]!.answered = this.#options.history.now;
+  }
+
   #ping(cx: Context): void {
+    this.#noteSent("ping");
     writeRequestHeader(this.#begin(), Xids.ping, OpCode.ping);
     this.#finish(cx);
   }
@@ -366,6 +381,7 @@ export class SimClient implements Actor {
     this.#timeout = 0;
     for (const call of this.#sent) this.#checkExpected(call);
     this.#sent = [];
+    this.#keepAlives = [];
     this.#rearming = undefined;
     this.#visit = undefined;
     this.#frames.clear();

@@ -71,6 +71,11 @@ export interface Visit {
   readonly at: Micros;
 }
 
+/** A packet that keeps a session alive and is no {@link Call}. */
+export interface KeepAlive extends Pick<Call, "session" | "server" | "epoch" | "asked" | "answered"> {
+  readonly kind: "ping" | "resume" | "setWatches";
+}
+
 const SYNC = 9;
 const NONE: readonly number[] = [];
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -79,6 +84,7 @@ export class ClientHistory {
   readonly calls: Call[] = [];
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
+  readonly keepAlives: KeepAlive[] = [];
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();
   /** The newest zxid of an answered write, per epoch, so that a superseded leader's syncs can be judged. */
@@ -107,6 +113,13 @@ export class ClientHistory {
 
   visited(client: string, server: string): void {
     this.visits.push({ client, server, at: this.#now() });
+  }
+
+  /** The client sets `answered` when the server accepts the packet. */
+  keepAlive(kind: KeepAlive["kind"], session: bigint, server: string): KeepAlive {
+    const sent = { kind, session, server, epoch: this.#epochOf(server), asked: this.#now(), answered: Infinity };
+    this.keepAlives.push(sent);
+    return sent;
   }
 
   ask(to: Connection, xid: number, type: number, request: Request, users: readonly string[]): Call {

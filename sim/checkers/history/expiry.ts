@@ -1,7 +1,7 @@
 /**
  * No session expires early (E2). The timeout counts from the latest of: the start of the leader's epoch, the
- * session's creation, the last request that this leader answered or proposed for it, and the last one that
- * a healthy learner answered and had time to report.
+ * session's creation, the last packet that this leader answered or proposed for it, the last resume that it validated,
+ * and the last packet that a healthy learner answered and had time to report. Packets are requests, pings and setWatches.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
@@ -38,7 +38,7 @@ export class Terms implements FactListener {
 /** Returns how many sessions expired. */
 export function checkExpiry(
   txns: readonly TxnEntry[],
-  { calls }: Pick<ClientHistory, "calls">,
+  { calls, keepAlives }: Pick<ClientHistory, "calls" | "keepAlives">,
   { leaders, proposed }: Terms,
   health: Health,
   scenario: Scenario,
@@ -47,6 +47,10 @@ export function checkExpiry(
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
   const pace = paceOf(scenario);
   const reportTakes = touchReportOf(scenario) * MICROS_PER_MILLI;
+  // As in Java, an auth packet does not keep a session alive.
+  const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
+  // A learner resumes a global session only after the leader has renewed it.
+  const leaderValidates = scenario.ensemble.localSessionsEnabled !== true;
   let expired = 0;
   for (const { header, txn } of txns) {
     const { clientId, zxid, cxid } = header;
@@ -65,16 +69,17 @@ export function checkExpiry(
     if (cxid !== 0) continue;
     expired++;
     let heard = Math.max(session.since, leader.since);
-    for (const call of calls) {
-      if (call.session !== clientId || call.epoch !== epoch) continue;
-      // As in Java, an auth packet does not keep a session alive.
-      if (call.request.op === "addAuth") continue;
-      const report = { from: call.asked, to: call.answered + reportTakes };
+    // After that, another leader may have validated a resume.
+    const nextTerm = Math.min(...Array.from(leaders, ([other, { since }]) => (other > epoch ? since : Infinity)));
+    for (const packet of packets) {
+      if (packet.session !== clientId || packet.epoch !== epoch) continue;
+      const report = { from: packet.asked, to: packet.answered + reportTakes };
+      const isValidated = leaderValidates && "kind" in packet && packet.kind === "resume";
       const isHeard =
-        call.server === leader.host
-          ? call.answered < at
-          : report.to < at && health.isHealthy(call.server, leader.host, epoch, report, false);
-      if (isHeard) heard = Math.max(heard, call.asked);
+        packet.server === leader.host || (isValidated && packet.answered < nextTerm)
+          ? packet.answered < at
+          : report.to < at && health.isHealthy(packet.server, leader.host, epoch, report, false);
+      if (isHeard) heard = Math.max(heard, packet.asked);
     }
     const had = ((at - heard) / MICROS_PER_MILLI) * pace;
     if (Math.ceil(had) >= session.timeout) continue;
