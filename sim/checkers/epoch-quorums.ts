@@ -6,8 +6,8 @@ import type { FactListener, FactName } from "../kernel/facts.ts";
 import type { Blame, Electorate } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
-/** For ensembles without reconfiguration. */
-export function epochQuorums(electorate: Electorate, truth: DiskTruth, blame: Blame): FactListener {
+/** `inForce`: the newest configuration that any server has activated, even if the new leader does not know of that. */
+export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame: Blame): FactListener {
   return {
     hears: ["adopted", "established"],
     fact(host: string, name: FactName, epoch: number | bigint): void {
@@ -15,6 +15,7 @@ export function epochQuorums(electorate: Electorate, truth: DiskTruth, blame: Bl
       // Each server writes epoch 0 on its first start.
       if (epoch === 0) return;
       const file = name === "adopted" ? "acceptedEpoch" : "currentEpoch";
+      const electorate = inForce();
       const holders = electorate.voters.filter((voter) => truth.epochOf(voter, file) >= epoch);
       if (electorate.isQuorum(new Set(holders))) return;
       blame(

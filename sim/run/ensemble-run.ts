@@ -31,7 +31,7 @@ import { ClientHistory } from "../workload/history.ts";
 import { startClients } from "../workload/start-clients.ts";
 import { Ensemble } from "./ensemble.ts";
 import { Marks } from "./marks.ts";
-import { Operator, canRepair } from "./operator.ts";
+import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
 
 const EVENTS_MAX = 2_000_000;
@@ -93,7 +93,7 @@ export class EnsembleRun {
       scenario.ensemble.initialCounter,
       scenario.oneVolume,
     );
-    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, blame, canRepair(scenario));
+    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, blame);
     const { truth } = this.checkers;
     this.probes = new Probes(scenario, blame);
     this.snapshots = new SnapshotPace(scenario.config, blame);
@@ -112,7 +112,7 @@ export class EnsembleRun {
         this.states,
         this.health,
         new Fallbacks(truth, blame),
-        ...(scenario.config.reconfigEnabled === true ? [] : [epochQuorums(voters.current, truth, blame)]),
+        epochQuorums(() => voters.current, truth, blame),
         voters,
         this.marks,
         this.epochs,
@@ -123,7 +123,8 @@ export class EnsembleRun {
         ...(options.listeners ?? []),
       ],
       onExit: (host, exit) => this.operator.onExit(host, exit, this.probes.provoked !== undefined),
-      boot: (config, seed) => {
+      boot: (config, seed, _run, host) => {
+        this.operator.onBoot(host, config);
         const peer = new Peer(config, seed, mutants === undefined ? {} : { mutants });
         return this.admin.register(peer, withQuorumAuth(scenario, peer, seed));
       },

@@ -25,7 +25,7 @@ export interface EnsembleOptions extends SimulatorOptions {
   /** Of the voters, which then form one group; 1 beyond the list. */
   readonly weights?: readonly number[];
   /** A new run of a server. `config.serverId` says which. */
-  readonly boot: (config: ServerConfig, seed: number, run: number) => Actor;
+  readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
   readonly config?: Partial<ServerConfig>;
   readonly ensemble?: Partial<EnsembleConfig>;
   readonly disk?: DiskProfile;
@@ -199,6 +199,7 @@ export class Ensemble {
           },
           seed,
           run,
+          name,
         ),
       listens: [
         { address: clientAddressOf(name), port: "client" },

@@ -3,7 +3,9 @@
  * starts, and complains of ends that nothing excuses.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
+import type { ServerConfig } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
+import { QuorumConfig } from "../../core/quorum/config.ts";
 import type { Blame } from "../checkers/checker.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { DiskRequest } from "../disk/disk.ts";
@@ -14,17 +16,11 @@ import type { Fault } from "../faults/table.ts";
 import type { SimHost } from "../host/host.ts";
 import type { Exit } from "../host/types.ts";
 import type { Marks } from "./marks.ts";
-import type { Scenario } from "../scenario/scenario.ts";
 
 /** How a server names the place from which on a log cannot be read. */
 const DAMAGE = /^(\S+) is damaged at offset (\d+):/;
 const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
-
-/** Whether every member always has another voter to be repaired from. A reconfiguration may leave a single one. */
-export function canRepair({ voters, config, ensemble }: Scenario): boolean {
-  return voters > 1 && ensemble.autoRepair !== false && config.reconfigEnabled !== true;
-}
 
 export class Operator implements FactListener {
   readonly hears: readonly FactName[] = ["recovered"];
@@ -40,17 +36,28 @@ export class Operator implements FactListener {
   /** Whose disk has failed since they started: true when it was at more than to write a snapshot, which can wait. */
   readonly #failed: Map<string, boolean> = new Map();
 
-  readonly #repairs: boolean;
+  /** Servers that were last started with autoRepair, and with another voter to be repaired from. */
+  readonly #repairable: Set<string> = new Set();
   /** Servers that have got past their start. */
   readonly #started: Set<string> = new Set();
 
-  /** `repairs`: see {@link canRepair}. */
-  constructor(budget: Budget, truth: DiskTruth, marks: Marks, blame: Blame, repairs: boolean) {
-    this.#repairs = repairs;
+  constructor(budget: Budget, truth: DiskTruth, marks: Marks, blame: Blame) {
     this.#budget = budget;
     this.#truth = truth;
     this.#marks = marks;
     this.#blame = blame;
+  }
+
+  /** A member of an ensemble starts. A reconfiguration may have left it as the only voter, or given it peers. */
+  onBoot(host: string, { serverId, ensemble }: ServerConfig): void {
+    const { autoRepair, members, proposedMembers } = ensemble!;
+    const [current, proposed] = [members, proposedMembers].map((text) => {
+      const config = text === undefined ? undefined : QuorumConfig.parse(text);
+      return config === undefined || "error" in config ? QuorumConfig.EMPTY : config;
+    }) as [QuorumConfig, QuorumConfig];
+    const voters = [...current.voters, ...(proposed.version > current.version ? proposed.voters : [])];
+    if (autoRepair && voters.some((id) => id !== serverId)) this.#repairable.add(host);
+    else this.#repairable.delete(host);
   }
 
   fact(host: string, name: FactName): void {
@@ -81,11 +88,11 @@ export class Operator implements FactListener {
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // One that may have forgotten nothing is not made to: it has promised things.
     if (isDamaged && hasGivenUp(this.#budget, "memory", host.name)) return this.#startEmpty(host);
-    if (isDamaged && this.#repairs && !hadStarted && failed === undefined)
+    if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
       return this.#blame("R3", `${host.name} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
     if (isDamaged && this.#rotten.has(host.name)) {
-      if (!this.#repairs) this.refusing.add(host.name);
+      if (!this.#repairable.has(host.name)) this.refusing.add(host.name);
       return host.startLater(RESTARTED_AFTER);
     }
     const cut = isDamaged && this.#cutTail(host, exit.reason);

@@ -59,7 +59,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
   const marks = new Marks();
-  const operator: Operator = new Operator(waivers, truth, marks, blame, false);
+  const operator: Operator = new Operator(waivers, truth, marks, blame);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
