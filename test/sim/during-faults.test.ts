@@ -73,3 +73,27 @@ test("a session that expires although a follower answers its reads violates E2",
   });
   expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
 });
+
+test("a session that expires although a follower answers its pings violates E2", () => {
+  const violation = violationOf(scenario({ clients: [clientAt("server1", [])] }), (isDuringFaults) => {
+    const touch = original(SessionTracker.prototype, "touchFromLearner");
+    vi.spyOn(SessionTracker.prototype, "touchFromLearner").mockImplementation(function (this: SessionTracker, ...args) {
+      if (!isDuringFaults()) touch.apply(this, args);
+    });
+  });
+  expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
+});
+
+test("a session that expires although its client keeps resuming it violates E2", () => {
+  const moves = Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "reconnect", to: "server3" }));
+  const violation = violationOf(scenario({ clients: [clientAt("server3", moves)] }), (isDuringFaults) => {
+    for (const method of ["touch", "renew"] as const) {
+      const renew = original(SessionTracker.prototype, method);
+      vi.spyOn(SessionTracker.prototype, method).mockImplementation(function (this: SessionTracker, ...args) {
+        if (!isDuringFaults()) return renew.apply(this, args);
+        return method === "touch" && this.get(args[0])?.closing === false;
+      });
+    }
+  });
+  expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
+});
