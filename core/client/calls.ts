@@ -6,8 +6,8 @@ import type { Millis } from "../actor.ts";
 import type { Xid } from "../base/ids.ts";
 import { Deque } from "../base/deque.ts";
 import { Code } from "../protocol/codes.ts";
+import { OpCode } from "../protocol/op-codes.ts";
 import { ZooKeeperError } from "./errors.ts";
-import type { WatchKind } from "./events.ts";
 import type { Operation } from "./operations.ts";
 
 /** How a call ends. Must not throw, and must not call the client. */
@@ -73,13 +73,18 @@ export class Calls {
     return this.#inFlight.peek()?.xid === xid ? this.#inFlight.shift() : undefined;
   }
 
-  /** Whether the server has been asked to watch a path (in one way), and has not answered yet. */
-  mayWatch(path: string, kind?: WatchKind): boolean {
-    for (let i = 0; i < this.#inFlight.length; i++) {
-      const { operation } = this.#inFlight.at(i)!;
-      if (operation.watch === undefined || operation.path !== path) continue;
-      if (kind === undefined || operation.watch.kind === kind) return true;
-    }
+  /** Whether the server has been asked to watch a path, and has not answered yet. */
+  mayWatch(path: string): boolean {
+    return this.#isInFlight((operation) => operation.watch !== undefined && operation.path === path);
+  }
+
+  /** Whether the server has been asked to remove a watch of a path, and has not answered yet. */
+  mayRemoveWatch(path: string): boolean {
+    return this.#isInFlight((operation) => operation.type === OpCode.removeWatches && operation.path === path);
+  }
+
+  #isInFlight(matches: (operation: Operation<unknown>) => boolean): boolean {
+    for (let i = 0; i < this.#inFlight.length; i++) if (matches(this.#inFlight.at(i)!.operation)) return true;
     return false;
   }
 

@@ -32,7 +32,9 @@ import type { Operation, Reply } from "./operations.ts";
 import { LENGTH_BYTES, numberPacket, PacketWriter, PASSWORD_NONE, PING } from "./packets.ts";
 import { Chroot } from "./paths.ts";
 import { ReadWriteSearch } from "./read-write-search.ts";
+import { Renewals } from "./renewals.ts";
 import { SessionTimes } from "./session-times.ts";
+import type { SetWatchesBatch } from "./watches.ts";
 import { Watching } from "./watching.ts";
 import type { WatchServer } from "./watching.ts";
 
@@ -64,6 +66,7 @@ export class Client implements Actor {
   readonly #hosts: HostList;
   readonly #calls: Calls = new Calls();
   readonly #watching: Watching;
+  readonly #renewals: Renewals = new Renewals();
   readonly #credentials: CredentialStore;
   readonly #search: ReadWriteSearch;
   readonly #frames: FrameReader;
@@ -383,6 +386,7 @@ export class Client implements Actor {
     for (const credentials of this.#credentials.startOver())
       this.#transmit(cx, conn, this.#packets.credentials(credentials));
     const relativeZxid = this.#lastZxid;
+    this.#renewals.reset();
     for (const batch of this.#watching.batches()) {
       this.#send(cx, setWatches(relativeZxid, batch), IGNORED, Xids.setWatches);
     }
@@ -412,9 +416,6 @@ export class Client implements Actor {
       else this.#lastZxid = newer(this.#lastZxid, zxid);
     }
     this.#settle(cx, call, err, owned);
-    if (call.operation.type !== OpCode.removeWatches) return;
-    const uncovered = this.#watching.uncovered(call.operation.path!);
-    if (uncovered !== undefined) this.#setAgain(cx, uncovered);
   }
 
   #settle(cx: Context, call: Call, err: number, owned: boolean): void {
@@ -448,21 +449,27 @@ export class Client implements Actor {
   #onWatchSet(cx: Context, { operation, completion, covered }: Call, nodeMissing: boolean): void {
     const wanted = completion.withdrawn?.() !== true;
     const disturbed = this.#watching.wasSet(operation, nodeMissing, wanted, covered);
-    if (disturbed !== undefined) this.#setAgain(cx, disturbed);
+    if (disturbed !== undefined) this.#setAgain(cx, disturbed, this.#watching.batches(disturbed));
     else if (!wanted && operation.type === OpCode.addWatch) {
       this.#watching.wasSetInVain(operation.path!, this.#watchServer(cx));
+    } else if (operation.watch?.kind === "child") {
+      // Not before its reply: had the call failed, the server would report a missing node as deleted.
+      const path = this.#root.toServer(operation.path!);
+      if (this.#renewals.displacesChildWatch(path)) this.#setAgain(cx, path, this.#watching.batches(path, ["child"]));
     }
   }
 
   /** Nothing says which version a server has. Where nothing had to be set again, that costs one request. */
-  #setAgain(cx: Context, serverPath: string): void {
+  #setAgain(cx: Context, serverPath: string, batches: readonly SetWatchesBatch[]): void {
     const seen = this.#lastZxid;
+    const reject = (): void => this.#renewals.settled();
     const resolve = (): void => {
+      this.#renewals.settled();
       if (this.lastZxidSeen > seen) this.#watching.tellOfGap(serverPath);
     };
-    const childToCome = this.#calls.mayWatch(this.#root.toClient(serverPath), "child");
-    for (const batch of this.#watching.batches(serverPath, childToCome)) {
-      this.#send(cx, setWatches(seen, batch), { resolve, reject() {} }, Xids.setWatches);
+    for (const batch of batches) {
+      this.#renewals.sent(serverPath, batch);
+      this.#send(cx, setWatches(seen, batch), { resolve, reject }, Xids.setWatches);
     }
   }
 
@@ -471,7 +478,7 @@ export class Client implements Actor {
     const { type, path } = readWatcherEvent(this.#reader);
     if (this.#reader.failed || path === null) return this.#lose(cx, "a notification does not decode");
     if (Number.isSafeInteger(zxid)) this.#toldZxid = newer(this.#toldZxid, zxid);
-    this.#watching.notified(type, path, zxid);
+    if (!this.#renewals.isRepeated(type, path, zxid > 0)) this.#watching.notified(type, path, zxid);
   }
 
   #onAuthReply(cx: Context, err: number): void {
@@ -535,7 +542,7 @@ export class Client implements Actor {
   }
 
   #send(cx: Context, operation: Operation<unknown>, completion: Completion<unknown>, xid?: Xid): void {
-    const covered = this.#watching.covers(operation);
+    const covered = this.#watching.covers(operation) && !this.#calls.mayRemoveWatch(operation.path!);
     const packet = this.#packets.request(operation, this.#root, covered);
     const length = packet.length - LENGTH_BYTES;
     if (length > this.#config.requestBytesMax && xid !== Xids.setWatches) {
@@ -556,6 +563,8 @@ export class Client implements Actor {
   }
 
   #sendPostponed(cx: Context, conn: ConnId, call: Call): void {
+    // The persistent watch that covered it has been removed meanwhile.
+    if (call.covered && !this.#watching.covers(call.operation)) return this.#send(cx, call.operation, call.completion);
     const frame = call.frame!;
     call.frame = undefined;
     call.since = cx.now;
@@ -568,6 +577,7 @@ export class Client implements Actor {
     return {
       mayWatch: (path) => this.#calls.mayWatch(path),
       forget: (path, serverPath, type, each) => this.#send(cx, removeWatches(path, serverPath, type), each),
+      setAgain: (serverPath, batches) => this.#setAgain(cx, serverPath, batches),
     };
   }
 

@@ -29,6 +29,8 @@ export interface RemovalPlan {
   readonly kinds: readonly WatchKind[];
   /** What to ask of the server, as types of a RemoveWatches request: often nothing, because others still listen. */
   readonly serverTypes: readonly number[];
+  /** The lists that stay, if one-shot watches among them may have relied on a persistent one that the server removes. */
+  readonly toSetAgain: readonly WatchKind[];
 }
 
 const KINDS: readonly WatchKind[] = ["data", "exist", "child", "persistent", "persistentRecursive"];
@@ -114,13 +116,6 @@ export class WatchRegistry {
     return persistent.has(path) || persistentRecursive.has(path);
   }
 
-  /** Whether there are one-shot watches that the server has to know of. */
-  hasUncovered(path: string): boolean {
-    return (["data", "exist", "child"] as const).some(
-      (kind) => this.#lists[kind].has(path) && !this.covers(kind, path),
-    );
-  }
-
   /** Listeners that may have missed something while they were not watching. `path`: only those there. */
   persistentListeners(path?: string): Iterable<WatchListener> {
     return this.#listenersOf(["persistent", "persistentRecursive"], path);
@@ -142,12 +137,14 @@ export class WatchRegistry {
       const leaves = kinds.includes(kind);
       return leaves && (listener === undefined || typeof present === "function" || present.size === 1);
     };
-    if (kinds.length === 0) return { kinds, serverTypes: [] };
-    if (KINDS.every(emptied)) return { kinds, serverTypes: [WatcherTypes.any] };
+    if (kinds.length === 0) return { kinds, serverTypes: [], toSetAgain: [] };
+    if (KINDS.every(emptied)) return { kinds, serverTypes: [WatcherTypes.any], toSetAgain: [] };
     const serverTypes: number[] = [];
     for (const kind of ["persistent", "persistentRecursive"] as const) {
       if (kinds.includes(kind) && emptied(kind)) serverTypes.push(WatcherTypes[kind]);
     }
+    const staying = KINDS.filter((kind) => !emptied(kind));
+    const uncovers = serverTypes.length > 0 && staying.some((kind) => !kind.startsWith("persistent"));
     // 3.8 keeps one mode per path and table: taking a one-shot watch away would take a persistent one with it. A
     // one-shot watch left behind costs one event that nobody hears.
     if (emptied("persistent") && emptied("persistentRecursive")) {
@@ -156,7 +153,7 @@ export class WatchRegistry {
         serverTypes.push(WatcherTypes.data);
       }
     }
-    return { kinds, serverTypes };
+    return { kinds, serverTypes, toSetAgain: uncovers ? staying : [] };
   }
 
   /** Returns who was removed, by list. */
@@ -179,11 +176,8 @@ export class WatchRegistry {
     return removed;
   }
 
-  /**
-   * Everything that is watched, for setting it again. `only`: what is watched at that path. `childToCome`: the server has
-   * been asked for a child watch there, which may be set already.
-   */
-  batches(only?: string, childToCome: boolean = false): SetWatchesBatch[] {
+  /** Everything that is watched, for setting it again. `only`: what is watched at that path. `kinds`: in these lists. */
+  batches(only?: string, kinds: readonly WatchKind[] = KINDS): SetWatchesBatch[] {
     const batches: SetWatchesBatch[] = [];
     let batch: SetWatchesBatch | undefined;
     let characters = 0;
@@ -198,14 +192,13 @@ export class WatchRegistry {
     };
     // Servers set recursive watches last, and on 3.8 those take the place of a child watch.
     const displaced: string[] = [];
-    for (const kind of KINDS) {
+    for (const kind of kinds) {
       for (const path of only === undefined ? this.#lists[kind].keys() : [only]) {
         if (!this.#lists[kind].has(path)) continue;
         if (kind === "child" && this.#lists.persistentRecursive.has(path)) displaced.push(path);
         else add(kind, path);
       }
     }
-    if (childToCome && displaced.length === 0 && this.#lists.persistentRecursive.has(only!)) displaced.push(only!);
     batch = undefined;
     for (const path of displaced) add("child", path);
     return batches;

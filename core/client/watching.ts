@@ -8,7 +8,7 @@ import { EventType } from "../protocol/headers.ts";
 import { WatcherType as WatcherTypes } from "../protocol/requests.ts";
 import type { Completion } from "./calls.ts";
 import { ZooKeeperError } from "./errors.ts";
-import type { ClientState, WatchEvent, WatchEventType, WatcherType, WatchListener } from "./events.ts";
+import type { ClientState, WatchEvent, WatchEventType, WatcherType, WatchKind, WatchListener } from "./events.ts";
 import type { Operation } from "./operations.ts";
 import { CONFIG_NODE } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
@@ -22,6 +22,8 @@ export interface WatchServer {
   mayWatch(path: string): boolean;
   /** Sends a RemoveWatches request of a type. `path`: as the application knows it. */
   forget(path: string, serverPath: string, type: number, completion: Completion<unknown>): void;
+  /** Sends SetWatches requests for one path. */
+  setAgain(serverPath: string, batches: readonly SetWatchesBatch[]): void;
 }
 
 const EVENT_NAMES: ReadonlyMap<number, WatchEventType> = new Map<number, WatchEventType>([
@@ -72,12 +74,6 @@ export class Watching {
     return operation.watch !== undefined && this.#registry.covers(operation.watch.kind, this.#serverPath(operation));
   }
 
-  /** The server has been asked to forget a watch. Returns the server path if one-shot ones there may have relied on it. */
-  uncovered(path: string): string | undefined {
-    const serverPath = this.#root.toServer(path);
-    return this.#registry.hasUncovered(serverPath) ? serverPath : undefined;
-  }
-
   /**
    * The server has set a persistent watch, and nobody wants it any more: it would send events for as long as the
    * connection lasts. But on 3.8 the other watches of the path would go with it.
@@ -97,8 +93,8 @@ export class Watching {
   }
 
   /** What is to be set again: on a new connection, or at one path only. */
-  batches(serverPath?: string, childToCome?: boolean): SetWatchesBatch[] {
-    return this.#registry.batches(serverPath, childToCome);
+  batches(serverPath?: string, kinds?: readonly WatchKind[]): SetWatchesBatch[] {
+    return this.#registry.batches(serverPath, kinds);
   }
 
   /** Watches are set again: what happened in between, persistent ones will never hear. */
@@ -126,7 +122,7 @@ export class Watching {
       serverPath = path;
       plan = this.#registry.planRemoval(serverPath, type, listener);
     }
-    const { kinds, serverTypes } = plan;
+    const { kinds, serverTypes, toSetAgain } = plan;
     if (kinds.length === 0) return completion.reject(new ZooKeeperError(Code.NOWATCHER, path));
     const finish = (refused: ZooKeeperError | undefined): void => {
       const removed = this.#registry.remove(serverPath, kinds, listener);
@@ -147,6 +143,8 @@ export class Watching {
     };
     const each: Completion<unknown> = { resolve: () => settled(undefined), reject: settled };
     for (const serverType of serverTypes) server.forget(path, serverPath, serverType, each);
+    // At once, so that no reply shows a change before the one-shot watches are back.
+    server.setAgain(serverPath, this.#registry.batches(serverPath, toSetAgain));
   }
 
   #serverPath({ path, absolute }: Operation<unknown>): string {

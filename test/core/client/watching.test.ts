@@ -392,20 +392,21 @@ test("a one-shot watch that a persistent one covers is not set, for on 3.8 it wo
   ]);
   // The one for children relies on what is removed.
   bench.removeWatches("/p", "persistent");
-  bench.deliver(reply(bench.request().xid, 62));
-  const again = { relativeZxid: 62, dataWatches: [], existWatches: [], childWatches: ["/p"] };
-  expect(readSetWatchesRequest(bench.request().body)).toEqual(again);
+  const [removal, setWatches] = bench.requests();
+  expect(removal!.name).toBe("removeWatches");
+  const again = { relativeZxid: 61, dataWatches: [], existWatches: [], childWatches: ["/p"] };
+  expect(readSetWatchesRequest(setWatches!.body)).toEqual(again);
 });
 
 test("a one-shot watch that was asked for before what covers it was gone is set", () => {
   const bench = watching(60);
   const removal = bench.removeWatches("/p", "persistent");
   bench.call(getData("/p", bench.listener("data")));
-  const { xid } = bench.requests()[0]!;
-  bench.deliver(joined(reply(xid, 60), reply(xid + 1, 61, 0, nodeData)));
+  const { xid, body } = bench.requests()[1]!;
+  expect([body.string(), body.boolean()]).toEqual(["/p", true]);
+  bench.deliver(joined(reply(xid - 1, 60), reply(xid, 61, 0, nodeData)));
   expect(removal.settled).toBe(true);
-  const again = { relativeZxid: 61, dataWatches: ["/p"], existWatches: [], childWatches: [] };
-  expect(readSetWatchesRequest(bench.request().body)).toEqual(again);
+  expect(bench.requests()).toEqual([]);
 });
 
 test("a persistent watch is set again behind a one-shot one that did not know of it", () => {
@@ -427,12 +428,12 @@ test("a persistent watch is set again behind a one-shot one that did not know of
   bench.deliver(joined(reply(6, 60, 0, ok), reply(7, 60, 0, nodeData)));
   expect(again()).toEqual({ relativeZxid: 60, ...nothing, ...persistent, dataWatches: ["/x"] });
   bench.deliver(joined(reply(8, 60, 0, ok), reply(9, 60, Code.NONODE)));
-  const [recursive, child] = bench.requests().map(({ body }) => body);
-  expect(readSetWatches2Request(recursive!)).toMatchObject({ ...nothing, persistentRecursiveWatches: ["/y"] });
-  // The server may have set it before, and the recursive one takes its place.
-  expect(readSetWatchesRequest(child!)).toMatchObject({ childWatches: ["/y"] });
+  expect(again()).toMatchObject({ ...nothing, persistentRecursiveWatches: ["/y"] });
+  // The server has set it before, and the recursive one takes its place.
+  bench.deliver(reply(10, 60, 0, noChildren));
+  expect(readSetWatchesRequest(bench.request().body)).toMatchObject({ childWatches: ["/y"] });
   // Something has changed before it was set again: it may have been what nobody was told of.
-  bench.deliver(joined(reply(10, 60, 0, noChildren), reply(Xids.setWatches, 60), reply(Xids.setWatches, 61)));
+  bench.deliver(joined(reply(Xids.setWatches, 60), reply(Xids.setWatches, 61)));
   expect(bench.log).toEqual(["y: none connected"]);
 });
 
