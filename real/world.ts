@@ -44,7 +44,8 @@ export function whyNotReal(scheduled: ScheduledFault): string | undefined {
 
 /** What is left out of a scenario, or is milder, a line each. */
 export function differencesOf(
-  scenario: Pick<Scenario, "config" | "clocks" | "faults" | "trouble" | (typeof FEATURES)[number]>,
+  scenario: Pick<Scenario, "config" | "clocks" | "faults" | "trouble" | (typeof FEATURES)[number]> &
+    Partial<Pick<Scenario, "clients">>,
 ): string[] {
   const { config, clocks, faults, trouble } = scenario;
   const differences: string[] = [];
@@ -59,6 +60,8 @@ export function differencesOf(
   }
   const features = FEATURES.filter((name) => scenario[name] !== undefined && scenario[name] !== false);
   if (features.length > 0) differences.push(`left out: ${features.join(", ")} (simulator only)`);
+  if (scenario.clients?.some(({ library }) => library === true))
+    differences.push("left out: library (these clients speak the protocol themselves)");
   const ofFaults = faults.flatMap((scheduled) => {
     const why = whyNotReal(scheduled);
     if (why !== undefined) return [`left out: ${tellFault(scheduled)} (${why})`];

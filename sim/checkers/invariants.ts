@@ -89,6 +89,18 @@ const TABLE = {
   W7: ["watch removal", "Removing a watch succeeds if and only if the watch exists."],
   W10: ["no spurious events", "Every watch event is a real change that the client watches, delivered once."],
   W11: ["prompt events", "A watch event is delivered promptly, even to an idle client."],
+  K1: [
+    "library calls settle accurately",
+    "The client library sends calls once and in order, and settles each with its reply or with an accurate outcomeUnknown.",
+  ],
+  K2: [
+    "library listeners miss nothing",
+    "A listener gets its watch's changes before any later result, and no others, or is told of a gap, a removal or the end.",
+  ],
+  K3: [
+    "library states are accurate",
+    "The client library reports a session as expired only if a server said so or none was heard for 4/3 of its timeout.",
+  ],
   L1: [
     "recovery after faults",
     "Once all faults heal, one server soon leads, the others follow, and clients are served.",

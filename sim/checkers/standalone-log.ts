@@ -74,6 +74,11 @@ export class StandaloneLog implements FactListener {
     this.#stored.restore(this.#backups.get(Number(fields["backup"]))!, Number(fields["zxid"]));
   }
 
+  /** The txns since the last restore. */
+  get entries(): readonly TxnEntry[] {
+    return this.#entries;
+  }
+
   /** The zxid of the last entry. */
   get #last(): number {
     return this.#base.lastZxid + this.#entries.length;

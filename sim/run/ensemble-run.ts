@@ -26,8 +26,8 @@ import type { PhaseName } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import { PHASE_NAMES } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
-import type { SimClient } from "../workload/client.ts";
 import { ClientHistory } from "../workload/history.ts";
+import type { ScenarioClient } from "../workload/scenario-client.ts";
 import { startClients } from "../workload/start-clients.ts";
 import { Ensemble } from "./ensemble.ts";
 import { Marks } from "./marks.ts";
@@ -48,7 +48,7 @@ export class EnsembleRun {
   readonly ensemble: Ensemble;
   readonly checkers: EnsembleCheckers;
   readonly history: ClientHistory;
-  readonly clients: SimClient[];
+  readonly clients: ScenarioClient[];
   readonly marks: Marks = new Marks();
   readonly epochs: Epochs = new Epochs();
   readonly commits: CommitTimes = new CommitTimes(() => this.ensemble.world.now);

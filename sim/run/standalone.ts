@@ -19,6 +19,7 @@ import type { Report, RunOptions, Violation } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, DONE_WITHIN } from "../scenario/scenario.ts";
 import { checkRestores } from "../checkers/history/restores.ts";
+import { checkListeners } from "../checkers/library/listeners.ts";
 import type { RestoreCall } from "../workload/admin.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
@@ -138,6 +139,9 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
     admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;
   checkRestores(admin.restores, history.calls, (zxid, one) => log.restored.has(zxid) && isLastUse(zxid, one), blame);
+  // A restore replaces the log, so the earlier changes are unknown.
+  const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, blame };
+  if (log.restored.size === 0) checkListeners(history.callers, log.entries, rules);
   marks.heard(history);
   const { recoveries, acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries, acknowledgements, lost, kept }));

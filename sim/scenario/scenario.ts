@@ -37,6 +37,7 @@ import {
 } from "./schema.ts";
 import type { TroubleName } from "./troubles.ts";
 import { TROUBLE_NAMES } from "./troubles.ts";
+import { whyNotInLibrary } from "../workload/library/operations.ts";
 import type { RecipePlan } from "../workload/recipes.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import type { Step } from "../workload/steps.ts";
@@ -54,6 +55,8 @@ export interface ClientPlan {
   readonly plays?: RecipePlan;
   /** A server that serves reads only will do, until there is another one. Absent: no. */
   readonly readOnly?: boolean;
+  /** Takes its steps through core/client instead of speaking the protocol itself. Absent: no. */
+  readonly library?: boolean;
 }
 
 /** In the order in which they run. docs/simulator.md says what each checks. */
@@ -305,6 +308,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
         steps: v.optional(v.array(stepSchema), []),
         plays: v.exactOptional(recipeSchema),
         readOnly: v.exactOptional(flag),
+        library: v.exactOptional(flag),
       }),
     ),
     [],
@@ -392,10 +396,13 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
       yield `faults.${i}.when.logs: clients of scenarios log nothing; processes of vivarium/testing do`;
   }
   const last = calmAt + DONE_WITHIN;
-  for (const [i, { steps, plays }] of clients.entries()) {
+  for (const [i, { steps, plays, library = false, readOnly = false }] of clients.entries()) {
     if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
+    if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
     for (const [k, step] of steps.entries()) {
       const where = `clients.${i}.steps.${k}`;
+      const refusal = library ? whyNotInLibrary(step) : undefined;
+      if (refusal !== undefined) yield `${where}: ${refusal}; change the step, or remove "library"`;
       if (step.op === "reconnect" && step.to !== undefined) yield* strangers([step.to], where, servers);
       if (step.at > last)
         yield `${where}.at: clients must finish by ${last} ms; use an earlier time or a later "calmAt"`;

@@ -58,6 +58,8 @@ export function* plainClients({ scenario }: Failure): Iterable<Scenario> {
     yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout }) };
     const { readOnly, ...writer } = client;
     if (readOnly !== undefined) yield { ...scenario, clients: clients.with(i, writer) };
+    const { library, ...raw } = client;
+    if (library !== undefined) yield { ...scenario, clients: clients.with(i, raw) };
     for (const rounder of rounderThan(client.sessionTimeout)) {
       yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout: rounder }) };
     }

@@ -140,7 +140,7 @@ function clauseOf({ client, request }: Call): string {
 }
 
 /** Why a request failed. A failed multi has OK in its header and the error in its body. */
-export function errorOf({ request, err, body }: Call): string | undefined {
+export function errorOf({ request, err, body }: Pick<Call, "request" | "err" | "body">): string | undefined {
   if (err !== Code.OK) return codeName(err);
   if (body.length === 0) return undefined;
   if (request.op !== "multi" && request.op !== "multiRead") return undefined;

@@ -3,10 +3,9 @@
  * sets its watches again as client libraries do, and writes down what it asked and heard. Speaks the wire protocol
  * itself, so that it is no judge in core/client's case.
  */
-import type { Actor, Address, ConnId, Context, Millis } from "../../core/actor.ts";
+import type { ConnId, Context, Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
-import type { Prng } from "../../core/base/prng.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -21,38 +20,25 @@ import {
 } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { writeSetWatches2Request } from "../../core/protocol/requests.ts";
-import type { Admin } from "./admin.ts";
 import { typeOf, writeBody } from "./encode.ts";
 import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
-import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "./history.ts";
+import type { Call, Connection, KeepAlive, Rearmed } from "./history.ts";
 import type { Program } from "./program.ts";
 import { ReadOnlyVisit } from "./read-only-visit.ts";
+import type { ScenarioClient, ScenarioClientOptions } from "./scenario-client.ts";
 import type { Act, Request } from "./steps.ts";
 import { ClientWatches } from "./watches.ts";
 
-export interface SimClientOptions {
-  readonly name: string;
-  /** Where each server takes clients, by its name. */
-  readonly servers: ReadonlyMap<string, Address>;
-  /** Decides where it goes next and after how long. */
-  readonly prng: Prng;
-  readonly program: Program;
-  readonly history: ClientHistory;
-  /** Requests under way at most. */
-  readonly pipeline: number;
-  readonly sessionTimeout: Millis;
+export interface SimClientOptions extends ScenarioClientOptions {
   /** Goes to servers that serve reads only as well, as long as it finds no other. */
   readonly readOnly: boolean;
-  /** Absent: `backup` and `restore` steps do nothing. */
-  readonly admin?: Admin | undefined;
-  readonly blame: (invariant: string, what: string) => void;
 }
 
 const RECONNECT_DELAY: Millis = 30;
 const FRAME_MAX = 4 * 1024 * 1024;
 const NO_PASSWORD = new Uint8Array(16);
 
-export class SimClient implements Actor {
+export class SimClient implements ScenarioClient {
   readonly #options: SimClientOptions;
   readonly #frames: FrameBuffer = new FrameBuffer(FRAME_MAX);
   readonly #out: Writer = new Writer();
@@ -84,12 +70,10 @@ export class SimClient implements Actor {
   #heardAt: Millis = 0;
   #spokeAt: Millis = 0;
   #wakeAt: Millis = 0;
-  /** Replies to its requests, over all sessions. */
   answered = 0;
-  /** Events of its watches. */
   told = 0;
-  /** Sessions it lost without having closed or forgotten them. */
   expired = 0;
+  readonly pauseMax: Millis = Infinity;
 
   constructor(options: SimClientOptions) {
     this.#options = options;
@@ -99,19 +83,15 @@ export class SimClient implements Actor {
   get session(): SessionId {
     return this.#session;
   }
-  /** Where it is, or was last. */
   get server(): string {
     return this.#server;
   }
-  /** Of its session, as a server has granted it; 0 while there is no connection. */
   get timeout(): Millis {
     return this.#timeout;
   }
-  /** Connected, its program at its end, and nothing is owed to it. */
   get settled(): boolean {
     return this.#ready && this.#sent.length === 0 && this.#program.done;
   }
-  /** Does something else from now on. Between events; {@link look} has it begin at once. */
   play(program: Program): void {
     this.#program = program;
   }

@@ -6,11 +6,13 @@ import type { Call } from "./history.ts";
 import type { ExpectedReply, Step } from "./steps.ts";
 import { tellAct } from "./steps.ts";
 
+export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
+
 /** Stands for the invariant in a violation. It is the scenario's own property, so no fault waives it. */
 export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */
-export function unmetExpectation(call: Call): string | undefined {
+export function unmetExpectation(call: StepResult): string | undefined {
   const { expect } = call.request as Step;
   if (expect === undefined) return undefined;
   const status = call.answered === Infinity ? "CONNECTIONLOSS" : (errorOf(call)?.split(" ", 1)[0] ?? "OK");
@@ -31,7 +33,7 @@ function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boo
   );
 }
 
-function replyOf({ request, body }: Call): ExpectedReply {
+function replyOf({ request, body }: StepResult): ExpectedReply {
   const r = new Reader(body);
   switch (request.op) {
     case "create":

@@ -6,6 +6,7 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import type { Micros } from "../kernel/events.ts";
+import type { CallerLog } from "./library/caller-log.ts";
 import type { Request } from "./steps.ts";
 
 /** One request. Fields that an answer fills stay as they are when none comes: then it happened once or not at all. */
@@ -85,6 +86,8 @@ export class ClientHistory {
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
   readonly keepAlives: KeepAlive[] = [];
+  /** One for each session of a client that uses the library. */
+  readonly callers: CallerLog[] = [];
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();
   /** The newest zxid of an answered write, per epoch, so that a superseded leader's syncs can be judged. */

@@ -6,8 +6,10 @@ import { clientsOf } from "../scenario/scenario.ts";
 import type { Admin } from "./admin.ts";
 import { SimClient } from "./client.ts";
 import type { ClientHistory } from "./history.ts";
+import { LibraryClient } from "./library/client.ts";
 import { Script } from "./program.ts";
 import { programOf } from "./recipes.ts";
+import type { ScenarioClient } from "./scenario-client.ts";
 
 /** Starts a scenario's clients, each on its own host. */
 export function startClients(
@@ -16,24 +18,24 @@ export function startClients(
   history: ClientHistory,
   blame: Blame,
   admin?: Admin,
-): SimClient[] {
+): ScenarioClient[] {
   const { world } = ensemble;
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
   const names = clientsOf(scenario);
-  return scenario.clients.map(({ steps, plays, pipeline, sessionTimeout, readOnly = false }, i) => {
+  return scenario.clients.map(({ steps, plays, pipeline, sessionTimeout, readOnly = false, library }, i) => {
     const name = names[i]!;
-    const client = new SimClient({
+    const options = {
       name,
       pipeline,
       sessionTimeout,
-      readOnly,
       servers,
       prng: world.fork(name),
       program: plays === undefined ? new Script(steps) : programOf(plays),
       history,
       blame,
       admin,
-    });
+    };
+    const client = library === true ? new LibraryClient(options) : new SimClient({ ...options, readOnly });
     world.addHost({ name, boot: () => client }).start();
     return client;
   });

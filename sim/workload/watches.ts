@@ -19,6 +19,14 @@ export function watchOf({ request, err, answered }: Call): Watch | undefined {
   return err === Code.OK ? { kind: op.startsWith("getChildren") ? "child" : "data", path } : undefined;
 }
 
+export function isPersistent({ kind }: Watch): boolean {
+  return kind.startsWith("persistent");
+}
+
+export function tellWatch({ kind, path }: Watch): string {
+  return `${kind} watch on ${path}`;
+}
+
 export function covers(watch: Watch, path: string): boolean {
   return (
     watch.path === path ||

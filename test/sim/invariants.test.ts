@@ -5,13 +5,11 @@ import { expect, test } from "vitest";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
 const SIM = fileURLToPath(new URL("../../sim/", import.meta.url));
-const files = ["checkers", "checkers/history", "workload", "probes"].flatMap((folder) =>
-  readdirSync(SIM + folder).map((name) => `${folder}/${name}`),
-);
+const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
 
 test("every invariant that somebody is blamed for has a sentence, and every sentence somebody to blame", () => {
   const blamed = new Set<string>();
-  for (const file of ["scenario-run.ts", "operator.ts", ...files.filter((name) => name.endsWith(".ts"))]) {
+  for (const file of files) {
     const text = readFileSync(SIM + file, "utf8");
     for (const [, id] of text.matchAll(/(?:blame|expect)\(\s*"([^"]+)"/g)) blamed.add(id!);
   }

@@ -17,7 +17,7 @@ import { WatchModel } from "../../model/watch-model.ts";
 import type { Call, Connection, Heard, WatchTold } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { Watch } from "../../workload/watches.ts";
-import { covers, eventName, triggers, watchOf } from "../../workload/watches.ts";
+import { covers, eventName, isPersistent, tellWatch, triggers, watchOf } from "../../workload/watches.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 
@@ -164,7 +164,7 @@ export class ReadsAndWatches {
     cursor.early = [];
     const [missed] = cursor.watches.owed;
     if (missed === undefined) return;
-    const context = describeWatches(cursor, (watch) => !watch.kind.startsWith("persistent") && triggers(watch, missed));
+    const context = describeWatches(cursor, (watch) => !isPersistent(watch) && triggers(watch, missed));
     this.#blame(
       "W5",
       `${cursor.client} never received ${tell(missed)}, which happened while it was disconnected${context}`,
@@ -211,7 +211,7 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
     for (const one of i === at ? heard.slice(0, next) : heard) {
       const watch = one.kind === "reply" ? watchOf(one.call) : undefined;
       if (watch === undefined || !matches(watch)) continue;
-      watches.add(`${watch.kind} watch on ${watch.path}`);
+      watches.add(tellWatch(watch));
       reconnects = [];
     }
   }

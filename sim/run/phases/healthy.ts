@@ -52,7 +52,7 @@ function expireSession(run: EnsembleRun): void {
   const isKept = run.scenario.ensemble.localSessionsEnabled !== true;
   others.forEach((client, i) => {
     if (!isKept) return;
-    const lasts = silenceOf(run.scenario, client.timeout);
+    const lasts = Math.min(silenceOf(run.scenario, client.timeout), client.pauseMax);
     run.ensemble.strike({ kind: "pause", host: `client${i + 2}`, lasts });
   });
   expectEnd(run, (one) => one === session, expiryOf(run.scenario, 0));

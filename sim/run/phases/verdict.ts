@@ -10,6 +10,7 @@ import { checkProgress } from "../../checkers/history/progress.ts";
 import { checkReaping } from "../../checkers/history/reaping.ts";
 import { checkRestores } from "../../checkers/history/restores.ts";
 import { checkTimeliness } from "../../checkers/history/timeliness.ts";
+import { checkListeners } from "../../checkers/library/listeners.ts";
 import { votersIn } from "../../checkers/voters.ts";
 import { staleFor } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
@@ -42,6 +43,8 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   run.premises.set("B1", run.admin.restores.length);
   const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, blame });
   for (const [name, times] of premises) run.premises.set(name, times);
+  const restoredAt = restored[0]?.zxid ?? Infinity;
+  run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, blame }));
   const late = checkTimeliness(calls, chain, run.commits.of, staleFor(run.scenario), blame);
   run.premises.set("C8", late);
   run.premises.set(

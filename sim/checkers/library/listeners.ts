@@ -1,0 +1,126 @@
+/**
+ * Each listener of the client library gets the changes that its watch promises, and no others (K2). It compares what the
+ * caller saw with the history, so it does not depend on which watches the library asked a server for.
+ */
+import type { Acl } from "../../../core/protocol/data.ts";
+import { Perms } from "../../../core/protocol/data.ts";
+import { EventType } from "../../../core/protocol/headers.ts";
+import type { TxnEntry } from "../../../core/protocol/txns.ts";
+import type { Rules } from "../../model/request-model.ts";
+import { mayDo } from "../../model/request-model.ts";
+import { parentOf, TreeModel } from "../../model/tree-model.ts";
+import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
+import { eventName, isPersistent, tellWatch, triggers } from "../../workload/watches.ts";
+import type { Blame } from "../checker.ts";
+import { showZxid } from "../checker.ts";
+
+/** An event that the history gives to the watchers that `acl` lets read. */
+interface Change {
+  readonly zxid: number;
+  readonly type: number;
+  readonly path: string;
+  readonly acl: readonly Acl[];
+}
+
+export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
+  /** The zxid of the first restore, or Infinity. A restore changes the tree without events, so the check ends there. */
+  readonly restoredAt: number;
+  readonly blame: Blame;
+}
+
+const TYPES = { created: EventType.nodeCreated, changed: EventType.nodeDataChanged, deleted: EventType.nodeDeleted };
+
+/** `txns`: the final history. Returns how many listeners were checked. */
+export function checkListeners(
+  logs: readonly CallerLog[],
+  txns: readonly TxnEntry[],
+  options: ListenerOptions,
+): number {
+  const { restoredAt, blame } = options;
+  let changes: readonly Change[] | undefined;
+  let checked = 0;
+  for (const { client, observations: all } of logs) {
+    const isBefore = (one: Observation): boolean => one.kind === "result" && one.zxid < restoredAt;
+    const observations = restoredAt === Infinity ? all : all.slice(0, all.findLastIndex(isBefore) + 1);
+    for (const [i, one] of observations.entries()) {
+      if (one.kind !== "set") continue;
+      checked++;
+      changes ??= changesOf(txns.filter(({ header }) => header.zxid < restoredAt));
+      checkListener(one.listener, observations.slice(i + 1), changes, {
+        ...options,
+        blame: (invariant, what, at) => blame(invariant, `${client}'s ${tellWatch(one.listener)} ${what}`, at),
+      });
+    }
+  }
+  return checked;
+}
+
+function changesOf(txns: readonly TxnEntry[]): Change[] {
+  const changes: Change[] = [];
+  const model = new TreeModel((path, change, { acl }) => {
+    const zxid = model.lastZxid;
+    changes.push({ zxid, type: TYPES[change], path, acl });
+    if (change === "changed") return;
+    const parent = parentOf(path);
+    changes.push({ zxid, type: EventType.nodeChildrenChanged, path: parent, acl: model.nodes.get(parent)?.acl ?? acl });
+  });
+  for (const entry of txns) model.apply(entry);
+  return changes;
+}
+
+/** `observations`: those after the watch was set. */
+function checkListener(
+  listener: Listener,
+  observations: readonly Observation[],
+  changes: readonly Change[],
+  options: ListenerOptions,
+): void {
+  const { blame } = options;
+  /** The changes that it has not been told of, in order. */
+  let untold = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
+  const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
+  /** Since the last result, there was a time at which no server had the watch. */
+  let hasGap = false;
+  /** A change that the caller may not read uses up a one-shot watch without an event. */
+  let isOwed = true;
+  for (const one of observations) {
+    if (one.kind === "disconnected") hasGap ||= listener.kind === "exists";
+    else if (one.kind === "result") {
+      let due = untold.filter(({ zxid }) => zxid <= one.zxid);
+      untold = untold.slice(due.length);
+      // As in Java, an exists watch misses a node that comes and goes meanwhile. A persistent one misses everything.
+      if (hasGap && !isPersistent(listener)) isOwed &&= due.every(isVisible);
+      if (hasGap) due = isPersistent(listener) || due.at(-1)?.type === EventType.nodeDeleted ? [] : due;
+      hasGap = false;
+      if (!isPersistent(listener) && due[0] !== undefined) isOwed &&= isVisible(due[0]);
+      const missed = isOwed ? due.find(isVisible) : undefined;
+      if (missed === undefined) continue;
+      return blame("K2", `did not get ${tell(missed)} before a result as of ${showZxid(one.zxid)}`, one.at);
+    } else if (one.listener !== listener) continue;
+    else if (one.kind === "gap") hasGap = true;
+    else if (one.kind !== "event") return;
+    else {
+      const at = untold.findIndex(
+        ({ zxid, type, path }) => zxid === one.zxid && type === one.type && path === one.path,
+      );
+      // The type of an event without a zxid follows from the node's state, which may be several changes on.
+      // A watch whose event an ACL withheld is still set again, and its late event reaches the path's other listeners too.
+      const isCause = (change: Change): boolean =>
+        change.path === one.path && (change.zxid > listener.since || !isVisible(change));
+      const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;
+      if (!isReal)
+        return blame("K2", `got ${tell(one)}, which is not a new change since ${showZxid(listener.since)}`, one.at);
+      if (one.zxid === undefined && isPersistent(listener)) continue;
+      const skipped = untold.filter(({ zxid }) => zxid < (one.zxid ?? 0));
+      const mayMiss = hasGap || !isOwed || (!isPersistent(listener) && !skipped.every(isVisible));
+      const missed = mayMiss ? undefined : skipped.find(isVisible);
+      if (missed !== undefined) return blame("K2", `did not get ${tell(missed)} before ${tell(one)}`, one.at);
+      if (!isPersistent(listener)) return;
+      untold = untold.toSpliced(at, 1).slice(skipped.length);
+    }
+  }
+}
+
+function tell({ type, path, zxid }: Change | ListenerCall): string {
+  return `${eventName(type)} ${path}${zxid === undefined ? "" : ` (${showZxid(zxid)})`}`;
+}

@@ -1,0 +1,218 @@
+/**
+ * A client that takes its steps through core/client, as an application would. It waits for a session's first connection,
+ * and opens a new session when one ends, with the credentials and the last zxid of the old one.
+ */
+import type { Address, CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
+import type { SessionId } from "../../../core/base/ids.ts";
+import { SESSION_NONE } from "../../../core/base/ids.ts";
+import type { Zxid } from "../../../core/base/zxid.ts";
+import { ZXID_ZERO } from "../../../core/base/zxid.ts";
+import type { Completion } from "../../../core/client/calls.ts";
+import type { ClientConfig } from "../../../core/client/config.ts";
+import { DEFAULT_CLIENT_CONFIG } from "../../../core/client/config.ts";
+import type { ClientState } from "../../../core/client/events.ts";
+import { isFinal } from "../../../core/client/events.ts";
+import type { Program } from "../program.ts";
+import type { ScenarioClient, ScenarioClientOptions } from "../scenario-client.ts";
+import type { Act, Step } from "../steps.ts";
+import { credentialsFor, LibrarySession } from "./session.ts";
+import type { Caller, Traffic } from "./traffic.ts";
+
+const REOPEN_DELAY_MAX: Millis = 30;
+/** The library's default suits timeouts of 30 s; those of scenarios are a second or so. */
+const RECONNECT_DELAYS_PER_TIMEOUT = 8;
+const IGNORED: Completion<void> = { resolve() {}, reject() {} };
+/** The steps that the library queues while it reconnects are all others. */
+const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
+  "reconnect",
+  "abandon",
+  "closeSession",
+  "backup",
+  "restore",
+]);
+
+export class LibraryClient implements ScenarioClient {
+  answered = 0;
+  told = 0;
+  expired = 0;
+  readonly #options: ScenarioClientOptions;
+  readonly #caller: Caller;
+  #program: Program;
+  #session: LibrarySession | undefined;
+  #lastZxidSeen: Zxid = ZXID_ZERO;
+  #server = "";
+  /** The world's instant 0 on this process's clock. */
+  #origin: Millis | undefined;
+  /** The time of the current event, on the program's clock. */
+  #now: Millis = 0;
+  /** When to open the next session. */
+  #openAt: Millis = 0;
+  /** The connection that a `reconnect` step left. Until the next attempt, the library knows only the step's server. */
+  #left: Traffic | undefined;
+
+  constructor(options: ScenarioClientOptions) {
+    const { name, history } = options;
+    this.#options = options;
+    this.#program = options.program;
+    const blame = (invariant: string, what: string): void => options.blame(invariant, `${name} ${what}`);
+    this.#caller = { name, history, users: [], lastZxid: 0, blame };
+  }
+
+  get session(): SessionId {
+    return this.#session?.client.session.id ?? SESSION_NONE;
+  }
+  get server(): string {
+    return this.#server;
+  }
+  get timeout(): Millis {
+    return this.#isConnected ? this.#session!.client.sessionTimeout : 0;
+  }
+  /** The library pings after a third of the timeout, and needs the reply before two thirds have passed. */
+  get pauseMax(): Millis {
+    return Math.floor(this.timeout / 6);
+  }
+  get settled(): boolean {
+    return this.#isConnected && this.#session!.unsettled === 0 && this.#program.done;
+  }
+  get #isConnected(): boolean {
+    return this.#session?.state === "connected";
+  }
+
+  play(program: Program): void {
+    this.#program = program;
+  }
+  look(cx: Context): void {
+    this.#handle(cx, () => {});
+  }
+
+  /** One that was started before goes on with its program, and has forgotten its session. */
+  onStarted(cx: Context): void {
+    if (this.#origin === undefined) this.#origin = this.#openAt = cx.now;
+    else this.#forgetSession(cx);
+  }
+  onConnected(cx: Context, conn: ConnId): void {
+    this.#handle(cx, (session) => session.run(cx, (tapped) => session.client.onConnected(tapped, conn)));
+  }
+  onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
+    this.#handle(cx, (session) => session.onReceived(cx, conn, bytes));
+  }
+  onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
+    this.#handle(cx, (session) => session.onClosed(cx, conn, cause));
+  }
+  onDeadline(cx: Context): void {
+    if (this.#session === undefined) this.#open(cx);
+    this.#handle(cx, (session) => {
+      if (cx.now >= session.client.deadline()) session.onDeadline(cx);
+    });
+  }
+  onAccepted(): void {}
+  onDrained(): void {}
+  onDiskDone(): void {}
+  onStopRequested(cx: Context): void {
+    cx.halt(0, "asked to");
+  }
+  deadline(): Millis {
+    if (this.#session === undefined) return this.#openAt;
+    return Math.min(this.#session.client.deadline(), Math.ceil((this.#nextStep()?.at ?? Infinity) + this.#origin!));
+  }
+
+  /** Passes an event on, and then takes the steps whose time has come. */
+  #handle(cx: Context, event: (session: LibrarySession) => void): void {
+    const session = this.#session;
+    if (session === undefined) return;
+    this.#now = cx.now - this.#origin!;
+    event(session);
+    this.#server = session.traffic!.server;
+    if (isFinal(session.state)) return this.#forgetSession(cx);
+    if (this.#left !== undefined && this.#left !== session.traffic) {
+      this.#left = undefined;
+      this.#updateServers(cx, session, [...this.#options.servers.values()]);
+    }
+    for (let step = this.#nextStep(); step !== undefined && step.at <= this.#now; step = this.#nextStep()) {
+      this.#program.taken(this.#now);
+      this.#take(cx, session, step);
+    }
+  }
+
+  /** Undefined while it has to wait for something else than its time. */
+  #nextStep(): Step | undefined {
+    const session = this.#session;
+    if (session?.id === undefined || session.isClosing || session.unsettled >= this.#options.pipeline) return undefined;
+    const step = this.#program.next();
+    if (step === undefined || this.#isConnected) return step;
+    // A recipe starts over on each connection.
+    return NEED_CONNECTION.has(step.op) || this.#program.onSession !== undefined ? undefined : step;
+  }
+
+  #take(cx: Context, session: LibrarySession, act: Act): void {
+    switch (act.op) {
+      case "reconnect":
+        return this.#reconnect(cx, session, this.#options.servers.get(act.to ?? ""));
+      case "abandon":
+        cx.close(session.traffic!.conn);
+        return this.#forgetSession(cx);
+      case "backup":
+      case "restore":
+        return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
+      default:
+        return session.call(cx, act);
+    }
+  }
+
+  /** Uses `updateServers` if the step names another server, and else resets the connection under the library. */
+  #reconnect(cx: Context, session: LibrarySession, to: Address | undefined): void {
+    if (to !== undefined) {
+      this.#left = session.traffic;
+      this.#updateServers(cx, session, [to]);
+    }
+    if (!this.#isConnected) return;
+    const { conn } = session.traffic!;
+    cx.close(conn);
+    session.onClosed(cx, conn, "reset");
+  }
+
+  #updateServers(cx: Context, session: LibrarySession, servers: readonly Address[]): void {
+    session.run(cx, (tapped) => session.client.updateServers(tapped, servers, IGNORED));
+  }
+
+  #open(cx: Context): void {
+    const { servers, sessionTimeout, prng } = this.#options;
+    const config: ClientConfig = {
+      ...DEFAULT_CLIENT_CONFIG,
+      servers: [...servers.values()],
+      sessionTimeout,
+      connectTimeout: Infinity,
+      reconnectDelayMax: Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),
+      // The server's limit decides, as for other clients.
+      requestBytesMax: Infinity,
+      lastZxidSeen: this.#lastZxidSeen,
+      credentials: this.#caller.users.map(credentialsFor),
+    };
+    let isResumed = false;
+    const session = new LibrarySession(config, prng.next(), servers, this.#caller, {
+      onState: (state: ClientState) => {
+        if (state === "expired") this.expired++;
+        if (state !== "connected") return this.#program.onLost?.(state === "expired", this.#now);
+        this.#program.onSession?.(this.session, isResumed, this.#now);
+        isResumed = true;
+      },
+      onResult: (call) => {
+        this.answered++;
+        if (call !== undefined) this.#program.onReply?.(call, this.#now);
+      },
+      onEvent: (type, path) => {
+        this.told++;
+        this.#program.onEvent?.(type, path, this.#now);
+      },
+    });
+    this.#session = session;
+    session.run(cx, (tapped) => session.client.onStarted(tapped));
+  }
+
+  #forgetSession(cx: Context): void {
+    this.#lastZxidSeen = this.#session?.client.lastZxidSeen ?? this.#lastZxidSeen;
+    this.#session?.abandon();
+    this.#session = this.#left = undefined;
+    this.#openAt = cx.now + this.#options.prng.below(REOPEN_DELAY_MAX);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The watch listeners of one library session. Logs their calls, and checks their life cycle (K2): a listener is called only
+ * while its watch is set, and is told of its removal or of the session's end.
+ */
+import type { WatchEvent, WatcherType } from "../../../core/client/events.ts";
+import { isFinal } from "../../../core/client/events.ts";
+import { EventType } from "../../../core/protocol/headers.ts";
+import type { Watch } from "../watches.ts";
+import { isPersistent, tellWatch } from "../watches.ts";
+import type { Listener, Observation } from "./caller-log.ts";
+import type { Caller } from "./traffic.ts";
+
+const REMOVES: Readonly<Record<WatcherType, readonly Watch["kind"][]>> = {
+  children: ["child"],
+  data: ["data", "exists"],
+  persistent: ["persistent"],
+  persistentRecursive: ["persistent recursive"],
+  any: ["data", "exists", "child", "persistent", "persistent recursive"],
+};
+
+export class Listeners {
+  readonly #caller: Caller;
+  readonly #log: Observation[];
+  readonly #active: Set<Listener> = new Set();
+  /** Those that a removal in progress names, once for each. */
+  readonly #leaving: Listener[] = [];
+
+  constructor(caller: Caller, log: Observation[]) {
+    this.#caller = caller;
+    this.#log = log;
+  }
+
+  add(listener: Listener): void {
+    this.#active.add(listener);
+    this.#log.push({ kind: "set", listener });
+  }
+
+  /** Returns the type of a node's event. `listener` is undefined until the call that sets the watch has succeeded. */
+  onEvent(listener: Listener | undefined, { type, state, path, zxid }: WatchEvent): number | undefined {
+    const caller = this.#caller;
+    if (listener === undefined || !this.#active.has(listener)) {
+      const watch = listener === undefined ? "a watch that is not set" : `its ${tellWatch(listener)}, which has ended`;
+      return void caller.blame("K2", `got ${type} for ${watch}`);
+    }
+    if (type === "none" && !isFinal(state)) {
+      if (!isPersistent(listener)) caller.blame("K2", `was told of a gap in its ${tellWatch(listener)}`);
+      return void this.#log.push({ kind: "gap", listener });
+    }
+    const isRemoval = type.endsWith("WatchRemoved");
+    if (isRemoval && !this.#leaving.includes(listener))
+      caller.blame("K2", `got ${type} for its ${tellWatch(listener)}, which it has not removed`);
+    if (isRemoval || type === "none") {
+      this.#active.delete(listener);
+      return void this.#log.push({ kind: "ended", listener });
+    }
+    if (!isPersistent(listener)) this.#active.delete(listener);
+    this.#log.push({ kind: "event", at: caller.history.now, listener, type: EventType[type], path: path!, zxid });
+    return EventType[type];
+  }
+
+  /** The caller removes watches. Call the result when that has settled. */
+  remove(path: string, type: WatcherType): (isRemoved: boolean) => void {
+    const named = [...this.#active].filter((one) => one.path === path && REMOVES[type].includes(one.kind));
+    this.#leaving.push(...named);
+    return (isRemoved) => {
+      for (const one of named) this.#leaving.splice(this.#leaving.indexOf(one), 1);
+      const left = named.find((one) => this.#active.has(one));
+      if (left !== undefined) this.#caller.blame("K2", `removed its ${tellWatch(left)}, but the listener was not told`);
+      if (isRemoved && named.length === 0) this.#caller.blame("K2", `removed a watch on ${path} that it does not have`);
+    };
+  }
+
+  checkAllEnded(): void {
+    const [left] = this.#active;
+    if (left !== undefined) this.#caller.blame("K2", `ended its session, but its ${tellWatch(left)} was not told`);
+  }
+}

@@ -1,0 +1,276 @@
+/**
+ * One instance of core/client's `Client`, as its caller uses it. Checks that each call settles once, in order and with its
+ * reply (K1), and that each state has its cause (K3).
+ */
+import type { Address, CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
+import { NO_FACTS } from "../../../core/actor.ts";
+import type { Completion } from "../../../core/client/calls.ts";
+import { Client } from "../../../core/client/client.ts";
+import type { ClientConfig, Credentials } from "../../../core/client/config.ts";
+import { ZooKeeperError } from "../../../core/client/errors.ts";
+import type { ClientState } from "../../../core/client/events.ts";
+import { isFinal } from "../../../core/client/events.ts";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { explainOutcome } from "../../checkers/library/results.ts";
+import { credentialsOf } from "../encode.ts";
+import type { StepResult } from "../expect.ts";
+import { EXPECTED_RESULT, unmetExpectation } from "../expect.ts";
+import type { Call } from "../history.ts";
+import type { Request } from "../steps.ts";
+import { tellAct } from "../steps.ts";
+import { watchOf } from "../watches.ts";
+import type { Listener, Observation } from "./caller-log.ts";
+import { Listeners } from "./listeners.ts";
+import { operationOf } from "./operations.ts";
+import type { Caller, PendingCall } from "./traffic.ts";
+import { Traffic } from "./traffic.ts";
+
+/** These come in the midst of an event, so they must not call the session. */
+export interface SessionObserver {
+  onState(state: ClientState): void;
+  /** `call` is undefined if the library settled it without a request of its own. */
+  onResult(call: Call | undefined): void;
+  onEvent(type: number, path: string): void;
+}
+
+const NO_REPLY = { answered: Infinity, err: Code.OK, body: new Uint8Array(0) };
+
+export function credentialsFor(user: string): Credentials {
+  return { scheme: "digest", auth: encodeUtf8(credentialsOf(user)) };
+}
+
+export class LibrarySession {
+  readonly client: Client;
+  /** Of the latest attempt to connect. */
+  traffic: Traffic | undefined;
+  /** The session's id, from the first connection on. */
+  id: bigint | undefined;
+  readonly #caller: Caller;
+  readonly #servers: ReadonlyMap<string, Address>;
+  readonly #observer: SessionObserver;
+  readonly #log: Observation[] = [];
+  readonly #listeners: Listeners;
+  /** Unsettled calls that are one request each, in order. */
+  readonly #pending: PendingCall[] = [];
+  /** Unsettled addAuth and removeWatches calls. The library decides what to send for them. */
+  readonly #local: PendingCall[] = [];
+  #state: ClientState = "connecting";
+  #isClosing = false;
+  /** A call was rejected with SESSIONEXPIRED that no server sent. */
+  #saidExpired = false;
+  #now: Millis = 0;
+  #heardAt: Millis = Infinity;
+
+  constructor(
+    config: ClientConfig,
+    seed: number,
+    servers: ReadonlyMap<string, Address>,
+    caller: Caller,
+    observer: SessionObserver,
+  ) {
+    this.#caller = caller;
+    this.#servers = servers;
+    this.#observer = observer;
+    this.#listeners = new Listeners(caller, this.#log);
+    caller.history.callers.push({ client: caller.name, observations: this.#log });
+    this.client = new Client(config, seed, {
+      stateChanged: (state) => this.#onState(state),
+      watchFired: (listener, event) => listener(event),
+    });
+  }
+
+  get state(): ClientState {
+    return this.#state;
+  }
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+  get unsettled(): number {
+    return this.#pending.length + this.#local.length;
+  }
+
+  /** Gives the library one event or call, with its packets recorded, and checks that it has left nothing undone. */
+  run(cx: Context, action: (tapped: Context) => void): void {
+    this.#now = cx.now;
+    action(this.#tap(cx));
+    const isOver = isFinal(this.#state);
+    const isConnected = this.#state === "connected";
+    const stuck = this.#pending.find(({ sent }) =>
+      sent === undefined ? isConnected : !isConnected || sent.answered !== Infinity,
+    );
+    const left = stuck ?? (isOver ? (this.#pending[0] ?? this.#local[0]) : undefined);
+    if (left !== undefined) this.#blameCall(left.request, `the call hangs in the state ${this.#state}`);
+    if (isOver) this.#listeners.checkAllEnded();
+    else if (this.#saidExpired) this.#caller.blame("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
+    else if (this.traffic?.isExpired === true) this.#caller.blame("K3", "was not told that its session has expired");
+  }
+
+  onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
+    const { traffic } = this;
+    if (traffic?.conn === conn) {
+      traffic.onReceived(bytes);
+      if (traffic.connection !== undefined) this.#heardAt = cx.now;
+    }
+    this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
+  }
+
+  onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
+    this.run(cx, (tapped) => this.client.onClosed(tapped, conn, cause));
+  }
+
+  onDeadline(cx: Context): void {
+    const before = this.#state;
+    this.run(cx, (tapped) => this.client.onDeadline(tapped));
+    if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
+      this.#caller.blame("K3", `is still ${before} after ${cx.now - this.#heardAt} ms without a packet`);
+  }
+
+  call(cx: Context, request: Request): void {
+    this.run(cx, (tapped) => {
+      switch (request.op) {
+        case "addAuth":
+          return this.#addAuth(tapped, request);
+        case "removeWatches": {
+          const settled = this.#listeners.remove(request.path, request.type);
+          const completion = this.#track(this.#local, request, (outcome) => settled(outcome === undefined));
+          return this.client.removeWatches(tapped, request.path, request.type, undefined, completion);
+        }
+        case "closeSession":
+          this.#isClosing = true;
+          // `close` resolves whatever becomes of its request.
+          return this.client.close(
+            tapped,
+            this.#track(this.#pending, request, () => {}),
+          );
+        default:
+          return this.#submit(tapped, request);
+      }
+    });
+  }
+
+  /** The caller drops the session without closing it, so its unsettled calls get no result. */
+  abandon(): void {
+    for (const { request } of [...this.#pending, ...this.#local]) this.#checkExpected({ ...NO_REPLY, request });
+  }
+
+  #addAuth(cx: Context, request: Request & { readonly op: "addAuth" }): void {
+    const caller = this.#caller;
+    const { user } = request;
+    if (!caller.users.includes(user)) caller.users = [...caller.users, user];
+    const isAccepted = ({ session, request: sent, answered }: Call): boolean =>
+      session === this.id && sent.op === "addAuth" && sent.user === user && answered !== Infinity;
+    const completion = this.#track(this.#local, request, (outcome) => {
+      if (outcome === undefined && !caller.history.calls.some(isAccepted))
+        this.#blameCall(request, "succeeds before a server has accepted it");
+    });
+    this.client.addCredentials(cx, credentialsFor(user), completion);
+  }
+
+  #submit(cx: Context, request: Request): void {
+    let listener: Listener | undefined;
+    const operation = operationOf(request, (event) => {
+      const type = this.#listeners.onEvent(listener, event);
+      if (type !== undefined) this.#observer.onEvent(type, event.path!);
+    });
+    const completion = this.#track(this.#pending, request, (outcome, sent) => {
+      const wrong = explainOutcome(outcome, sent);
+      if (wrong !== undefined) this.#blameCall(request, wrong);
+      if (sent === undefined || sent.answered === Infinity) {
+        this.#saidExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
+        return;
+      }
+      if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
+      const watch = watchOf({ ...sent, request });
+      if (watch !== undefined) this.#listeners.add((listener = { ...watch, since: sent.zxid, users: sent.users }));
+    });
+    this.client.submit(cx, operation, completion);
+  }
+
+  /** Keeps the call in `calls` until it settles. `check` gets its value or its error. */
+  #track(
+    calls: PendingCall[],
+    request: Request,
+    check: (outcome: unknown, sent: Call | undefined) => void,
+  ): Completion<unknown> {
+    const call: PendingCall = { request };
+    calls.push(call);
+    const settle = (outcome: unknown): void => {
+      const { sent } = call;
+      const at = calls.indexOf(call);
+      if (at < 0) return this.#blameCall(request, "the call settles twice");
+      if (at > 0 && sent !== undefined) this.#blameCall(request, "the call settles before an earlier one");
+      calls.splice(at, 1);
+      check(outcome, sent);
+      const err = outcome instanceof ZooKeeperError ? outcome.errno : Code.OK;
+      const isLost = calls === this.#pending || err === Code.CONNECTIONLOSS || err === Code.SESSIONEXPIRED;
+      const result = sent ?? { ...NO_REPLY, request, ...(!isLost && { answered: this.#caller.history.now, err }) };
+      this.#checkExpected(result);
+      if (result.answered !== Infinity) this.#observer.onResult(sent);
+    };
+    return { resolve: settle, reject: settle };
+  }
+
+  #onState(state: ClientState): void {
+    const previous = this.#state;
+    this.#state = state;
+    const wrong = this.#explainState(state, previous);
+    if (wrong !== undefined) this.#caller.blame("K3", `went from ${previous} to ${state}${wrong}`);
+    if (state === "connected") this.id = this.client.session.id;
+    else this.#log.push({ kind: "disconnected" });
+    this.#observer.onState(state);
+  }
+
+  #explainState(state: ClientState, previous: ClientState): string | undefined {
+    if (state === previous || isFinal(previous)) return "";
+    switch (state) {
+      case "connecting":
+        return undefined;
+      case "connected": {
+        const session = this.traffic?.connection?.session;
+        if (session !== this.client.session.id) return ", but no server has accepted its session";
+        return session === (this.id ?? session) ? undefined : " with another session";
+      }
+      case "expired":
+        if (this.traffic?.isExpired === true || this.#isSilentFor(4)) return undefined;
+        return `, but no server said so, and one was heard ${this.#now - this.#heardAt} ms ago`;
+      case "closed":
+        return this.#isClosing ? undefined : ", but was not closed";
+      default:
+        return ", which its settings and credentials rule out";
+    }
+  }
+
+  /** The library gives up a connection after two thirds of the session timeout, and the session after four. */
+  #isSilentFor(thirds: number): boolean {
+    return this.#now - this.#heardAt >= Math.floor((this.client.sessionTimeout * thirds) / 3);
+  }
+
+  #checkExpected(result: StepResult): void {
+    const unmet = unmetExpectation(result);
+    if (unmet !== undefined) this.#caller.blame(EXPECTED_RESULT, unmet);
+  }
+
+  #blameCall(request: Request, what: string): void {
+    this.#caller.blame("K1", `${tellAct(request)}, and ${what}`);
+  }
+
+  /** A client uses no other part of its context. */
+  #tap(cx: Context): Context {
+    const tapped: Pick<Context, "now" | "facts" | "connect" | "send" | "close"> = {
+      now: cx.now,
+      facts: NO_FACTS,
+      connect: (to) => {
+        const [server] = [...this.#servers].find(([, address]) => address === to)!;
+        this.traffic = new Traffic(cx.connect(to), server, this.#caller, this.#pending);
+        return this.traffic.conn;
+      },
+      send: (conn, bytes, start, end) => {
+        if (this.traffic?.conn === conn) this.traffic.onSent(bytes.subarray(start, end));
+        cx.send(conn, bytes, start, end);
+      },
+      close: (conn) => cx.close(conn),
+    };
+    return tapped as Context;
+  }
+}

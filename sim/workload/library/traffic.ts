@@ -1,0 +1,198 @@
+/**
+ * Records the packets of one library session in the clients' history, as `SimClient` records its own. The caller sees no
+ * xids and no zxids, and the history checkers need them.
+ */
+import type { ConnId } from "../../../core/actor.ts";
+import { SESSION_NONE } from "../../../core/base/ids.ts";
+import { FrameBuffer } from "../../../core/jute/frames.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { decodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import {
+  readAuthPacket,
+  readConnectRequest,
+  readConnectResponse,
+  readReplyHeader,
+  readWatcherEvent,
+  Xids,
+} from "../../../core/protocol/headers.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import {
+  readSetWatches2Request,
+  readSetWatchesRequest,
+  readWatchTypeRequest,
+  WatcherType,
+} from "../../../core/protocol/requests.ts";
+import { typeOf, writeBody } from "../encode.ts";
+import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../history.ts";
+import type { Request } from "../steps.ts";
+import { tellAct, WATCHER_TYPES } from "../steps.ts";
+
+/** A call of the library that has not settled. */
+export interface PendingCall {
+  readonly request: Request;
+  /** Set once the library has sent it. */
+  sent?: Call;
+}
+
+/** What outlives a session. */
+export interface Caller {
+  readonly name: string;
+  readonly history: ClientHistory;
+  /** Whom the caller has authenticated as, whatever the library has told the server. */
+  users: readonly string[];
+  /** The newest zxid of a reply. */
+  lastZxid: number;
+  /** Prefixes the client's name. */
+  blame(invariant: string, what: string): void;
+}
+
+const LENGTH_BYTES = 4;
+const FRAME_MAX = 4 * 1024 * 1024;
+const scratch = new Writer();
+
+/** Of one connection. */
+export class Traffic {
+  readonly conn: ConnId;
+  readonly server: string;
+  /** Set once the server has accepted the session. */
+  connection: Connection | undefined;
+  /** The server has refused the session as expired. */
+  isExpired = false;
+  /** The library must end the connection, and reads no further. */
+  #isOver = false;
+  #asked: bigint | undefined;
+  #resume: KeepAlive | undefined;
+  readonly #pings: KeepAlive[] = [];
+  readonly #auths: Call[] = [];
+  readonly #inFlight: (Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive })[] = [];
+  readonly #frames: FrameBuffer = new FrameBuffer(FRAME_MAX);
+  readonly #caller: Caller;
+  readonly #pending: readonly PendingCall[];
+
+  /** `pending`: the calls that the library must send, in order. The session keeps the list current. */
+  constructor(conn: ConnId, server: string, caller: Caller, pending: readonly PendingCall[]) {
+    this.conn = conn;
+    this.server = server;
+    this.#caller = caller;
+    this.#pending = pending;
+  }
+
+  /** `packet` is one whole frame. */
+  onSent(packet: Uint8Array): void {
+    const r = new Reader(packet, LENGTH_BYTES, packet.length);
+    if (this.#asked === undefined) return this.#onConnectRequest(r);
+    const { connection, server } = this;
+    if (connection === undefined) return this.#caller.blame("K1", "sent a request before its session was established");
+    const { history, users } = this.#caller;
+    const [xid, type] = [r.int(), r.int()];
+    const ask = (request: Request): Call => history.ask(connection, xid, type, request, users);
+    switch (type) {
+      case OpCode.ping:
+        return void this.#pings.push(history.keepAlive("ping", connection.session, server));
+      case OpCode.auth: {
+        const auth = readAuthPacket(r).auth!;
+        return void this.#auths.push(ask({ op: "addAuth", user: decodeUtf8(auth, 0, auth.length).split(":")[0]! }));
+      }
+      case OpCode.setWatches:
+      case OpCode.setWatches2: {
+        const keepAlive = history.keepAlive("setWatches", connection.session, server);
+        return void this.#inFlight.push({ watches: readRearmed(type, r), keepAlive });
+      }
+      // The library decides which removals the server has to know of.
+      case OpCode.removeWatches: {
+        const { path, type: code } = readWatchTypeRequest(r);
+        const name = WATCHER_TYPES.find((one) => WatcherType[one] === code)!;
+        return void this.#inFlight.push(ask({ op: "removeWatches", path: path!, type: name }));
+      }
+      default: {
+        const next = this.#pending.find(({ sent }) => sent === undefined);
+        const request = next && asSent(next.request, type, packet.subarray(r.offset));
+        if (request !== undefined) return void this.#inFlight.push((next!.sent = ask(request)));
+        const due = next === undefined ? "no call is waiting" : `its next call ${tellAct(next.request)}`;
+        this.#caller.blame("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
+      }
+    }
+  }
+
+  onReceived(bytes: Uint8Array): void {
+    const frames = this.#frames;
+    frames.accept(bytes);
+    while (!this.#isOver && frames.next() === "frame") {
+      const r = new Reader(frames.bytes, frames.start, frames.end);
+      if (this.connection === undefined) this.#onConnectResponse(r);
+      else this.#onPacket(this.connection, r);
+    }
+    frames.keep();
+  }
+
+  #onConnectRequest(r: Reader): void {
+    const { history } = this.#caller;
+    const session = (this.#asked = readConnectRequest(r).sessionId);
+    if (session === SESSION_NONE) return;
+    if (!history.resumed.has(session)) history.resumed.set(session, history.now);
+    this.#resume = history.keepAlive("resume", session, this.server);
+  }
+
+  #onConnectResponse(r: Reader): void {
+    const { history, name } = this.#caller;
+    const { timeOut, sessionId } = readConnectResponse(r);
+    this.#isOver = this.isExpired = timeOut <= 0;
+    if (this.isExpired) return;
+    if (this.#resume !== undefined) this.#resume.answered = history.now;
+    this.connection = history.connected(name, sessionId, this.server);
+  }
+
+  #onPacket({ heard }: Connection, r: Reader): void {
+    const caller = this.#caller;
+    const { xid, zxid, err } = readReplyHeader(r);
+    const at = caller.history.now;
+    if (xid === Xids.ping) {
+      const ping = this.#pings.shift();
+      if (ping !== undefined) ping.answered = at;
+      return;
+    }
+    if (xid === Xids.notification) {
+      const { type, path } = readWatcherEvent(r);
+      return void heard.push({ kind: "event", at, zxid, type, path: path ?? "" });
+    }
+    const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();
+    const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;
+    if (sent === undefined || due !== xid) return caller.blame("C2", `got a reply to xid ${xid} instead of ${due}`);
+    if (zxid > 0 && zxid < caller.lastZxid) caller.blame("C3", `was answered with ${zxid} after ${caller.lastZxid}`);
+    caller.lastZxid = Math.max(caller.lastZxid, zxid);
+    if ("watches" in sent) {
+      sent.keepAlive.answered = at;
+      if (err === Code.OK) heard.push({ kind: "rearmed", at, zxid, watches: sent.watches });
+      else this.#isOver = true;
+      return;
+    }
+    caller.history.answer(sent, zxid, err, r.bytes.slice(r.offset, r.end));
+    heard.push({ kind: "reply", at, zxid, call: sent });
+    this.#isOver = sent.request.op === "closeSession";
+  }
+}
+
+/** The request that `body` encodes, if it is `request`. The library leaves out a watch that a persistent one covers. */
+function asSent(request: Request, type: number, body: Uint8Array): Request | undefined {
+  if (typeOf(request) !== type) return undefined;
+  writeBody(scratch.clear(), request);
+  if (scratch.length === body.length && body.every((byte, i) => byte === scratch.bytes[i])) return request;
+  return "watch" in request && request.watch ? asSent({ ...request, watch: false }, type, body) : undefined;
+}
+
+function readRearmed(type: number, r: Reader): Rearmed {
+  const request =
+    type === OpCode.setWatches2
+      ? readSetWatches2Request(r)
+      : { ...readSetWatchesRequest(r), persistentWatches: [], persistentRecursiveWatches: [] };
+  return {
+    seen: request.relativeZxid,
+    data: request.dataWatches as string[],
+    exist: request.existWatches as string[],
+    child: request.childWatches as string[],
+    persistent: request.persistentWatches as string[],
+    recursive: request.persistentRecursiveWatches as string[],
+  };
+}
