@@ -6,6 +6,7 @@ import { pick } from "../faults/fault-kind.ts";
 import { FAST_NETWORK } from "../network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
+import { withOwnClient } from "./draw-own-client.ts";
 import { withPhases } from "./draw-phases.ts";
 
 /** Invalid paths, and valid ones that look invalid or need several bytes per character. */
@@ -46,7 +47,9 @@ export function withFeatures(base: Scenario): Scenario {
     ...(rarely(16) && { connectionTokens: 1 + prng.below(3) }),
     ...(rarely(6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
-  return withRestores(withPhases(drawn, prng, "many"), new Prng(base.seed).fork("restores"));
+  const restored = withRestores(withPhases(drawn, prng, "many"), new Prng(base.seed).fork("restores"));
+  const own = new Prng(base.seed).fork("own client");
+  return own.chance(1, 4) ? withOwnClient(restored, own) : restored;
 }
 
 /** A backup and one or two restores, often just before a fault. A restore would break what recipes promise. */
