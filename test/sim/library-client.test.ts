@@ -61,7 +61,7 @@ test.each<[string, string, Scenario, () => unknown]>([
     "C3",
     { ...deposed, phases: [], clients: deposed.clients.map((client) => ({ ...client, library: true })) },
     () => {
-      const { connect } = PacketWriter.prototype;
+      const connect = Reflect.get(PacketWriter.prototype, "connect");
       vi.spyOn(PacketWriter.prototype, "connect").mockImplementation(function (this: PacketWriter, _zxid, ...rest) {
         return connect.call(this, 0, ...rest);
       });

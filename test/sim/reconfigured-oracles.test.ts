@@ -33,7 +33,8 @@ test("a leader that takes its own promise for a quorum of the new voters violate
   // The two that stay up are a quorum of the new voters, but not of the first five.
   const given = reconfigured({ voters: 5 }, demoted(1, 2), ["server1", "server2", "server5"].map(crash));
   expect(runScenario(given).violation).toBeUndefined();
-  const { propose, promise } = Discovery.prototype;
+  const propose = Reflect.get(Discovery.prototype, "propose");
+  const promise = Reflect.get(Discovery.prototype, "promise");
   const attach = (world: { now: number }): void => {
     const voters = (id: number): number[] => (world.now > 800_000 ? [3, 4, 5] : [id]);
     vi.spyOn(Discovery.prototype, "propose").mockImplementation(function (this: Discovery, id, accepted) {

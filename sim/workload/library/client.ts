@@ -22,7 +22,7 @@ const REOPEN_DELAY_MAX: Millis = 30;
 /** The library's default suits timeouts of 30 s; those of scenarios are a second or so. */
 const RECONNECT_DELAYS_PER_TIMEOUT = 8;
 const IGNORED: Completion<void> = { resolve() {}, reject() {} };
-/** The steps that the library queues while it reconnects are all others. */
+/** These steps wait for a connection. The library queues all others itself. */
 const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
   "reconnect",
   "abandon",

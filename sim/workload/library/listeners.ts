@@ -40,7 +40,8 @@ export class Listeners {
     const caller = this.#caller;
     if (listener === undefined || !this.#active.has(listener)) {
       const watch = listener === undefined ? "a watch that is not set" : `its ${tellWatch(listener)}, which has ended`;
-      return void caller.blame("K2", `got ${type} for ${watch}`);
+      caller.blame("K2", `got ${type} for ${watch}`);
+      return undefined;
     }
     if (type === "none" && !isFinal(state)) {
       if (!isPersistent(listener)) caller.blame("K2", `was told of a gap in its ${tellWatch(listener)}`);

@@ -20,6 +20,10 @@ const MODES: Readonly<Record<ModeName, CreateMode>> = {
   persistentSequentialWithTtl: "persistent_sequential_with_ttl",
 };
 
+const { getData, exists, getChildren, getChildren2, getACL, getAllChildrenNumber, getEphemerals, sync } = operations;
+const WATCHABLE = { getData, exists, getChildren, getChildren2 };
+const PATH_ONLY = { getACL, getAllChildrenNumber, getEphemerals, sync };
+
 /** Undefined if the library can take the step. */
 export function whyNotInLibrary(act: Act): string | undefined {
   if (!isRequest(act) || act.op === "addAuth" || act.op === "closeSession") return undefined;
@@ -59,12 +63,12 @@ export function operationOf(request: Request, listener: WatchListener): Operatio
     case "exists":
     case "getChildren":
     case "getChildren2":
-      return operations[request.op](request.path, request.watch === true ? listener : undefined);
+      return WATCHABLE[request.op](request.path, request.watch === true ? listener : undefined);
     case "getACL":
     case "getAllChildrenNumber":
     case "getEphemerals":
     case "sync":
-      return operations[request.op](request.path);
+      return PATH_ONLY[request.op](request.path);
     case "addWatch":
       return operations.addWatch(
         request.path,

@@ -1,5 +1,5 @@
 /**
- * Records the packets of one library session in the clients' history, as `SimClient` records its own. The caller sees no
+ * Records the packets of one library connection in the clients' history, as `SimClient` records its own. The caller sees no
  * xids and no zxids, and the history checkers need them.
  */
 import type { ConnId } from "../../../core/actor.ts";
@@ -52,7 +52,6 @@ const LENGTH_BYTES = 4;
 const FRAME_MAX = 4 * 1024 * 1024;
 const scratch = new Writer();
 
-/** Of one connection. */
 export class Traffic {
   readonly conn: ConnId;
   readonly server: string;
