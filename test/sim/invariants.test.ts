@@ -5,7 +5,10 @@ import { expect, test } from "vitest";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
 const SIM = fileURLToPath(new URL("../../sim/", import.meta.url));
-const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
+/** The `expect` of the standalone run takes no id. */
+const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter(
+  (name) => name.endsWith(".ts") && !name.endsWith("standalone.ts"),
+);
 
 test("every invariant that somebody is blamed for has a sentence, and every sentence somebody to blame", () => {
   const blamed = new Set<string>();
