@@ -1,8 +1,7 @@
 /** Finds one mutant from scratch, as `vivarium explore` would: seed after seed until a check fails. */
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { STORAGE_MUTANTS } from "../../core/mutants.ts";
-import { scenarioOf } from "../../sim/explore/explore-seed.ts";
-import { runScenario } from "../../sim/index.ts";
+import { exploreSeed } from "../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../sim/index.ts";
 import { shrink } from "../../sim/shrink/shrink.ts";
 
@@ -40,6 +39,7 @@ const SHRINK_SECONDS = 25;
 
 export function work({ mutant, tries, seconds, shrink: small }: HuntTask): Hunted {
   const mutants = new Set([mutant]);
+  const choices = { mutant, ...(STORAGE_MUTANTS.some((name) => name === mutant) && { standalone: true }) };
   const found: { seeds: number; seconds: number }[] = [];
   const invariants = new Map<string, number>();
   let caught: Scenario | undefined;
@@ -47,10 +47,7 @@ export function work({ mutant, tries, seconds, shrink: small }: HuntTask): Hunte
     const began = performance.now();
     const elapsed = (): number => (performance.now() - began) / 1000;
     for (let seeds = 1; elapsed() < seconds; seeds++) {
-      const scenario = scenarioOf(attempt * APART + seeds, {
-        standalone: STORAGE_MUTANTS.some((name) => name === mutant),
-      });
-      const { violation } = runScenario(scenario, { mutants });
+      const { violation, scenario } = exploreSeed(attempt * APART + seeds, choices);
       if (violation === undefined) continue;
       found.push({ seeds, seconds: elapsed() });
       invariants.set(violation.invariant, (invariants.get(violation.invariant) ?? 0) + 1);
