@@ -42,7 +42,7 @@ export function deriveScenario(
     faults: [
       ...parent.faults.filter(({ when, fault }) => ("at" in when ? when.at < calmAt : point.follows(fault))),
       ...placed,
-      ...(mayRestart && random.chance(1, 4) ? [restart] : []),
+      ...(mayRestart && random.chance(1, 2) ? [restart] : []),
     ],
     calmAt,
   };

@@ -10,6 +10,7 @@ import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { USUAL_SLICES } from "./draw-features.ts";
+import { withOwnClient } from "./draw-own-client.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawConfig, drawEnsembleConfig } from "./draw-scenario.ts";
@@ -108,7 +109,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
       sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...USUAL_SLICES } : sizes,
     }),
   });
-  return withPhases(small, random, "few");
+  return withPhases(rarely(4) ? withOwnClient(small, random) : small, random, "few");
 }
 
 function drawClient(

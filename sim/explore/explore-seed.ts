@@ -47,7 +47,7 @@ const TWICE_EVERY = 100;
 const STANDALONE_EVERY = 13;
 /** The other seeds have small scenarios. */
 const RANDOM_ONE_IN = 3;
-/** About ten runs of a small scenario, or two of a random one. */
+/** About four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
 
 /** The seed's first scenario, from which the planner derives the others. */
