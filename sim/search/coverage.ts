@@ -5,6 +5,7 @@ import { grouped } from "../timeline/format.ts";
 export type Coverage = Record<string, Record<string, number>>;
 
 const UNTRIED_SHOWN = 3;
+const byName = (a: string, b: string): number => (a < b ? -1 : 1);
 
 export function addCoverage(sum: Coverage, more: Readonly<Coverage>): Coverage {
   for (const [kind, faults] of Object.entries(more)) {
@@ -17,9 +18,9 @@ export function addCoverage(sum: Coverage, more: Readonly<Coverage>): Coverage {
 /** Lines: how many pairs of kind and fault were tried, and some that were not, from the least tried kinds. */
 export function formatCoverage(coverage: Readonly<Coverage>): string[] {
   const rows = Object.keys(coverage)
-    .sort()
+    .sort(byName)
     .map((kind) => {
-      const faults = Object.keys(coverage[kind]!).sort();
+      const faults = Object.keys(coverage[kind]!).sort(byName);
       const untried = faults.filter((fault) => coverage[kind]![fault] === 0);
       return { kind, untried, tried: faults.length - untried.length };
     });

@@ -12,7 +12,12 @@ const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "lo
 
 export function damageScenario(seed: number): Scenario {
   // A reconfiguration or a lasting trouble could turn the damaged minority into a part of every quorum.
-  const { trouble: _trouble, probes: _probes, ...base } = drawScenario(seed, { config: { reconfigEnabled: false } });
+  const {
+    trouble: _trouble,
+    probes: _probes,
+    phases: _phases,
+    ...base
+  } = drawScenario(seed, { config: { reconfigEnabled: false } });
   const prng = new Prng(seed).fork("damage");
   const servers = serversOf(base);
   const voters = servers.slice(0, base.voters);

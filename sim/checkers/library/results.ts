@@ -95,5 +95,5 @@ function show(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(show).join(", ")}]`;
   if (typeof value !== "object" || value === null) return typeof value === "string" ? `"${value}"` : String(value);
   const fields = Object.entries(value).map(([key, field]) => `${key}: ${show(field)}`);
-  return `{ ${fields.sort().join(", ")} }`;
+  return `{ ${fields.sort((a, b) => (a < b ? -1 : 1)).join(", ")} }`;
 }
