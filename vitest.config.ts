@@ -38,6 +38,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        plugins: [builtInCi],
         test: {
           name: "test",
           // Those that `vivarium shrink` writes are wherever it was told to.
