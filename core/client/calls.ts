@@ -6,7 +6,6 @@ import type { Millis } from "../actor.ts";
 import type { Xid } from "../base/ids.ts";
 import { Deque } from "../base/deque.ts";
 import { Code } from "../protocol/codes.ts";
-import { OpCode } from "../protocol/op-codes.ts";
 import { ZooKeeperError } from "./errors.ts";
 import type { Operation } from "./operations.ts";
 
@@ -75,16 +74,10 @@ export class Calls {
 
   /** Whether the server has been asked to watch a path, and has not answered yet. */
   mayWatch(path: string): boolean {
-    return this.#isInFlight((operation) => operation.watch !== undefined && operation.path === path);
-  }
-
-  /** Whether the server has been asked to remove a watch of a path, and has not answered yet. */
-  mayRemoveWatch(path: string): boolean {
-    return this.#isInFlight((operation) => operation.type === OpCode.removeWatches && operation.path === path);
-  }
-
-  #isInFlight(matches: (operation: Operation<unknown>) => boolean): boolean {
-    for (let i = 0; i < this.#inFlight.length; i++) if (matches(this.#inFlight.at(i)!.operation)) return true;
+    for (let i = 0; i < this.#inFlight.length; i++) {
+      const { operation } = this.#inFlight.at(i)!;
+      if (operation.watch !== undefined && operation.path === path) return true;
+    }
     return false;
   }
 

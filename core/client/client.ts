@@ -542,7 +542,7 @@ export class Client implements Actor {
   }
 
   #send(cx: Context, operation: Operation<unknown>, completion: Completion<unknown>, xid?: Xid): void {
-    const covered = this.#watching.covers(operation) && !this.#calls.mayRemoveWatch(operation.path!);
+    const covered = this.#watching.covers(operation);
     const packet = this.#packets.request(operation, this.#root, covered);
     const length = packet.length - LENGTH_BYTES;
     if (length > this.#config.requestBytesMax && xid !== Xids.setWatches) {

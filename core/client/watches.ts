@@ -107,13 +107,17 @@ export class WatchRegistry {
     return kind !== "child" && persistentRecursive.has(path);
   }
 
-  /** Whether the server, for the sake of persistent watches, tells of all that a one-shot one on the path would hear. */
-  covers(kind: WatchKind, path: string): boolean {
+  /**
+   * Whether the server, for the sake of persistent watches, tells of all that a one-shot one on the path would hear.
+   * `leaving`: the kinds that it has been asked to remove.
+   */
+  covers(kind: WatchKind, path: string, leaving: readonly WatchKind[] = []): boolean {
     const { persistent, persistentRecursive } = this.#lists;
     if (kind === "persistent" || kind === "persistentRecursive") return false;
     // Of two modes on one path 3.8 keeps the recursive one, which does not hear of children.
-    if (kind === "child") return persistent.has(path) && !persistentRecursive.has(path);
-    return persistent.has(path) || persistentRecursive.has(path);
+    const staysPersistent = persistent.has(path) && !leaving.includes("persistent");
+    if (kind === "child") return staysPersistent && !persistentRecursive.has(path);
+    return staysPersistent || (persistentRecursive.has(path) && !leaving.includes("persistentRecursive"));
   }
 
   /** Listeners that may have missed something while they were not watching. `path`: only those there. */

@@ -44,6 +44,8 @@ export class Watching {
   /** As listeners are told it; the client keeps it current. */
   state: ClientState = "connecting";
   readonly #registry: WatchRegistry = new WatchRegistry();
+  /** Removals that the server has not answered yet, with the persistent kinds that they take from it. */
+  readonly #removals: Set<{ readonly serverPath: string; readonly kinds: readonly WatchKind[] }> = new Set();
   readonly #root: Chroot;
   readonly #fireWatch: FireWatch;
 
@@ -71,7 +73,9 @@ export class Watching {
 
   /** Whether a persistent watch tells of all that the operation's own would: on 3.8 that would take its place. */
   covers(operation: Operation<unknown>): boolean {
-    return operation.watch !== undefined && this.#registry.covers(operation.watch.kind, this.#serverPath(operation));
+    if (operation.watch === undefined) return false;
+    const serverPath = this.#serverPath(operation);
+    return this.#registry.covers(operation.watch.kind, serverPath, this.#leaving(serverPath));
   }
 
   /**
@@ -137,14 +141,26 @@ export class Watching {
     // what nobody here listens to any more is dropped.
     let left = serverTypes.length;
     let refused: ZooKeeperError | undefined;
+    const isTaken = (kind: "persistent" | "persistentRecursive"): boolean =>
+      serverTypes.includes(WatcherTypes.any) || serverTypes.includes(WatcherTypes[kind]);
+    const removal = { serverPath, kinds: (["persistent", "persistentRecursive"] as const).filter(isTaken) };
+    this.#removals.add(removal);
     const settled = (error: ZooKeeperError | undefined): void => {
       refused ??= error;
-      if (--left === 0) finish(refused);
+      if (--left > 0) return;
+      this.#removals.delete(removal);
+      finish(refused);
     };
     const each: Completion<unknown> = { resolve: () => settled(undefined), reject: settled };
     for (const serverType of serverTypes) server.forget(path, serverPath, serverType, each);
     // At once, so that no reply shows a change before the one-shot watches are back.
-    server.setAgain(serverPath, this.#registry.batches(serverPath, toSetAgain));
+    const leaving = this.#leaving(serverPath);
+    const staying = toSetAgain.filter((kind) => !leaving.includes(kind));
+    server.setAgain(serverPath, this.#registry.batches(serverPath, staying));
+  }
+
+  #leaving(serverPath: string): WatchKind[] {
+    return [...this.#removals].flatMap((removal) => (removal.serverPath === serverPath ? removal.kinds : []));
   }
 
   #serverPath({ path, absolute }: Operation<unknown>): string {

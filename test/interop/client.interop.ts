@@ -116,3 +116,20 @@ test("persistent watches and one-shot ones of one client on one path hear of eve
   await hears(() => other.setData("/shared", "3"), "data: nodeDataChanged /shared");
   await zk.close();
 });
+
+test("a recursive watch misses nothing while another watch of its path is removed and a read is in flight", async () => {
+  const zk = await connect(server.address);
+  const heard: string[] = [];
+  const removed = (): void => {};
+  await zk.create("/both");
+  await zk.addWatch("/both", "persistent", removed);
+  await zk.addWatch("/both", "persistentRecursive", ({ type, path }) => void heard.push(`${type} ${path}`));
+  await Promise.all([
+    zk.removeWatches("/both", removed, "persistent"),
+    zk.getData("/both", { watch() {} }),
+    zk.create("/both/x"),
+  ]);
+  await zk.sync("/");
+  expect(heard).toEqual(["nodeCreated /both/x"]);
+  await zk.close();
+});

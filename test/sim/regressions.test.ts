@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../scenarios/client-at.ts";
 import type { Scenario } from "../../sim/index.ts";
-import { runScenario, scenario } from "../../sim/index.ts";
+import { Conversation, runScenario, scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/workload/steps.ts";
 
 const violations = (given: Scenario, length: number) =>
@@ -54,4 +54,21 @@ test("a failed write of the list of joined members is retried", () => {
   } as const;
   const given = scenario({ calmAt: 500, faults: [{ when: { at: 0 }, fault }] });
   expect(violations(given, 2)).toEqual([]);
+});
+
+test("two pipelined removals leave no persistent watch on the server", () => {
+  const path = "/a";
+  const steps: Step[] = [
+    { at: 300, op: "addWatch", path },
+    { at: 300, op: "addWatch", path, recursive: true },
+    { at: 350, op: "exists", path, watch: true },
+    { at: 400, op: "removeWatches", path, type: "persistent" },
+    { at: 400, op: "removeWatches", path, type: "persistentRecursive" },
+    { at: 500, op: "create", path },
+    { at: 600, op: "setData", path },
+  ];
+  const conversation = new Conversation(["client"]);
+  const given = scenario({ clients: [{ library: true, steps }], phases: [], calmAt: 700 });
+  expect(runScenario(given, { attach: ({ network }) => conversation.listen(network) }).violation).toBeUndefined();
+  expect(conversation.lines.filter((line) => line.includes("  event "))).toHaveLength(1);
 });
