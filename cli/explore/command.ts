@@ -7,6 +7,8 @@ import { joinReports } from "../../sim/explore/join-reports.ts";
 import type { CampaignReport, Seeds } from "../../sim/explore/report.ts";
 import { changeSince, newReport, ReportError } from "../../sim/explore/report.ts";
 import { tellCampaign, tellChoices } from "../../sim/explore/tell-campaign.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
+import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
 import { addOptions, choicesOf, seedsOf } from "./options.ts";
@@ -65,6 +67,8 @@ function merge(directories: readonly string[], out: string | undefined): number 
 async function explore(options: ExploreOptions): Promise<number> {
   const choices = choicesOf(options);
   const seeds = seedsOf(options);
+  for (const note of ignoredSettings(scenario({ config: choices.config ?? {} })))
+    process.stderr.write(`vivarium: --set: ${note}\n`);
   const directory = options.out === undefined ? undefined : new CampaignDirectory(options.out);
   try {
     const before = directory?.report ?? newReport(choices, seeds.first, seeds.every);

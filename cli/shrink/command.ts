@@ -41,7 +41,7 @@ const FILE_NAME_MAX = 80;
 
 export function register(command: Command): void {
   command
-    .argument("[failure]", "a scenario file (JSON, JS or TS), a seed, or a name from the catalogue")
+    .argument("[failure]", "a scenario file (JSON, JS or TS), a run page, a seed, or a name from the catalogue")
     .addOption(seedOption())
     .addOption(
       new Option("-m, --mutant <name>", "plant a known bug; can be repeated")

@@ -23,9 +23,7 @@ export function withFeatures(base: Scenario): Scenario {
   const config: Partial<ServerConfig> = {
     ...(rarely(6) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
     ...(rarely(8) && { requestThrottleLimit: 1 + prng.below(6), requestThrottleStallTime: 1 + prng.below(20) }),
-    ...(rarely(8) && { largeRequestThreshold: prng.below(100) }),
     ...(rarely(8) && { snapRetainCount: 1 + prng.below(5) }),
-    ...(rarely(8) && { containerMaxNeverUsedInterval: 500 + prng.below(3000) }),
     ...base.config,
   };
   // On a slow network, small windows and extra round trips would exceed the timeouts of a healthy ensemble.

@@ -45,7 +45,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   const moment = (from: Prng): Millis => near(from, moments, calmAt);
   const config = drawConfig(dice.fork("config"), pick(dice, TICKS), options.config);
   const { tickTime: tick = 0 } = config;
-  const ensemble = { ...drawEnsembleConfig(dice.fork("ensemble")), ...options.ensemble };
+  const ensemble = { ...drawEnsembleConfig(dice.fork("ensemble"), config), ...options.ensemble };
   const clients = drawClients(dice.fork("clients"), { ...config, ...ensemble }, moment, voters + observers);
   const shape = { voters, observers, clients };
   const servers = serversOf(shape);
@@ -181,7 +181,7 @@ export function drawConfig(dice: Prng, drawnTick: Millis, fixed: Partial<ServerC
   };
 }
 
-export function drawEnsembleConfig(dice: Prng): Partial<EnsembleConfig> {
+export function drawEnsembleConfig(dice: Prng, { reconfigEnabled }: Partial<ServerConfig>): Partial<EnsembleConfig> {
   const rarely = (of: number): boolean => dice.chance(1, of);
   return {
     initLimit: 4 + dice.below(8),
@@ -192,9 +192,9 @@ export function drawEnsembleConfig(dice: Prng): Partial<EnsembleConfig> {
     // The last zxids of an epoch, which is then over (ZOOKEEPER-1277).
     ...(rarely(25) && { initialCounter: 0xffff_ffff - 2 - dice.below(40) }),
     ...(rarely(2) && { snapshotSizeFactor: rarely(2) ? -1 : 10 }),
-    ...(rarely(6) && { maxConcurrentSnapSyncs: 1 }),
     ...(rarely(4) && { observerLogs: false }),
-    ...(rarely(4) && { standaloneEnabled: false }),
+    // Allows a reconfiguration to a single voter.
+    ...(reconfigEnabled === true && rarely(2) && { standaloneEnabled: false }),
   };
 }
 

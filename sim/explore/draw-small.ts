@@ -62,7 +62,7 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
     ...options.config,
   });
   const ensemble = {
-    ...drawEnsembleConfig(random.fork("ensemble")),
+    ...drawEnsembleConfig(random.fork("ensemble"), config),
     syncLimit: SYNC_LIMIT,
     finalizeWait: 5 + random.below(20),
     ...operation.ensemble,

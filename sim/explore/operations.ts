@@ -43,6 +43,12 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     ensemble: { snapshotSizeFactor: 100 },
   }),
   snap: (cast) => ({ ...missTxns(cast), sizes: { txns: 1, nodes: 1 }, ensemble: { snapshotSizeFactor: -1 } }),
+  "snap-for-all": ({ servers, leader, at }) => ({
+    sizes: { nodes: 1 },
+    ensemble: { forceSnapshotSync: true, maxConcurrentSnapSyncs: 1 },
+    faults: servers.flatMap((host) => (host === leader ? [] : [crash(host, at, 10)])),
+    moments: [at, at + 40],
+  }),
   join: ({ learner, at }) => ({ faults: [crash(learner, 0, at)], moments: [at, at + 10] }),
   trunc: strandLeader,
   failover: ({ random, leader, at }) => {
@@ -108,6 +114,7 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
       extendedTypesEnabled: true,
       containerCheckInterval: 20 + random.below(60),
       containerMaxPerMinute: pick(random, [2000, 10_000]),
+      ...(random.chance(1, 2) && { containerMaxNeverUsedInterval: 10 + random.below(100) }),
     },
     moments: [at, at + 40, at + 80, at + 120],
     acts: ["emptied", "emptied", "create"],

@@ -9,10 +9,8 @@ import { parseJson } from "../scenario/json.ts";
 import type { Schema } from "../scenario/schema.ts";
 import { count, flag, millis, oneOf, text, whole } from "../scenario/schema.ts";
 import type { Coverage } from "../search/coverage.ts";
-import { drawScenario } from "./draw-scenario.ts";
 import type { Choices } from "./explore-seed.ts";
 import { exploreSeed } from "./explore-seed.ts";
-import { runScenario } from "../run/run-scenario.ts";
 
 /** `count` seeds: `first`, `first + every`, … */
 export interface Seeds {
@@ -168,12 +166,14 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
   return undefined;
 }
 
+/** One with a random schedule, and one with a small scenario and derived runs. */
+export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
 let cachedFingerprint: string | undefined;
 
 /** A few runs stand for all: a change of the protocol, of the generators, of the planner or of a latency changes them. */
 export function fingerprint(): string {
-  cachedFingerprint ??= [runScenario(drawScenario(1)), exploreSeed(1, {})]
-    .map(({ hash }) => hash.toString(16))
-    .join("");
+  cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed) => exploreSeed(seed, {}).runs)
+    .reduce((sum, { hash }) => BigInt.asUintN(64, sum + BigInt(hash)), 0n)
+    .toString(16);
   return cachedFingerprint;
 }

@@ -34,6 +34,9 @@ export interface Triggered {
 /** How many faults may follow the one that a derived run is made for. */
 const FOLLOWING = [0, 2, 4, 6, 8];
 
+/** Invariants whose checks use `lateBy` or `staleFor`, or a phase that waits for them. */
+const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
+
 export class SeedSearch {
   readonly reports: Report[] = [];
   readonly triggered: Triggered = { generated: 0, struck: 0 };
@@ -102,9 +105,24 @@ export class SeedSearch {
     this.#count([...placed, ...this.scenario.faults.slice(derived.faults.length)], recorder);
     this.#planner.record(this.scenario, points);
     if (recorder.hasStruck(placed[0]!.fault)) for (const one of tried) this.#planner.countTried(...one);
-    // The checkers' time bounds did not allow for the faults that were added, so the complete scenario decides.
-    if (this.scenario !== derived && this.reports.at(-1)!.violation !== undefined)
-      this.reports.splice(-1, 1, runScenario(this.scenario, this.#runOptions));
+    if (this.scenario !== derived) this.#confirm();
+  }
+
+  /**
+   * Some time bounds depend on the schedule, and the run's did not allow for the faults that were added. So the complete
+   * scenario decides about those. It must repeat any other violation.
+   */
+  #confirm(): void {
+    const { violation } = this.reports.at(-1)!;
+    if (violation === undefined) return;
+    const again = runScenario(this.scenario, this.#runOptions);
+    const isLost = again.violation === undefined && !TIMED.includes(violation.invariant);
+    const what = `the saved scenario does not repeat a violation of ${violation.invariant}: ${violation.what}`;
+    this.reports.splice(
+      -1,
+      1,
+      isLost ? { ...again, violation: { ...violation, invariant: "determinism", what } } : again,
+    );
   }
 
   get #runOptions(): RunOptions {

@@ -26,7 +26,7 @@ function changedTimeouts(scenario: Scenario): string[] {
   return [...tell("maxSessionTimeout lowers", long, most), ...tell("minSessionTimeout raises", short, least)];
 }
 
-function* ignoredSettings(scenario: Scenario): Iterable<string> {
+export function* ignoredSettings(scenario: Scenario): Iterable<string> {
   const { config, sizes, clocks, weights = [], voters } = scenario;
   if (config.commitLogCount !== undefined) {
     if (sizes !== undefined) yield "config.commitLogCount is ignored: sizes.txns replaces it.";

@@ -41,7 +41,7 @@ test("threads come to what the main thread comes to", async () => {
     explore("--seeds", "6", "--workers", "0"),
   ]);
   expect(threads.code).toBe(0);
-  expect(threads.out).toMatch(/^6 seeds from 1 to 6 in .*: \d+ simulated seconds, [\d,]+ events\n/);
+  expect(threads.out).toMatch(/^6 seeds from 1 to 6 in .*: \d+ runs, \d+ simulated seconds, [\d,]+ events\n/);
   expect(threads.out).toContain("\nAll invariants held\n");
   expect(hashOf(threads)).toMatch(/./);
   expect(hashOf(main)).toBe(hashOf(threads));

@@ -6,7 +6,7 @@ import type { Choices, Outcome } from "../../../sim/explore/explore-seed.ts";
 import { exploreSeed, findStray, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../../sim/explore/join-reports.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
-import { changeSince, newReport, readReport } from "../../../sim/explore/report.ts";
+import { changeSince, FINGERPRINT_SEEDS, newReport, readReport } from "../../../sim/explore/report.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { Tally } from "../../../sim/explore/tally.ts";
 import { tellCampaign, writeJunit } from "../../../sim/explore/tell-campaign.ts";
@@ -51,10 +51,21 @@ test("the hash sees which run belongs to which seed", () => {
   const [one, two] = OUTCOMES as [Outcome, Outcome];
   expect(
     hashOf([
-      { ...one, hash: two.hash },
-      { ...two, hash: one.hash },
+      { ...one, runs: two.runs },
+      { ...two, runs: one.runs },
     ]),
   ).not.toBe(hashOf([one, two]));
+});
+
+test("the summary gives the fault-point coverage, and does not say that waived invariants held", () => {
+  const report = shard(1, 1);
+  const summary = tellCampaign({ ...report, waivers: { uptime: 1 } });
+  expect(summary.join("\n")).toMatch(/^fault points: tried [1-9]\d* of [\d,]+ pairs.*\n {2}not tried: .+ at ".+"$/m);
+  expect(summary).toContain("All invariants held");
+  const search = { ...report.search!, excused: { D1: 2 } };
+  expect(tellCampaign({ ...report, search, waivers: { durability: 3 } }).at(-2)).toMatch(
+    /^No violation of an invariant that was not waived; violated under a waiver: D1 .* in 2 runs$/,
+  );
 });
 
 test("reports that are not of one campaign are not joined, and it is said why", () => {
@@ -86,6 +97,12 @@ test("failures that differ only in who and when are one kind", () => {
   const xml = writeJunit(report);
   expect(xml).toContain('<testsuite name="vivarium explore" tests="3" failures="2" time="1">');
   expect(xml).toContain('message="client3\'s &quot;setData&quot; &lt;b&gt; &amp; more"');
+});
+
+test("the fingerprint of a build covers both generators and the planner", () => {
+  const [random, small] = FINGERPRINT_SEEDS as [number, number];
+  expect([random, small].map((seed) => scenarioOf(seed, {}).about.includes("small"))).toEqual([false, true]);
+  expect(OUTCOMES[small - 1]!.runs.length).toBeGreaterThan(2);
 });
 
 test("a report is not gone on with when what failed no longer fails", () => {

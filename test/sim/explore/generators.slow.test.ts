@@ -1,0 +1,106 @@
+/** What the generators draw takes place, and has an effect. */
+import { expect, test } from "vitest";
+import { drawSmall } from "../../../sim/explore/draw-small.ts";
+import { exploreSeed, scenarioOf, scenarioToReplay } from "../../../sim/explore/explore-seed.ts";
+import { OPERATIONS } from "../../../sim/explore/operations.ts";
+import type { Scenario } from "../../../sim/index.ts";
+import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
+import { CONFORMANCE_NAMES } from "../../../sim/probes/conformance/table.ts";
+import type { Mark } from "../../../sim/run/marks.ts";
+import { tellIneffective } from "../../../sim/timeline/ineffective.ts";
+import type { ClientHistory } from "../../../sim/workload/history.ts";
+
+const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
+const SMALL = seeds(250).map((seed) => drawSmall(seed)!);
+const RANDOM = seeds(100).map((seed) => drawScenario(seed));
+
+const SHOWS: Record<string, Mark> = {
+  diff: "DIFF",
+  "diff-from-disk": "history from the log on disk",
+  snap: "SNAP",
+  "snap-for-all": "SNAP",
+  join: "SNAP",
+  trunc: "TRUNC",
+  failover: "epoch changed",
+  restart: "epoch changed",
+  snapshot: "epoch changed",
+  reconfig: "configuration activated",
+  "session-move": "session moved",
+  "session-end": "session expired",
+  reaping: "container reaped",
+  rollover: "epoch ran out of zxids",
+  "read-only": "read-only server",
+  restore: "restored",
+};
+
+/** A session is local until its client owns an ephemeral node. */
+function upgrades(one: Scenario): boolean {
+  let history: ClientHistory | undefined;
+  runScenario(one, { attach: (_, clients) => (history = clients) });
+  const owns = history!.calls.some(
+    ({ request, err }) => err === 0 && "mode" in request && request.mode === "ephemeral",
+  );
+  return one.ensemble.localSessionsEnabled === true && owns;
+}
+
+test.each(Object.keys(OPERATIONS))("the operation %s takes place in most of its scenarios", (name) => {
+  const takesPlace =
+    name === "session-upgrade" ? upgrades : (one: Scenario) => runScenario(one).marks.has(SHOWS[name]!);
+  const own = SMALL.filter(({ about }) => about.includes(`"${name}"`)).slice(0, 7);
+  expect(own.filter(takesPlace).length).toBeGreaterThanOrEqual(4);
+});
+
+test("no generated value is changed or ignored, and every scenario is a valid file", () => {
+  for (const one of [...SMALL, ...RANDOM]) {
+    expect(tellIneffective(one), one.name).toEqual([]);
+    expect(readScenario(writeScenario(one))).toEqual(one);
+  }
+});
+
+const GROUPS = ["config", "ensemble", "sizes"] as const;
+const SETTINGS = GROUPS.flatMap((group) =>
+  [...new Set([...SMALL, ...RANDOM].flatMap((one) => Object.keys(one[group] ?? {})))].map(
+    (key) => [group, key] as const,
+  ),
+);
+
+// minSessionTimeout only follows tickTime, and no generated client asks for less.
+test.each(SETTINGS.filter(([, key]) => key !== "minSessionTimeout"))(
+  "the drawn %s.%s changes some run",
+  (group, key) => {
+    const changesRun = (one: Scenario) => {
+      const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;
+      if (value === undefined) return false;
+      const without = { ...one, [group]: group === "sizes" ? { ...rest, [key]: 65_536 } : rest };
+      return runScenario(without).hash !== runScenario(one).hash;
+    };
+    const drawn = SMALL.flatMap((one, i) => [one, ...RANDOM.slice(i, i + 1)]).filter(
+      (one) => key in (one[group] ?? {}),
+    );
+    expect(drawn.slice(0, 30).some(changesRun)).toBe(true);
+  },
+);
+
+test("a default campaign has each conformance probe once", () => {
+  const probes = seeds(5000).flatMap((seed) => scenarioOf(seed, {}).probes ?? []);
+  expect(probes.filter((name) => CONFORMANCE_NAMES.some((one) => one === name))).toEqual(CONFORMANCE_NAMES);
+});
+
+test("a failure of a derived run is replayed by its seed and by its file", () => {
+  const mutant = "epoch-behind-log-refused";
+  const mutants = new Set([mutant] as const);
+  const candidates = seeds(3000).filter((seed) => scenarioOf(seed, {}).about.includes('"join"'));
+  const seed = candidates.find((one) => {
+    const { violation, runs } = exploreSeed(one, { mutant });
+    return violation !== undefined && runs.length > 1;
+  })!;
+  const { scenario, violation, hash } = exploreSeed(seed, { mutant });
+  expect(runScenario(readScenario(writeScenario(scenario!)), { mutants })).toMatchObject({ violation, hash });
+  expect(scenarioToReplay(seed, {}, mutants)).toEqual(scenario);
+});
+
+test("the planner places only the kinds of fault that are asked for, and none when it is off", () => {
+  const placed = seeds(4).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
+  expect(new Set(placed.flatMap((row) => Object.keys(row)))).toEqual(new Set(["pause"]));
+  expect(exploreSeed(1, { planner: false })).toMatchObject({ hash: runScenario(drawScenario(1)).hash, coverage: {} });
+});
