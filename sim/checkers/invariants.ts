@@ -64,7 +64,7 @@ const TABLE = {
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
   E3: [
     "only moved sessions are refused",
-    "SESSIONMOVED refuses only a session whose client tried to resume it on another connection.",
+    "SESSIONMOVED refuses only a connection that its session may have left, and that connection is closed.",
   ],
   C1: ["linearizable writes", "Writes take effect one at a time, each between its request and its reply."],
   C2: ["FIFO client order", "A client's requests are executed and answered in the order sent."],

@@ -1,4 +1,4 @@
-/** Draws the optional phases of a generated run. Most bugs show without them, so most runs end with the recovery. */
+/** Draws the optional phases of a generated run. Most runs have only `quorum`, which costs nothing unless a server is down. */
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../faults/fault-kind.ts";
 import { FAST_NETWORK } from "../network/network.ts";
@@ -14,13 +14,13 @@ export function withPhases(base: Scenario, random: Prng, share: keyof typeof ONE
   const { phases: _phases, trouble: _trouble, probes: _probes, ...scenario } = base;
   const rarely = (of: number): boolean => random.chance(1, of);
   const { network, standalone = false } = scenario;
-  if (!rarely(ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: [] };
+  if (!rarely(ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: ["quorum"] };
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
   const probes = rarely(5) &&
     isFast &&
     allowsProbes(scenario) && { probes: CLIENT_PROBE_NAMES.filter(() => rarely(3)) };
   if (standalone) return { ...scenario, ...probes };
-  const phases: PhaseName[] = ["service"];
+  const phases: PhaseName[] = ["quorum", "service"];
   for (const name of ["watches", "pausedLearner", "expiry"] as const) if (rarely(2)) phases.push(name);
   if (rarely(16)) phases.push("idle");
   return { ...scenario, ...probes, phases, ...(rarely(2) && { trouble: pick(random, TROUBLE_NAMES) }) };

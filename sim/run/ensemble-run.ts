@@ -24,7 +24,7 @@ import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { PhaseName } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
-import { PHASE_NAMES } from "../scenario/scenario.ts";
+import { DEFAULT_PHASES } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
@@ -75,7 +75,7 @@ export class EnsembleRun {
   constructor(scenario: Scenario, options: RunOptions) {
     this.scenario = scenario;
     const { mutants, brief = false } = options;
-    this.#phases = (scenario.phases ?? PHASE_NAMES).filter((name) => !brief || name !== "idle");
+    this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.patience = patienceOf(scenario);
     const names = serversOf(scenario);
     this.waivers = new Waivers(scenario, (host) => this.ensemble.host(host).disk, options.budget);

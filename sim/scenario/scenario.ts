@@ -59,9 +59,11 @@ export interface ClientPlan {
   readonly library?: boolean;
 }
 
+/** Those of a scenario without `phases`. Saved scenarios rely on this list, so it must not change. */
+export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
 /** In the order in which they run. docs/simulator.md says what each checks. */
-export const PHASE_NAMES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
-export type PhaseName = (typeof PHASE_NAMES)[number];
+export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
+export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number];
 
 export interface Scenario {
   readonly name: string;
@@ -86,7 +88,7 @@ export interface Scenario {
   readonly faults: readonly ScheduledFault[];
   /** From here on nothing goes wrong any more, and everybody has to come round. */
   readonly calmAt: Millis;
-  /** The optional phases that run after the recovery. Absent: all. */
+  /** The optional phases that run after `calmAt`. Absent: {@link DEFAULT_PHASES}. */
   readonly phases?: readonly PhaseName[];
   /** What is wrong with a leader at the end of all, for good, so that the others have to find another one. Absent: nothing. */
   readonly trouble?: TroubleName;
@@ -373,9 +375,13 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
   if (scenario.probes !== undefined && !allowsProbes(scenario))
     yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
   if (scenario.phases !== undefined && scenario.standalone === true) yield "phases: a standalone server has none";
-  const needsService = [scenario.phases?.[0], scenario.probes?.[0], scenario.trouble].some((one) => one !== undefined);
+  const needsService = [
+    scenario.phases?.find((name) => name !== "quorum"),
+    scenario.probes?.[0],
+    scenario.trouble,
+  ].some((one) => one !== undefined);
   if (needsService && scenario.phases?.includes("service") === false)
-    yield 'phases: the other phases, "probes" and "trouble" need "service"; add it to the list';
+    yield 'phases: the later phases, "probes" and "trouble" need "service"; add it to the list';
   const everybody = [...servers, ...clientsOf(scenario)];
   const roles = scenario.standalone === true ? ["servers"] : SERVER_ROLES;
   const strangers = (names: readonly string[], where: string, hosts: readonly string[]): string[] =>

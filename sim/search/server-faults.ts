@@ -32,7 +32,7 @@ const SURVIVALS: readonly Survival[] = ["nothing", "nothing", "nothing", "everyt
 export const DISK_ERROR = "disk error";
 
 const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
-  crash: { kind: "crash", weight: 2, draw: (site) => [crash(site, site.server)] },
+  crash: { kind: "crash", weight: 2, draw: (site) => [crash(maybeForGood(site), site.server)] },
   "power loss": { kind: "crash", weight: 2, draw: (site) => [powerLoss(site, site.server)] },
   "power loss of all servers": {
     kind: "crash",
@@ -46,7 +46,7 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   "crash of a peer": {
     kind: "crash",
     needs: "peers",
-    draw: (site) => [(site.random.chance(1, 2) ? crash : powerLoss)(site, otherServer(site))],
+    draw: (site) => [(site.random.chance(1, 2) ? crash : powerLoss)(maybeForGood(site), otherServer(site))],
   },
   "graceful stop": { kind: "stop", draw: ({ server }) => [{ kind: "stop", host: server }] },
   pause: { kind: "pause", draw: ({ server, lasts }) => [{ kind: "pause", host: server, lasts }] },
@@ -117,6 +117,11 @@ export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, r
   // A disk error is armed before the operation that it fails.
   const when = name === DISK_ERROR ? point.trigger("before") : point.trigger();
   return SERVER_FAULTS[name]!.draw({ ...point, random, others, lasts }).map((fault) => ({ when, fault }));
+}
+
+/** The other servers must then recover without it. */
+function maybeForGood(site: Site): Site {
+  return site.random.chance(1, 6) ? { ...site, lasts: Infinity } : site;
 }
 
 function crash({ random, lasts }: Site, host: string): Fault {

@@ -104,7 +104,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   weights: "the weight of each voter",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
-  phases: "the optional [phases](simulator.md#phases) after the recovery; without this key, all",
+  phases: "the optional [phases](simulator.md#phases) after `calmAt`; without this key, all but `quorum`",
   probes: "[scripted clients](invariants.md#probes) that run after the faults heal",
   strict: "true: [waive no invariant](#waivers), as with `replay --strict`",
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",

@@ -1,27 +1,39 @@
-/** A leader refuses a write as SESSIONMOVED only after the session's client has asked to resume it somewhere (E3). */
+/**
+ * A leader refuses a write as SESSIONMOVED only if the session may have moved on from the write's connection. The server
+ * then closes that connection instead of replying (E3).
+ */
 import { nameOf } from "../session-name.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import type { ClientHistory } from "../../workload/history.ts";
+import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { Blame } from "../checker.ts";
 import { showZxid } from "../checker.ts";
 import type { Terms } from "./expiry.ts";
 import { isEnded, isSessionRefusal } from "./txns.ts";
 
-export function checkMoves(
-  txns: readonly TxnEntry[],
-  { resumed }: ClientHistory,
-  { proposed }: Terms,
-  blame: Blame,
-): void {
+export function checkMoves(txns: readonly TxnEntry[], history: ClientHistory, { proposed }: Terms, blame: Blame): void {
   for (const entry of txns) {
-    const { clientId, zxid } = entry.header;
+    const { clientId, cxid, zxid } = entry.header;
     const at = proposed.get(zxid);
     if (!isSessionRefusal(entry) || isEnded(entry) || at === undefined) continue;
-    if (at < (resumed.get(clientId) ?? Infinity))
-      blame(
-        "E3",
-        `${showZxid(zxid)} refuses session ${nameOf(clientId)} as moved, but it has had only one connection`,
-        at,
-      );
+    const refuses = `${showZxid(zxid)} refuses session ${nameOf(clientId)} as moved`;
+    const calls = history.calls.filter(
+      ({ session, xid, asked }) => session === clientId && xid === cxid && asked <= at,
+    );
+    if (at < (history.resumed.get(clientId) ?? Infinity))
+      blame("E3", `${refuses}, but it has had only one connection`, at);
+    else if (calls.length > 0 && !calls.some((call) => mayHaveMoved(call, at, history)))
+      blame("E3", `${refuses}, but the request came from its latest connection, at ${calls[0]!.server}`, at);
+    const answered = calls.find((call) => call.zxid === zxid);
+    if (answered !== undefined)
+      blame("E3", `${refuses}, and ${answered.server} replies instead of closing the connection`, answered.answered);
   }
+}
+
+/** An attempt to resume that the client gave up on may reach the leader at any later time. */
+function mayHaveMoved(call: Call, by: number, { connections, keepAlives }: ClientHistory): boolean {
+  const { began } = connections.findLast((one) => one.session === call.session && one.began <= call.asked)!;
+  return keepAlives.some(
+    ({ kind, session, asked, answered }) =>
+      kind === "resume" && session === call.session && asked <= by && answered > began,
+  );
 }

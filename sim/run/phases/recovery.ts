@@ -1,5 +1,6 @@
 /** The phases that every run has after its faults: recovery first, and convergence last. */
 import { isOwed } from "../../faults/budget.ts";
+import { ROLE_CODES } from "../../kernel/facts.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
@@ -7,6 +8,7 @@ import type { EnsembleRun } from "../ensemble-run.ts";
 export function recover(run: EnsembleRun): void {
   const { ensemble, scenario, patience } = run;
   ensemble.heal();
+  if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
   run.expect("L1", "no leader that all servers follow", patience, () => ensemble.united());
   if (!isOwed(run.waivers, "L1")) return;
@@ -14,8 +16,28 @@ export function recover(run: EnsembleRun): void {
   run.expect("L1", "clients do not finish", patience + 4 * longest + DONE_WITHIN, () => run.isServed());
 }
 
-/** All servers have applied the same txns. */
+/** A voter that is down stays so until the others have a leader: its return could end a livelock among them. */
+function recoverQuorum(run: EnsembleRun): void {
+  const { ensemble, scenario } = run;
+  const down = ensemble.voters.filter((name) => !ensemble.host(name).running);
+  const absent = down[Math.abs(scenario.seed) % down.length];
+  const others = ensemble.names.filter((name) => name !== absent);
+  const isQuorum = run.voters.current.isQuorum(new Set(others));
+  if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
+  ensemble.start(...others, ...clientsOf(scenario));
+  run.faulty = [absent];
+  run.expect("L3", `only ${absent} is down, and there is no leader`, run.patience, () => ensemble.united(others));
+  run.faulty = [];
+}
+
+/** All servers have applied the same txns, and have the role that the configuration gives them. */
 export function converge(run: EnsembleRun): void {
+  const findObserving = (): string | undefined =>
+    run.voters.current.voters.find((name) => run.ensemble.roles.of(name).code === ROLE_CODES.observing);
+  run.runUntil(run.patience, () => findObserving() === undefined);
+  const observing = findObserving();
+  if (observing !== undefined)
+    run.blame("L1", `${observing} is a voter of the committed configuration, but only observes`);
   run.expect("L1", "servers do not converge", run.patience, () => {
     const zxids = run.ensemble.names.map((name) => run.databaseOf(name)?.tree.shownZxid);
     return (

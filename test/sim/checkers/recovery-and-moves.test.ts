@@ -1,0 +1,80 @@
+/** Bugs that leave the history intact, so that only these checks see them. */
+import { afterEach, expect, test, vi } from "vitest";
+import { Election } from "../../../core/election/election.ts";
+import { SessionTracker } from "../../../core/session/tracker.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import type { ClientHistory } from "../../../sim/workload/history.ts";
+import type { RunOptions, Scenario } from "../../../sim/index.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
+import { HostFacts } from "../../../sim/kernel/facts.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const whatFails = (given: Scenario, options?: RunOptions) => runScenario(given, options).violation?.what;
+
+const MOVE = scenario({
+  clients: [
+    clientAt("server1", [
+      { at: 200, op: "create", path: "/a" },
+      { at: 300, op: "reconnect", to: "server3" },
+      { at: 400, op: "create", path: "/b" },
+    ]),
+  ],
+  calmAt: 600,
+  phases: [],
+});
+
+test("a session that keeps its former server as its owner is noticed", () => {
+  expect(whatFails(MOVE)).toBeUndefined();
+  vi.spyOn(SessionTracker.prototype, "setOwner").mockImplementation(function (this: SessionTracker, id, owner) {
+    this.checkOwner(id, owner);
+    return true;
+  });
+  expect(whatFails(MOVE)).toMatch(/as moved, but the request came from its latest connection, at server3$/);
+});
+
+test("a reply to a request of a moved session is noticed", () => {
+  const steps = [
+    { at: 310, op: "create", path: "/late" },
+    { at: 320, op: "reconnect", to: "server3" },
+  ] as const;
+  const slow = { kind: "slow", from: "server1", to: "server3", by: 100, lasts: 200 } as const;
+  const given = scenario({
+    ...MOVE,
+    clients: [clientAt("server1", steps)],
+    faults: [{ when: { at: 300 }, fault: slow }],
+  });
+  let history: ClientHistory;
+  let refusal = 0;
+  const listeners = [
+    { hears: ["proposed" as const], fact: (...[, , zxid]: unknown[]) => void (refusal = Number(zxid)) },
+  ];
+  const attach: RunOptions["attach"] = (world, clients) => {
+    history = clients;
+    world.at(590, () => history.answer(history.calls[0]!, refusal, -118, new Uint8Array()));
+  };
+  expect(whatFails(given)).toBeUndefined();
+  expect(whatFails(given, { listeners, attach })).toMatch(/server1 replies instead of closing the connection$/);
+});
+
+test("a voter that only observes is noticed", () => {
+  const { role } = HostFacts.prototype;
+  vi.spyOn(HostFacts.prototype, "role").mockImplementation(function (this: HostFacts, name, epoch) {
+    role.call(this, name === "following" ? "observing" : name, epoch);
+  });
+  expect(whatFails(scenario({ calmAt: 100, phases: [] }))).toMatch(/^server1 is a voter .* but only observes$/);
+});
+
+test("an election that ends only when the last voter returns is noticed in the quorum phase", () => {
+  const down = { kind: "crash", host: "server3", seed: 0, down: Infinity } as const;
+  const given = scenario({ faults: [{ when: { at: 0 }, fault: down }], calmAt: 100, phases: ["quorum"] });
+  expect(whatFails(given)).toBeUndefined();
+  let isBack = () => false;
+  const attach: RunOptions["attach"] = (world) => void (isBack = () => world.host("server3").running);
+  const { onReceived } = Election.prototype;
+  vi.spyOn(Election.prototype, "onReceived").mockImplementation(function (this: Election, cx, conn, bytes) {
+    if (isBack()) onReceived.call(this, cx, conn, bytes);
+    else onReceived.call(this, cx, conn, bytes.subarray(0, 0));
+  });
+  expect(whatFails(given, { attach })).toMatch(/^only server3 is down, and there is no leader/);
+});
