@@ -7,8 +7,8 @@ import type { DrawOptions } from "./draw-scenario.ts";
 
 /** The length of a default campaign. */
 const PERIOD = 5000;
-/** The probes have consecutive seeds from here. */
-const FIRST = 500;
+/** The probes have consecutive seeds from here, so that a short campaign has them too. */
+const FIRST = 21;
 
 /** Undefined unless a probe has this seed and fits the options. */
 export function drawConformance(seed: number, options: DrawOptions, standalone: boolean): Scenario | undefined {
