@@ -6,6 +6,7 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Simulator } from "../kernel/simulator.ts";
 import type { Report, RunOptions } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
+import { budgetFor } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
@@ -62,7 +63,7 @@ export class SeedSearch {
     const { reports } = this;
     this.#runFirst();
     // One more fault could make the schedule's data loss one that no ensemble survives, and waive most invariants.
-    if (reports[0]!.waived?.givesUp.some(({ what }) => what !== "uptime") === true) return;
+    if (budgetFor(this.scenario).givesUp.some(({ what }) => what !== "uptime")) return;
     const spent = (): number => reports.reduce((sum, { events }) => sum + events, 0);
     while (reports.at(-1)!.violation === undefined && spent() < this.#options.events) {
       const placement = this.#planner.next();
