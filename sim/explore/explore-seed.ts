@@ -46,7 +46,7 @@ const TWICE_EVERY = 100;
 /** A prime, so that shards and the determinism check get their share. */
 const STANDALONE_EVERY = 13;
 /** The other seeds have small scenarios. */
-const RANDOM_ONE_IN = 3;
+const RANDOM_ONE_IN = 2;
 /** About four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
 
@@ -67,7 +67,9 @@ function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | 
     return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
   const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
-  return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: events / 2 };
+  // A random schedule is long, so a derived run spends most of its time before its fault.
+  const isDerived = random.chance(1, 4);
+  return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
 }
 
 /** The scenario that fails in this seed with these planted bugs, or else its first one. */

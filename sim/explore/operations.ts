@@ -51,6 +51,7 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
   }),
   join: ({ learner, at }) => ({ faults: [crash(learner, 0, at)], moments: [at, at + 10] }),
   trunc: strandLeader,
+  succession,
   failover: ({ random, leader, at }) => {
     const down = 1 + random.below(200);
     const stop: ScheduledFault = { when: { at }, fault: { kind: "stop", host: leader } };
@@ -169,6 +170,17 @@ export function drawOperations(name: string, first: Cast): Operation {
 function missTxns({ random, learner, at }: Cast): Operation {
   const down = 2 * (15 + random.below(30));
   return { faults: [crash(learner, at, down, random)], moments: [at, at + down / 2, at + down, at + down + 10] };
+}
+
+/** A server joins late, leads with the snapshot that it was sent, and is cut off as it proposes its first txns. */
+function succession(cast: Cast): Operation {
+  const { random, voters, leader: heir, at } = cast;
+  const alone = strandLeader({ ...cast, at: at + 200 });
+  return {
+    ...alone,
+    // While the voter with the highest id is down, the next one leads.
+    faults: [crash(heir, 0, at), crash(voters.at(-2)!, at + 60, 1 + random.below(40)), ...alone.faults!],
+  };
 }
 
 /** The leader logs txns that no other server gets, and returns as a follower. */

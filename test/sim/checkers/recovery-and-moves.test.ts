@@ -58,7 +58,7 @@ test("a reply to a request of a moved session is noticed", () => {
 });
 
 test("a voter that only observes is noticed", () => {
-  const { role } = HostFacts.prototype;
+  const role = Reflect.get(HostFacts.prototype, "role");
   vi.spyOn(HostFacts.prototype, "role").mockImplementation(function (this: HostFacts, name, epoch) {
     role.call(this, name === "following" ? "observing" : name, epoch);
   });
@@ -71,7 +71,7 @@ test("an election that ends only when the last voter returns is noticed in the q
   expect(whatFails(given)).toBeUndefined();
   let isBack = () => false;
   const attach: RunOptions["attach"] = (world) => void (isBack = () => world.host("server3").running);
-  const { onReceived } = Election.prototype;
+  const onReceived = Reflect.get(Election.prototype, "onReceived");
   vi.spyOn(Election.prototype, "onReceived").mockImplementation(function (this: Election, cx, conn, bytes) {
     if (isBack()) onReceived.call(this, cx, conn, bytes);
     else onReceived.call(this, cx, conn, bytes.subarray(0, 0));

@@ -21,6 +21,7 @@ const SHOWS: Record<string, Mark> = {
   "snap-for-all": "SNAP",
   join: "SNAP",
   trunc: "TRUNC",
+  succession: "epoch changed",
   failover: "epoch changed",
   restart: "epoch changed",
   snapshot: "epoch changed",
