@@ -45,7 +45,7 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
   snap: (cast) => ({ ...missTxns(cast), sizes: { txns: 1, nodes: 1 }, ensemble: { snapshotSizeFactor: -1 } }),
   "snap-for-all": ({ servers, leader, at }) => ({
     sizes: { nodes: 1 },
-    ensemble: { forceSnapshotSync: true, maxConcurrentSnapSyncs: 1 },
+    ensemble: { forceSnapshotSync: true },
     faults: servers.flatMap((host) => (host === leader ? [] : [crash(host, at, 10)])),
     moments: [at, at + 40],
   }),
@@ -122,7 +122,7 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     modes: ["container"],
   }),
   rollover: ({ random, at }) => ({
-    ensemble: { initialCounter: 0xffff_ffff - 12 - random.below(25) },
+    ensemble: { initialCounter: 0xffff_ffff - 6 - random.below(20) },
     moments: [at, at + 40, at + 80],
   }),
   "read-only": ({ servers, learner, at, timeout }) => {

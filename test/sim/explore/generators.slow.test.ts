@@ -101,7 +101,7 @@ test("a failure of a derived run is replayed by its seed and by its file", () =>
 });
 
 test("the planner places only the kinds of fault that are asked for, and none when it is off", () => {
-  const placed = seeds(4).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
+  const placed = seeds(12).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
   expect(new Set(placed.flatMap((row) => Object.keys(row)))).toEqual(new Set(["pause"]));
   expect(exploreSeed(1, { planner: false })).toMatchObject({ hash: runScenario(drawScenario(1)).hash, coverage: {} });
 });
