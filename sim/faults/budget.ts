@@ -7,7 +7,7 @@ import type { Millis } from "../../core/actor.ts";
 import { INVARIANTS } from "../checkers/invariants.ts";
 import type { Cost } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
-import { hostsOf, kindOf } from "./table.ts";
+import { kindOf } from "./table.ts";
 
 export interface GivenUp {
   /** Also `durability`: what was committed may be gone, and with it everything that rests on that. */
@@ -69,7 +69,7 @@ export function budgetOf(
   for (const one of schedule.filter(tookEffect)) {
     const kind = kindOf(one.fault);
     const told = kind.tell(one.fault);
-    const hosts = hostsOf(one);
+    const hosts = struckBy(one);
     for (const cost of kind.costs?.(one.fault, schedule) ?? []) {
       givesUp.push({ what: cost, because: `${BECAUSE[cost]}: ${told}`, hosts });
       if (cost !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
@@ -83,6 +83,11 @@ export function budgetOf(
     }
   }
   return { givesUp };
+}
+
+/** Without the host that its trigger waits for. */
+function struckBy({ fault }: ScheduledFault): readonly string[] {
+  return kindOf(fault).hostsOf(fault);
 }
 
 /** `of`: by that host; absent: by any. */
@@ -107,9 +112,9 @@ export function isForgetful({ fault }: ScheduledFault, schedule: readonly Schedu
 function isMissedByNobody(forgets: ScheduledFault, schedule: readonly ScheduledFault[], agreedWithin: Millis): boolean {
   const { fault } = forgets;
   if (!("down" in fault) || fault.down < agreedWithin) return false;
-  const [host] = hostsOf(forgets);
+  const [host] = struckBy(forgets);
   return schedule.every((other) => {
     if (other === forgets) return true;
-    return !isForgetful(other, schedule) && hostsOf(other).every((name) => name === host);
+    return !isForgetful(other, schedule) && struckBy(other).every((name) => name === host);
   });
 }

@@ -72,3 +72,11 @@ test("two pipelined removals leave no persistent watch on the server", () => {
   expect(runScenario(given, { attach: ({ network }) => conversation.listen(network) }).violation).toBeUndefined();
   expect(conversation.lines.filter((line) => line.includes("  event "))).toHaveLength(1);
 });
+
+test("a lost disk waives nothing for the server that its trigger names", () => {
+  const when = { host: "server3", fact: "established", nth: 1 } as const;
+  const given = scenario({ faults: [{ when, fault: { kind: "loseDisk", host: "server1", down: 100 } }], phases: [] });
+  const { violation, waived } = runScenario(given);
+  expect(violation).toBeUndefined();
+  expect(new Set(waived!.givesUp.flatMap(({ hosts }) => hosts))).toEqual(new Set(["server1"]));
+});
