@@ -63,7 +63,7 @@ export class SeedSearch {
     const { reports } = this;
     this.#runFirst();
     // One more fault could make the schedule's data loss one that no ensemble survives, and waive most invariants.
-    if (budgetFor(this.scenario).givesUp.some(({ what }) => what !== "uptime")) return;
+    if (mayLoseData(this.scenario)) return;
     const spent = (): number => reports.reduce((sum, { events }) => sum + events, 0);
     while (reports.at(-1)!.violation === undefined && spent() < this.#options.events) {
       const placement = this.#planner.next();
@@ -148,4 +148,10 @@ export class SeedSearch {
     this.triggered.generated += waiting.length;
     this.triggered.struck += waiting.filter(({ fault }) => recorder.hasStruck(fault)).length;
   }
+}
+
+/** A disk that ignores fsync loses nothing until a power loss is placed. */
+function mayLoseData(scenario: Scenario): boolean {
+  const ignoresSync = scenario.faults.some(({ fault }) => fault.kind === "lyingSync");
+  return ignoresSync || budgetFor(scenario).givesUp.some(({ what }) => what !== "uptime");
 }
