@@ -1,0 +1,18 @@
+// Module hooks that apply one bug of bugs.json to the built core while it loads. No file is changed.
+let edits = [];
+
+export function initialize(bug) {
+  ({ edits } = bug);
+}
+
+export async function load(url, context, nextLoad) {
+  const loaded = await nextLoad(url, context);
+  let source;
+  for (const { file, find, replace } of edits) {
+    if (!url.endsWith(`/dist/${file}`)) continue;
+    const parts = (source ?? String(loaded.source)).split(find);
+    if (parts.length !== 2) throw new Error(`the text to replace occurs ${parts.length - 1} times in ${file}: ${find}`);
+    source = parts.join(replace);
+  }
+  return source === undefined ? loaded : { ...loaded, source };
+}
