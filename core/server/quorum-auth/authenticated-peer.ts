@@ -33,8 +33,15 @@ interface Pending {
 /** Beyond this many unauthenticated connections, the oldest is closed. */
 const INCOMING_MAX = 64;
 const WARNING_INTERVAL: Millis = 5000;
+/** In one interval, so that a frequent reason does not hide the one that names the cause. */
+const REASONS_MAX = 4;
+const KDC_TIMED_OUT = "timed out; check that the KDC answers";
 /** An election greeting begins with a negative version, a quorum packet with a small positive type. */
 const GREETING_FIRST_BYTE = 0xff;
+
+function waitsForKdc({ port, handshake }: Pending): boolean {
+  return port === undefined && handshake.pollAt !== Infinity;
+}
 
 export class AuthenticatedPeer implements Actor {
   readonly #peer: Peer;
@@ -44,6 +51,7 @@ export class AuthenticatedPeer implements Actor {
   readonly #readAhead = new Map<ConnId, { readonly chunks: Uint8Array[]; paused: boolean }>();
   #contexts: readonly [outer: Context, inner: Context] | undefined;
   #warnedAt: Millis = -Infinity;
+  readonly #warnedOf = new Set<string>();
 
   constructor(peer: Peer, auth: QuorumAuth) {
     this.#peer = peer;
@@ -93,6 +101,9 @@ export class AuthenticatedPeer implements Actor {
     // A greeting alone asks this server to connect back.
     if (pending?.port === "election" && pending.held.length > 0 && !pending.failed)
       this.#conclude(cx, conn, pending, NOT_ATTEMPTED);
+    // The other server's time limit may run out first.
+    const isAboutToTimeOut = pending !== undefined && pending.until - cx.now < this.#peer.config.tickTime;
+    if (isAboutToTimeOut && waitsForKdc(pending)) this.#warn(cx, pending, KDC_TIMED_OUT);
     const isKnownToPeer = this.#pending.get(conn)?.port === undefined;
     pending?.handshake.dispose();
     this.#pending.delete(conn);
@@ -111,8 +122,7 @@ export class AuthenticatedPeer implements Actor {
   onDeadline(cx: Context): void {
     for (const [conn, pending] of this.#pending) {
       const { pollAt } = pending.handshake;
-      const needsKdc = pending.port === undefined && pollAt !== Infinity;
-      const reason = needsKdc ? "timed out; check that the KDC answers" : "timed out";
+      const reason = waitsForKdc(pending) ? KDC_TIMED_OUT : "timed out";
       if (pending.until <= cx.now) this.#conclude(cx, conn, pending, { ok: false, reason });
       else if (pollAt <= cx.now) this.#conclude(cx, conn, pending, this.#advance(cx, pending));
     }
@@ -182,9 +192,17 @@ export class AuthenticatedPeer implements Actor {
     pending.until = Infinity;
     pending.handshake.dispose();
     cx.close(conn);
-    if (cx.now < this.#warnedAt + WARNING_INTERVAL) return;
-    this.#warnedAt = cx.now;
-    cx.facts.log("warn", "quorum authentication failed", { remote: pending.remote, reason });
+    this.#warn(cx, pending, reason);
+  }
+
+  #warn(cx: Context, { remote }: Pending, reason: string): void {
+    if (cx.now >= this.#warnedAt + WARNING_INTERVAL) {
+      this.#warnedAt = cx.now;
+      this.#warnedOf.clear();
+    }
+    if (this.#warnedOf.has(reason) || this.#warnedOf.size >= REASONS_MAX) return;
+    this.#warnedOf.add(reason);
+    cx.facts.log("warn", "quorum authentication failed", { remote, reason });
   }
 
   #timeoutAt(cx: Context): Millis {
