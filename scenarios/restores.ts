@@ -27,6 +27,18 @@ export const RESTORES: readonly Story[] = [
   },
   {
     scenario: scenario({
+      name: "restore-in-an-empty-epoch",
+      about:
+        "The leader has proposed nothing yet, so only its own last zxid names the epoch. It is not ahead of the follower.",
+      clients: [
+        clientAt("server1", [...BACKUP, { at: 1200, op: "reconnect", to: "server1" }, { at: 1500, op: "restore" }]),
+      ],
+      faults: [{ when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } }],
+    }),
+    shows: ["restored"],
+  },
+  {
+    scenario: scenario({
       name: "restore-returns-too-late",
       about:
         "A member dies with a restored tree on its disk. The others take writes, and it returns to lose that tree.",

@@ -8,6 +8,7 @@
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
+import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import type { Reader } from "../../jute/reader.ts";
@@ -76,7 +77,9 @@ export class Leader implements Role, LearnerEvents {
     this.#host = host;
     this.#early = early;
     this.#learners = new Learners(host, this);
-    this.#summary = { currentEpoch: epochs.current, lastZxid: state.tree.lastProcessedZxid };
+    // After a handover this server has all of the last epoch. Its leader reports E:0 if it proposed nothing, and is not ahead.
+    const floor = host.restore.expectsLead ? packZxid(epochs.current, 0) : 0;
+    this.#summary = { currentEpoch: epochs.current, lastZxid: Math.max(floor, state.tree.lastProcessedZxid) as Zxid };
     this.#discovery = new Discovery(view.configs(), myId, this.#summary, host.state.mutants);
   }
 
