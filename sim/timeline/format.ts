@@ -27,9 +27,11 @@ export function plural(count: number, noun: string): string {
   return `${grouped(count)} ${noun}${count === 1 ? "" : noun.endsWith("ch") ? "es" : "s"}`;
 }
 
-/** A clause as a sentence. Hosts keep their names, and errors their own full stop. */
-export function sentence(clause: string): string {
-  const isName = /^(server|client)\d/.test(clause);
+/** A clause as a sentence. Hosts and `names` keep their letter case, and errors their own full stop. */
+export function sentence(clause: string, names: readonly string[] = []): string {
+  const isName =
+    /^(server|client)\d/.test(clause) ||
+    names.some((name) => clause.startsWith(name) && !/\w/.test(clause.charAt(name.length)));
   const end = /[.!?]$/.test(clause) ? "" : ".";
   return `${isName ? clause : clause.charAt(0).toUpperCase() + clause.slice(1)}${end}`;
 }

@@ -5,6 +5,7 @@
 import { showZxid } from "../checkers/checker.ts";
 import type { Micros } from "../kernel/events.ts";
 import type { Call, Connection, WatchTold } from "../workload/history.ts";
+import type { RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
 import { eventName } from "../workload/watches.ts";
 import { answerOf, errorOf } from "./operations.ts";
@@ -25,6 +26,8 @@ export interface Listing {
   readonly isKey: (operation: Operation) => boolean;
   /** A step of the scenario, not a request of the final checks or of a recipe. Listed if there are few. */
   readonly isStep: (operation: Operation) => boolean;
+  /** Of the line of a fault or a logged text. */
+  readonly weightOf: (event: RunEvent) => Weight;
 }
 
 /** The part of an operation that falls into one interval. */

@@ -11,7 +11,7 @@ import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../host/types.ts";
 import type { RunEvent } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
-import type { Line, Listing } from "./interval.ts";
+import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval } from "./interval.ts";
 import { byName, list, plural } from "./format.ts";
 
@@ -86,7 +86,7 @@ export class Narrator {
     const interval = this.#interval;
     switch (event.kind) {
       case "fault":
-        return this.#onFault(at, event.fault);
+        return this.#onFault(at, event.fault, this.#listing.weightOf(event));
       case "ended":
         return this.#onEnded(at, event.host, event.exit);
       case "left":
@@ -94,7 +94,7 @@ export class Narrator {
       case "repair":
         return interval.say(at, `${event.host} ${event.text}`, "key");
       case "said":
-        return interval.say(at, `${event.host}: ${event.text}`);
+        return interval.say(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
       case "connected": {
         const { connection } = event;
         interval.connected(connection, this.#sessions.has(connection.session));
@@ -113,14 +113,14 @@ export class Narrator {
     }
   }
 
-  #onFault(at: Micros, fault: Fault): void {
+  #onFault(at: Micros, fault: Fault, weight: Weight): void {
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#calmAt) return this.#turn(at, kindOf(fault).tell(fault));
+    if (at < this.#calmAt) return this.#turn(at, kindOf(fault).tell(fault), weight);
     if (fault.kind === "heal") return this.#turn(at, "all faults healed; checking recovery");
     if (fault.kind === "crash" && fault.down === Infinity) {
-      return this.#turn(at, `${fault.host} is killed; its session must expire`);
+      return this.#turn(at, `${fault.host} is killed; its session must expire`, weight);
     }
-    this.#turn(at, kindOf(fault).tell(fault));
+    this.#turn(at, kindOf(fault).tell(fault), weight);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {
@@ -217,10 +217,10 @@ export class Narrator {
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
   }
 
-  #turn(at: Micros, text: string): void {
+  #turn(at: Micros, text: string, weight: Weight = "turn"): void {
     this.#tellUnfinished();
     this.#close();
-    this.#lines.push({ at, text, weight: "turn" });
+    this.#lines.push({ at, text, weight });
   }
   #close(): void {
     this.#tellNewEpoch();

@@ -15,7 +15,7 @@ import { abridge } from "./abridge.ts";
 import type { RunEvent } from "./event-log.ts";
 import { EventLog } from "./event-log.ts";
 import { Operations } from "./operations.ts";
-import type { Line } from "./interval.ts";
+import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { Narrator } from "./narrator.ts";
 import { tellIneffective } from "./ineffective.ts";
@@ -31,6 +31,8 @@ export interface StoryOptions extends RunOptions {
   readonly full?: boolean;
   /** Above this many requests between two milestones, they are counted instead of listed. Default 5. */
   readonly toldMax?: number;
+  /** Overrides how readily the line of a fault or a logged text is omitted from a long timeline. */
+  readonly weightOf?: (event: RunEvent) => Weight | undefined;
 }
 
 export interface Story {
@@ -39,6 +41,8 @@ export interface Story {
   readonly opening: readonly string[];
   readonly lines: readonly Line[];
   readonly verdict: readonly string[];
+  /** Names that keep their letter case at the start of a line. */
+  readonly names?: readonly string[];
   /** What servers are at an instant of {@link Line}. */
   readonly standingsAt: (at: number) => ServerStates;
 }
@@ -79,14 +83,16 @@ export interface Ending {
   readonly conformance?: readonly ProbeStart[];
   /** The run ended early without a violation, because too many servers were damaged. */
   readonly stalled?: boolean;
+  /** The number of faults for the heading. Default: those of the scenario. */
+  readonly struck?: number;
 }
 
 /** What happened, given by a log of it. */
 export function tellStory(
   scenario: Scenario,
   log: EventLog,
-  { violation, end, missed = [], conformance = [], stalled = false }: Ending,
-  options: Pick<StoryOptions, "full" | "toldMax" | "mutants" | "budget">,
+  { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length }: Ending,
+  options: Pick<StoryOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Story, "report"> {
   const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = budgetFor(scenario) } = options;
   const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
@@ -100,6 +106,7 @@ export function tellStory(
     {
       isKey: (operation) => subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
       isStep: ({ call }) => call !== undefined && steps.has(call.request),
+      weightOf: (event) => options.weightOf?.(event) ?? "turn",
     },
     scenario.calmAt * MICROS_PER_MILLI,
     toldMax,
@@ -107,7 +114,7 @@ export function tellStory(
   const all = narrator.tell(violation === undefined ? events : untilTold(events, violation));
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
   return {
-    opening: tellOpening(scenario, mutants),
+    opening: tellOpening(scenario, struck, mutants),
     lines: full ? all : abridge(all, standingsAt),
     verdict:
       subjects === undefined
@@ -124,22 +131,22 @@ export function tellStory(
 }
 
 /** As text. */
-export function formatStory({ opening, lines, verdict }: Omit<Story, "report">, width: number = WIDTH): string {
-  const told = lines.map((line) => formatLine(line, width));
+export function formatStory({ opening, lines, verdict, names }: Omit<Story, "report">, width: number = WIDTH): string {
+  const told = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
   return [...opening.flatMap(plain), "", ...told, "", ...verdict.flatMap(plain)].join("\n");
 }
 
-export function formatLine({ at, text }: Line, width: number = WIDTH): string {
+export function formatLine({ at, text }: Line, width: number = WIDTH, names?: readonly string[]): string {
   const when = `${seconds(at).padStart(8)}  `;
-  return when + wrap(sentence(text), width - when.length).join(`\n${" ".repeat(when.length)}`);
+  return when + wrap(sentence(text, names), width - when.length).join(`\n${" ".repeat(when.length)}`);
 }
 
-function tellOpening(scenario: Scenario, mutants: ReadonlySet<MutantName> | undefined): string[] {
-  const { name, about, voters, observers, clients, faults } = scenario;
+function tellOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<MutantName> | undefined): string[] {
+  const { name, about, voters, observers, clients } = scenario;
   const who = [plural(voters, "server"), ...(observers > 0 ? [plural(observers, "observer")] : [])].join(" and ");
   const bugs = mutants === undefined || mutants.size === 0 ? "" : `, planted bug ${[...mutants].join(", ")}`;
-  const counts = `${who}, ${plural(Math.max(1, clients.length), "client")}, ${plural(faults.length, "fault")}${bugs}`;
+  const counts = `${who}, ${plural(Math.max(1, clients.length), "client")}, ${plural(faults, "fault")}${bugs}`;
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 

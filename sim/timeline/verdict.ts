@@ -13,12 +13,14 @@ const ZXID = /(?<![.\w])([0-9a-f]+):([0-9a-f]+)\b/g;
 const WORD = /\w+/g;
 const SESSION = /\b\d+\.\d+\b/g;
 const TXNS_MAX = 4;
+const EXPIRIES_MAX = 4;
 
 /** The transactions and clients that a violation names. */
 export class Subjects {
   readonly operations: readonly Operation[];
   readonly #clients: ReadonlySet<string>;
   readonly #at: number;
+  readonly #expiries = new Map<string, Set<Operation>>();
 
   constructor({ what, at }: Violation, operations: Operations) {
     this.#at = at;
@@ -32,10 +34,16 @@ export class Subjects {
     this.#clients = clients;
   }
 
-  /** Always listed: these transactions, the reply at the time of the violation, and the clients' session expiries. */
+  /** Always listed: these transactions, the reply at the time of the violation, and the clients' first session expiries. */
   readonly isKey = (operation: Operation): boolean => {
     if (this.operations.includes(operation)) return true;
-    if (operation.ends !== "") return this.#clients.has(operation.ends);
+    if (operation.ends !== "") {
+      if (!this.#clients.has(operation.ends)) return false;
+      // A crash loop has one for every start.
+      const expiries = this.#expiries.get(operation.ends) ?? new Set();
+      if (expiries.size < EXPIRIES_MAX) this.#expiries.set(operation.ends, expiries.add(operation));
+      return expiries.has(operation);
+    }
     const { call, zxid } = operation;
     // A client that got no reply may have repeated the write.
     if (call?.answered === Infinity && zxid > 0) return true;
@@ -63,7 +71,7 @@ export function tellVerdict(
   // A user's own property has no entry in the table of invariants.
   const lines =
     holds === undefined
-      ? [sentence(`${invariant}: ${what}`)]
+      ? [sentence(`${invariant}: ${what}`, [invariant])]
       : [`${labelOf(invariant)} is violated: ${sentence(what)}`, `Invariant: ${holds}`];
   for (const operation of subjects.operations) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
