@@ -13,6 +13,21 @@ export function now(): Instant {
 }
 
 /** Milliseconds. */
-export function since(instant: Instant): number {
-  return Math.max(performance.now() - instant.monotonic, Date.now() - instant.wall);
+export function since(instant: Instant, until: Instant = now()): number {
+  return Math.max(until.monotonic - instant.monotonic, until.wall - instant.wall);
+}
+
+/**
+ * A process of the testing kit. Simulated processes share their memory but not their clocks, so a recipe that is read
+ * from outside its process must ask the owner for the time.
+ */
+export interface Owner {
+  readonly isRunning: boolean;
+  readonly alive: boolean;
+  readonly instant: Instant;
+}
+
+/** Undefined outside a simulation. */
+export function currentOwner(): Owner | undefined {
+  return (Reflect.get(globalThis, Symbol.for("vivarium.process")) as (() => Owner | undefined) | undefined)?.();
 }

@@ -21,8 +21,8 @@
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { insist } from "./insist.ts";
-import { now, since } from "./instants.ts";
-import type { Instant } from "./instants.ts";
+import { currentOwner, now, since } from "./instants.ts";
+import type { Instant, Owner } from "./instants.ts";
 
 /**
  * What was held is not held any more, and somebody else may hold it. Reason of the signals of what is held. It is still to
@@ -52,6 +52,7 @@ const LEASES: WeakMap<ZooKeeper, SessionLease> = new WeakMap();
 
 export class SessionLease {
   readonly #zk: ZooKeeper;
+  readonly #owner: Owner | undefined = currentOwner();
   readonly #held: Map<string, (error: LostError) => void> = new Map();
   /** Before the newest transaction that a quorum has committed for the session was sent. */
   #proof: Instant | undefined;
@@ -100,6 +101,9 @@ export class SessionLease {
 
   /** Also when nothing could run at the time at which it ended. */
   isHeld(path: string): boolean {
+    const owner = this.#owner;
+    // A test's condition must not end the lease, or run the owner's listeners.
+    if (owner?.isRunning === false) return owner.alive && this.#held.has(path) && this.#age(owner.instant) < LEASE;
     this.#expire();
     return this.#held.has(path);
   }
@@ -171,8 +175,8 @@ export class SessionLease {
     await new Promise((resolve) => setTimeout(resolve, Math.ceil(missing * this.#zk.sessionTimeout)));
   }
 
-  #age(): number {
-    return this.#proof === undefined ? Infinity : since(this.#proof) / this.#zk.sessionTimeout;
+  #age(at?: Instant): number {
+    return this.#proof === undefined ? Infinity : since(this.#proof, at) / this.#zk.sessionTimeout;
   }
 
   #expire(): void {
