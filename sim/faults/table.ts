@@ -109,7 +109,7 @@ const NO_KIND = v.looseObject({
   kind: v.picklist([...BY_KIND.keys()], `expected a kind of fault: ${[...BY_KIND.keys()].join(", ")}`),
 });
 const FORMS = FAULT_KINDS.map(({ schema }) => schema);
-const faultSchema: Schema<Fault> = chosenFrom(FORMS, (input) => {
+export const faultSchema: Schema<Fault> = chosenFrom(FORMS, (input) => {
   const kind = typeof input === "object" && input !== null && "kind" in input ? String(input.kind) : "";
   return (BY_KIND.get(kind)?.schema ?? NO_KIND) as Schema<Fault>;
 });

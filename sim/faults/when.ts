@@ -25,7 +25,8 @@ export type When =
   | { readonly host: string; readonly nth: number; readonly fact: FactName; readonly value?: number }
   | SaidPoint
   | WritePoint
-  | LogPoint;
+  | LogPoint
+  | CallPoint;
 
 /**
  * When the nth line of a transcript that begins like this is on its way: "PROPOSAL", "LOOKING votes", "create /a". A cut
@@ -60,7 +61,17 @@ export interface LogPoint {
   readonly logs: string;
 }
 
-export type ProtocolPoint = Exclude<When, { readonly at: Millis } | LogPoint>;
+/**
+ * When a process under test passes a point of this kind for the nth time, such as "reply to create /lock". Only the
+ * testing kit accepts it.
+ */
+export interface CallPoint {
+  readonly process: string;
+  readonly nth: number;
+  readonly passes: string;
+}
+
+export type ProtocolPoint = Exclude<When, { readonly at: Millis } | LogPoint | CallPoint>;
 /** What only the events of one host lead to. */
 export type HostPoint = Extract<When, { readonly host: string }>;
 
@@ -143,6 +154,7 @@ export function tellWhen(when: When): string {
   }
   if ("client" in when) return `as ${when.client}'s ${nth} write is ${when.write}`;
   if ("logs" in when) return `as ${when.process} logs "${when.logs}" for the ${nth} time`;
+  if ("passes" in when) return `as ${when.process} passes "${when.passes}" for the ${nth} time`;
   if ("disk" in when) {
     return `after the ${nth} ${tellWork(when.disk, when.name)} on ${when.host}'s disk`;
   }
@@ -166,7 +178,7 @@ export function tellFile(name: string): string {
 export function hostsOfWhen(when: When): readonly string[] {
   if ("at" in when) return [];
   if ("client" in when) return [when.client];
-  if ("logs" in when) return [when.process];
+  if ("process" in when) return [when.process];
   const named = "says" in when ? [when.from, when.to] : [when.host];
   return named.filter((name) => name !== undefined);
 }

@@ -73,6 +73,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   get paused(): boolean {
     return this.#pauseQueue.still;
   }
+  /** Paused by a fault, and not just busy with a slow event. */
+  get stopped(): boolean {
+    return this.#pauseQueue.stopped;
+  }
   /** When it last went on after it was paused; -Infinity: never. */
   get resumedAt(): Micros {
     return this.#pauseQueue.resumedAt;

@@ -174,7 +174,7 @@ export class Simulator implements Subject, FaultWorld {
   arm(scheduled: ScheduledFault): void {
     const { when, fault } = scheduled;
     if ("at" in when) return this.#agenda.schedule(when.at * MICROS_PER_MILLI, this, Kind.fault, 0, fault);
-    if ("logs" in when) throw new RangeError('the trigger "logs" needs a process of the testing kit');
+    if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
     this.#triggers.arm({ when, fault });
   }
 

@@ -41,6 +41,17 @@ export function leaveHandler(): void {
   running = "";
 }
 
+/** Runs code that only observes, such as a test's condition, although a handler is running. */
+export function outsideHandler<T>(body: () => T): T {
+  const handler = running;
+  running = "";
+  try {
+    return body();
+  } finally {
+    running = handler;
+  }
+}
+
 /** What was tripped since the last call, also when the handler swallowed the error. */
 export function takeTripped(): TripwireError | undefined {
   const error = tripped;
