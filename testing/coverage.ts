@@ -3,6 +3,7 @@ import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { tellFault } from "../sim/faults/table.ts";
 import type { Audible } from "../sim/network/packet-log.ts";
+import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
 
 /** What `simulate` resolves with. Counts are totals over all runs. */
@@ -21,6 +22,13 @@ export interface Summary {
   readonly sometimes: Readonly<Record<string, number>>;
   /** Properties that no run exercised. */
   readonly unexercised: readonly string[];
+  /** The pairs of a fault and a kind of point that the processes passed, such as `lost reply at "ann: reply to create /a"`. */
+  readonly faultPoints: {
+    readonly seen: number;
+    readonly tried: number;
+    /** The first 20, from the least tried kinds. */
+    readonly untried: readonly string[];
+  };
   readonly warnings: readonly string[];
   /** Over every event and byte of all runs. */
   readonly hash: number;
@@ -46,6 +54,12 @@ export class RunCoverage {
   restarts = 0;
   hash = 0;
   hasGeneratedFaults = false;
+  /** The faults that the kit has generated, unlike those that the test wrote. */
+  readonly generated: Set<Fault> = new Set();
+  /** Generated faults whose point was reached. */
+  placed = 0;
+  /** The records of `faults`. */
+  readonly hits: Set<Fault> = new Set();
   readonly #armed = new Map<Fault, Goal[]>();
   readonly #cuts = new Map<string, Goal[]>();
   readonly #uncounted = new Set<Fault>();
@@ -91,7 +105,9 @@ export class RunCoverage {
       fault.kind !== "cut" ||
       [...network.standing()].some(({ host, peer }) => host.name === fault.from && peer?.host.name === fault.to);
     for (const goal of this.#armed.get(fault) ?? []) goal[isHit ? "reached" : "missed"] = true;
-    if (isHit && fault.kind !== "heal") this.faults.push(fault.kind);
+    if (!isHit || fault.kind === "heal") return;
+    this.faults.push(fault.kind);
+    this.hits.add(fault);
   }
 
   sessionOpened(requested: Millis, granted: Millis, { config, sessionTimeout, faults }: RunPlan): void {
@@ -126,6 +142,13 @@ export class Coverage {
     hash: 0,
   };
   #hasGeneratedFaults = false;
+  #points: Readonly<PointCoverage> = {};
+
+  /** Adds what only the whole search knows. */
+  addSearch(points: Readonly<PointCoverage>, warnings: readonly string[]): void {
+    this.#points = points;
+    for (const warning of warnings) this.#notes.add(warning);
+  }
 
   add(run: RunCoverage): void {
     const totals = this.#totals;
@@ -179,7 +202,23 @@ export class Coverage {
         entries.filter(({ goal }) => goal.kind === "sometimes").map(({ goal, runs }) => [goal.name, runs]),
       ),
       unexercised: this.unmet("property").map(({ name }) => name),
+      faultPoints: summarizePoints(this.#points),
       warnings,
     };
   }
+}
+
+const UNTRIED_MAX = 20;
+
+function summarizePoints(points: Readonly<PointCoverage>): Summary["faultPoints"] {
+  const kinds = Object.entries(points).map(([kind, times]) => {
+    const untried = Object.keys(times).filter((fault) => times[fault] === 0);
+    return {
+      tried: Object.keys(times).length - untried.length,
+      untried: untried.map((fault) => `${fault} at "${kind}"`),
+    };
+  });
+  const untried = kinds.sort((a, b) => a.tried - b.tried).flatMap((kind) => kind.untried);
+  const tried = kinds.reduce((sum, kind) => sum + kind.tried, 0);
+  return { seen: tried + untried.length, tried, untried: untried.slice(0, UNTRIED_MAX) };
 }

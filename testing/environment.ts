@@ -42,7 +42,10 @@ export function environmentOf(
   return {
     name: process.name,
     run,
-    log,
+    log(text) {
+      log(text);
+      process.passes({ type: "step", text: `log ${text}` });
+    },
     async connect({ hosts = servers, ...options } = {}) {
       const zk = new ZooKeeper(hosts, options, process.prng.next(), (actor) => {
         if (options.sessionTimeout === undefined) process.sessions.withDefaultTimeout.add(actor);
@@ -68,7 +71,7 @@ export function environmentOf(
       process.hasNewWork = true;
       return new Promise((resolve) => void process.setTimer(resolve, Math.max(0, Number(delay) || 0)));
     },
-    load: async <T>(module: string | URL) => (await modulesOf(process).import(resolveEntry(module))) as T,
+    load: async <T>(module: string | URL) => (await modulesOf(process).importEntry(resolveEntry(module))) as T,
     now: () => process.now,
     random: () => randomOf(process),
   };

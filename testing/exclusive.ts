@@ -65,6 +65,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     inside.add(holder);
     world.log(process.name, `${ENTERS} ${name}`);
     look();
+    process.passes({ type: "step", text: `${ENTERS} ${name}` });
     return () => {
       // Two idle holders may have overlapped since the last check.
       if (inside.has(holder)) look();
@@ -79,7 +80,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       const { paused, resumedAt } = process.host;
       return { name: process.name, kind, since, paused, awake: (now - resumedAt) / MICROS_PER_MILLI };
     });
-    const overlap = overlapOf(holders, grace, (kinds) => ask(() => fits(kinds)));
+    const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => ask(() => fits(kinds))));
     if (overlap !== undefined) world.blame(fits === isAlone ? `one at a time: ${name}` : name, overlap);
   };
   world.watch(look);

@@ -16,6 +16,7 @@ export { exclusive } from "./exclusive.ts";
 export type { Exclusive, ExclusiveOptions } from "./exclusive.ts";
 export { CLIENT_FAULTS } from "./faults.ts";
 export { always, converges, eventually, linearizable, never, noOrphans, sometimes } from "./properties.ts";
+export type { EventuallyOptions } from "./properties.ts";
 export { simulate } from "./simulate.ts";
 export type { SimulateOptions } from "./simulate.ts";
 export { SimulationError } from "./report/simulation-error.ts";

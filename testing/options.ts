@@ -4,7 +4,7 @@
 import * as v from "valibot";
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { FAULT_KINDS, scheduledFaultSchema } from "../sim/faults/table.ts";
+import { FAULT_KINDS, faultSchema, scheduledFaultSchema } from "../sim/faults/table.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../sim/scenario/scenario.ts";
 import type { Schema } from "../sim/scenario/schema.ts";
 import { count, exactly, lasting, natural, oneOf, plain, read, text } from "../sim/scenario/schema.ts";
@@ -14,13 +14,22 @@ import { findFakeTimers } from "./runtime/real-work.ts";
 import type { SimulateOptions } from "./simulate.ts";
 
 const kinds = v.array(oneOf(FAULT_KINDS.map(({ kind }) => kind)));
-const schedule = v.array(scheduledFaultSchema, "expected kinds of fault, or a list of { when, fault }");
+const AT_CALL: Schema<ScheduledFault> = exactly({
+  when: exactly({ process: text, nth: count, passes: text }),
+  fault: faultSchema,
+});
+/** As in a scenario, and with the trigger that only processes have. */
+export const plannedFaultSchema: Schema<ScheduledFault> = v.lazy((input) =>
+  "passes" in Object(Object(input).when) ? AT_CALL : scheduledFaultSchema,
+);
+const schedule = v.array(plannedFaultSchema, "expected kinds of fault, or a list of { when, fault }");
 const OPTIONS = exactly({
   name: v.exactOptional(text),
   runs: v.exactOptional(count),
   seed: v.exactOptional(v.lazy((input): Schema<number | string> => (typeof input === "string" ? text : natural))),
   sessionTimeout: v.exactOptional(count),
   strict: v.exactOptional(v.boolean("expected true or false")),
+  exhaustive: v.exactOptional(v.boolean("expected true or false")),
   values: v.exactOptional(v.unknown()),
   real: v.exactOptional(oneOf(["vivarium", "apache"])),
   shrinkFor: v.exactOptional(lasting),
@@ -47,6 +56,8 @@ export function validateOptions(options: SimulateOptions, body: unknown, trouble
     key === "optional" && typeof value === "boolean" ? undefined : plain(key, value),
   );
   const parsed = read(OPTIONS, JSON.parse(json), refuse);
+  if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")
+    throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
   const calmAt = parsed.troubleFor ?? scaled(troubleFor, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < calmAt) continue;

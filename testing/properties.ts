@@ -5,7 +5,7 @@ import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
 import type { Micros } from "../sim/kernel/events.ts";
 import { running } from "./runtime/runtime.ts";
-import { ask } from "./violation.ts";
+import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
 import { TEST } from "./supervisor.ts";
 import type { World } from "./world.ts";
 
@@ -14,13 +14,15 @@ const WITHIN: Millis = 10_000;
 /** `holds` is called whenever code under test has run, and after each change of the tree. It must only read. */
 export function always(world: World, property: string, holds: () => boolean): void {
   world.watchClosely((blame) => {
-    if (!ask(holds)) blame(property, "the condition became false");
+    const value = valueOf(holds);
+    if (!value) blame(property, `the condition became false${value === false ? "" : ` (${describeValue(value)})`}`);
   }, property);
 }
 
 export function never(world: World, property: string, happens: () => boolean): void {
   world.watchClosely((blame) => {
-    if (ask(happens)) blame(property, "the condition became true");
+    const value = valueOf(happens);
+    if (value) blame(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
   }, property);
 }
 
@@ -45,14 +47,37 @@ function expectNodes(world: World, property: string, path: string, where: "at" |
   world.watchClosely(() => (goal.reached ||= world.tree(path).size > own), property);
 }
 
-/** `holds` must become true within `within` ms, once faults have healed and all processes but daemons have finished. */
+export interface EventuallyOptions {
+  /** Milliseconds until the condition must be true. Default 10000. */
+  readonly within?: Millis;
+  /** Milliseconds for which it must then stay true. Default 0. */
+  readonly staysFor?: Millis;
+}
+
+/**
+ * `holds` must become true, once faults have healed and all processes but daemons have finished. It may be async, and runs
+ * on the test's host. A number as the last argument is `within`.
+ */
 export function eventually(
   world: World,
   property: string,
-  holds: () => boolean,
-  within: Millis = world.scaled(WITHIN),
+  holds: () => boolean | PromiseLike<boolean>,
+  options: Millis | EventuallyOptions = {},
 ): void {
-  world.promises.push({ property, within, missing: () => (ask(holds) ? undefined : "it does not hold") });
+  const {
+    within = world.scaled(WITHIN),
+    staysFor = 0,
+    ...unknown
+  } = typeof options === "object" ? options : { within: options };
+  if (!(within >= 0 && staysFor >= 0 && staysFor < Infinity) || Object.keys(unknown).length > 0)
+    throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
+  const describe = (value: unknown): string | undefined =>
+    value ? undefined : `it does not hold (${describeValue(value)})`;
+  world.promises.push({ property, within, staysFor, missing: () => whenKnown(holds(), describe) });
+}
+
+function whenKnown<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {
+  return isThenable(value) ? Promise.resolve(value).then(then) : then(value);
 }
 
 /** In the end no node is left below `path`. */
@@ -67,16 +92,17 @@ export function noOrphans(world: World, path: string, within: Millis = world.sca
   world.promises.push({ property: `no orphans below ${path}`, within, missing });
 }
 
+type Cached = ReadonlyMap<string, string | null>;
+
 /** In the end `cache` (data by path, as UTF-8) has what the servers have from `path` on. */
 export function converges(
   world: World,
   property: string,
   path: string,
-  cache: () => ReadonlyMap<string, string | null>,
+  cache: () => Cached | Promise<Cached>,
   within: Millis = world.scaled(WITHIN),
 ): void {
-  const missing = (): string | undefined => {
-    const cached = cache();
+  const compare = (cached: Cached): string | undefined => {
     const tree = world.tree(path);
     for (const [node, { data }] of tree) {
       if (!cached.has(node)) return `${node} is there, and the cache does not have it`;
@@ -88,7 +114,7 @@ export function converges(
     return gone === undefined ? undefined : `the cache has ${gone}, which is not there`;
   };
   expectNodes(world, property, path, "at");
-  world.promises.push({ property, within, missing });
+  world.promises.push({ property, within, missing: () => whenKnown(cache(), compare) });
 }
 
 /**

@@ -18,6 +18,15 @@ export class Sessions {
   onOpened: (id: SessionId, requested: Millis, granted: Millis) => void = () => {};
   readonly #keys: Map<SessionId, Pick<ClientOptions, "session" | "sessionTimeout">> = new Map();
 
+  readonly #connected: Map<ConnId, bigint> = new Map();
+
+  isConnected(id: bigint): boolean {
+    return [...this.#connected.values()].includes(id);
+  }
+  closed(conn: ConnId): void {
+    this.#connected.delete(conn);
+  }
+
   /** Client options that resume each session. */
   get keys(): readonly Pick<ClientOptions, "session" | "sessionTimeout">[] {
     return [...this.#keys.values()];
@@ -42,6 +51,7 @@ export class Sessions {
     if (status === "malformed") return;
     const { sessionId: id, passwd, timeOut } = readConnectResponse(new Reader(frames.bytes, frames.start, frames.end));
     if (id === SESSION_NONE || passwd === null) return;
+    this.#connected.set(conn, id);
     if (!this.#keys.has(id)) this.onOpened(id, requested, timeOut);
     this.#keys.set(id, { session: { id, password: passwd.slice() }, sessionTimeout: timeOut });
   }

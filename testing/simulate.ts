@@ -6,6 +6,14 @@ import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
 import { GENERATED } from "./faults.ts";
 import { validateOptions } from "./options.ts";
+import { plural } from "../sim/timeline/format.ts";
+import { muted } from "./report/console-output.ts";
+import { runChecks, selfCheck } from "./report/self-check.ts";
+import { FileHistory } from "./runtime/file-history.ts";
+import { simulateVitestTimers } from "./runtime/vitest-timers.ts";
+import { isDrawn } from "./search/schedule.ts";
+import type { NextRun } from "./search/search.ts";
+import { Search } from "./search/search.ts";
 import { explain, replay } from "./report/explain.ts";
 import { decodeValues, encodeValues, readRun } from "./report/saved-run.ts";
 import { shrinkFaults } from "./report/shrink.ts";
@@ -23,7 +31,7 @@ import type { World } from "./world.ts";
 
 export interface SimulateOptions<Values = unknown> extends Omit<
   RunPlan,
-  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly"
+  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly" | "keepsContainers" | "search"
 > {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
@@ -37,6 +45,8 @@ export interface SimulateOptions<Values = unknown> extends Omit<
   readonly shrinkFor?: Millis;
   /** Warnings fail the test. */
   readonly strict?: boolean;
+  /** Tries every single fault at every point of one seed, in at most `runs` runs (then by default 10000). */
+  readonly exhaustive?: boolean;
   /** Generated data. It is passed to the body, saved with a failure, and restored on replay. */
   readonly values?: Values;
 }
@@ -49,8 +59,14 @@ export interface ValueSource<Values> {
 }
 
 const RUNS = 100;
+const EXHAUSTIVE_RUNS = 10_000;
+/** Which runs are watched for real timers and shared promises. */
+const WATCHED_FIRST = 3;
+const WATCHED_EVERY = 10;
 const SHRINK_FOR: Millis = 1500;
 const warned = new Set<string>();
+/** The properties whose first example has been watched. */
+const watched = new Set<string>();
 
 /**
  * Resolves with what the runs exercised, or rejects with a `SimulationError`. Inside a fast-check property it resolves with
@@ -76,10 +92,12 @@ export async function runTest<Values>(
   if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
   keepDate();
   validateOptions(options, body, TROUBLE_FOR);
+  simulateVitestTimers();
   const test = currentTest();
   const {
     name = test?.name ?? "simulation",
-    runs = RUNS,
+    exhaustive = false,
+    runs = exhaustive ? EXHAUSTIVE_RUNS : RUNS,
     seed: first = 1,
     shrinkFor = SHRINK_FOR,
     real,
@@ -97,13 +115,22 @@ export async function runTest<Values>(
     const isPlain = typeof values === "object" && encodeValues(values) !== undefined;
     return (world) => body(world, isPlain ? structuredClone(values) : values);
   };
-  const search = async (seed: number): Promise<{ values: Values; outcome: Outcome }> => {
+  const fileHistory = new FileHistory();
+  /** Runs a seed. With generated values, a failure is repeated to shrink them. */
+  const runSeed = async (next: NextRun, isWatched = false): Promise<{ values: Values; outcome: Outcome }> => {
+    let failed: Outcome | undefined;
     const run = async (values: Values): Promise<Outcome> => {
-      const outcome = await runOnce({ ...plan, seed }, bodyWith(values));
+      // The search would place other faults each time.
+      const placed = failed && isPlaced(next) && { seed: next.seed, faults: failed.faults, drawn: true };
+      const observers =
+        failed !== undefined ? [muted()] : [runChecks(fileHistory), ...(isWatched ? [selfCheck()] : [])];
+      const again = failed === undefined ? next : placed || { ...next, search: undefined };
+      const outcome = await runOnce({ ...plan, ...again }, bodyWith(values), ...observers);
       if (isPrecondition(outcome.violation?.error)) throw outcome.violation!.error;
+      if (outcome.violation !== undefined) failed ??= outcome;
       return outcome;
     };
-    return source?.search(seed, run) ?? { values: given!, outcome: await run(given!) };
+    return source?.search(next.seed, run) ?? { values: given!, outcome: await run(given!) };
   };
 
   let saved = settings.replay === undefined ? undefined : readRun(settings.replay);
@@ -115,14 +142,16 @@ export async function runTest<Values>(
     saved = undefined;
   }
   if (saved !== undefined || kind !== undefined) {
-    const fixed = { ...plan, seed: from, ...saved, jobsOnly: saved !== undefined && (saved.version ?? 1) === 1 };
+    const format = saved === undefined ? Infinity : (saved.version ?? 1);
+    const fixed = { ...plan, seed: from, ...saved, jobsOnly: format === 1, keepsContainers: format < 3 };
+    const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
     // Values that could not be saved are generated and shrunk again from the seed.
     const bodyFor = async (seed: number): Promise<Body> =>
       bodyWith(
         saved?.values === undefined
           ? source === undefined
             ? given!
-            : (await search(seed)).values
+            : (await runSeed({ seed, keepsContainers: fixed.keepsContainers, ...found })).values
           : (decodeValues(saved.values) as Values),
       );
     if (kind === undefined) coverage.add(await replay(name, { ...fixed, ...saved! }, await bodyFor(fixed.seed)));
@@ -135,14 +164,36 @@ export async function runTest<Values>(
     return coverage.summary;
   }
 
-  for (const seed of seedsOfShard(from, requested ?? runs, settings.shard)) {
-    const { values, outcome } = await search(seed);
+  const isGenerated = isDrawn(plan.faults);
+  const search = new Search({
+    first: from + settings.shard.nth - 1,
+    step: settings.shard.of,
+    count: Math.max(0, Math.ceil(((requested ?? runs) - settings.shard.nth + 1) / settings.shard.of)),
+    isGenerated,
+    isExhaustive: exhaustive,
+    needsEverySeed: !isGenerated && options.runs !== undefined,
+  });
+  const plans = search.runs();
+  for (let nth = 1, next = plans.next(); next.done !== true; nth++) {
+    const { seed } = next.value;
+    // The hooks are slow. A property calls `simulate` for each of its examples.
+    const isWatched = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
+    if (isExample) watched.add(name);
+    const { values, outcome } = await runSeed(next.value, isWatched);
     coverage.add(outcome.coverage);
-    if (outcome.violation === undefined) continue;
+    if (outcome.violation === undefined) {
+      next = plans.next(outcome);
+      continue;
+    }
     const small = await shrinkFaults({ ...plan, seed }, bodyWith(values), outcome, performance.now() + shrinkFor);
     const hasValues = source !== undefined || values !== undefined;
     const encoded = hasValues ? encodeValues(values) : undefined;
-    const notes = hasValues ? [`Values: ${source?.describe(values) ?? inspect(values, { depth: 5 })}`] : [];
+    const shrunkFrom = `${plural(small.tries, "more run")} shrank ${plural(outcome.faults.length, "scheduled fault")} to ${small.faults.length}`;
+    const notes = [
+      `Found in run ${nth}, with seed ${seed}${small.tries === 0 ? "" : `; ${shrunkFrom}`}.`,
+      ...(hasValues ? [`Values: ${source?.describe(values) ?? inspect(values, { depth: 5 })}`] : []),
+      ...outcome.coverage.notes,
+    ];
     if (encoded === undefined && source === undefined && (isExample || hasValues)) {
       notes.push(
         "The saved run has the faults but no other generated values. To replay those, use forAll from vivarium/testing/fast-check, or pass plain data in the option values.",
@@ -151,8 +202,11 @@ export async function runTest<Values>(
     // With concurrent tests, the runner's current test may be another one.
     const origin = options.name === undefined ? test : test && { ...test, name: undefined };
     const shrunk = { ...plan, seed, faults: small.faults, drawn: small.drawn };
-    throw await explain(shrunk, bodyWith(values), small, { name, test: origin, notes, values: encoded });
+    const foundWith =
+      source !== undefined && encoded === undefined && isPlaced(next.value) ? outcome.faults : undefined;
+    throw await explain(shrunk, bodyWith(values), small, { name, test: origin, notes, values: encoded, foundWith });
   }
+  coverage.addSearch(search.coverage, search.warnings);
 
   const { summary } = coverage;
   const fail = (property: string, what: string): Error => {
@@ -165,14 +219,20 @@ export async function runTest<Values>(
     );
   };
   // With fewer runs than the test asks for, a rare state may be missed by chance.
-  if (summary.runs >= runs) {
+  if (summary.runs >= runs || search.isComplete) {
     const [unmet] = isExample ? coverage.unmet("sometimes") : coverage.unmet("fault", "sometimes");
     if (unmet?.kind === "fault") throw fail("every armed fault strikes", unmet.unmet);
     if (unmet !== undefined) throw fail(unmet.name, unmet.unmet);
     if (strict === true && summary.warnings.length > 0) throw fail("no warnings", summary.warnings[0]!);
   }
+  if (strict === true && coverage.notes.length > 0) throw fail("no warnings", coverage.notes[0]!);
   warn(name, isExample ? coverage.notes : summary.warnings);
   return summary;
+}
+
+/** The seed alone does not decide the run's faults. */
+function isPlaced({ search, faults }: NextRun): boolean {
+  return search === undefined ? faults !== undefined : search.draws !== "random";
 }
 
 /** Prints each warning once for a test. */

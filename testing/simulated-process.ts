@@ -2,6 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
+import { outOfSimulation, running } from "./runtime/runtime.ts";
 
 export type Main<T = unknown> = (environment: Environment) => T | Promise<T>;
 
@@ -31,8 +32,7 @@ export interface ProcessControl {
 export class SimulatedProcess<T = unknown> {
   readonly name: string;
   readonly options: ProcessOptions;
-  /** The result of `main`, from the first start that finishes. */
-  readonly done: Promise<T>;
+  readonly #done: Promise<T>;
   readonly #world: ProcessControl;
   #settle: { readonly resolve: (value: T) => void; readonly reject: (error: unknown) => void } | undefined;
   #ended = false;
@@ -45,10 +45,26 @@ export class SimulatedProcess<T = unknown> {
     this.name = name;
     this.options = options;
     this.#world = world;
-    this.done = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
-    this.done.catch(() => {});
+    this.#done = outOfSimulation(() => {
+      const done = new Promise<T>((resolve, reject) => (this.#settle = { resolve, reject }));
+      done.catch(() => {});
+      return done;
+    });
   }
 
+  /** The result of `main`, from the first start that finishes. */
+  get done(): Promise<T> {
+    const caller = running();
+    if (caller?.variables === undefined) return this.#done;
+    // Another process hears of it only while it can run.
+    return new Promise((resolve, reject) => {
+      const inCaller =
+        <Value>(settle: (value: Value) => void) =>
+        (value: Value) =>
+          caller.whenAwake(() => settle(value));
+      outOfSimulation(() => void this.#done.then(inCaller(resolve), inCaller(reject)));
+    });
+  }
   get ended(): boolean {
     return this.#ended;
   }

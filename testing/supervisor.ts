@@ -17,10 +17,18 @@ import type { World } from "./world.ts";
 export const TEST = "test";
 const IGNORED_SIGNALS = ["SIGCHLD", "SIGCONT", "SIGPIPE", "SIGURG", "SIGWINCH"];
 
+/** After a generated SIGTERM: the time until SIGKILL, and from the exit until the restart. */
+const SHUTDOWN_MAX: Millis = 5000;
+const REDEPLOY_DOWN: Millis = 100;
+
 export class Supervisor {
   readonly process: SimulatedProcess;
   /** The timeout of each session of all its starts. */
   readonly sessions: Map<bigint, Millis> = new Map();
+  /** Undefined until it has had a session. */
+  longestSession: Millis | undefined;
+  /** The name of the first process with the same code. They pass the same kinds of point. */
+  readonly role: string;
   /** Starts that ended with an error. */
   failures = 0;
   lastFailedAt: Millis = 0;
@@ -39,6 +47,9 @@ export class Supervisor {
   /** An async `main` has done its job. Work that it left behind is watched, but a restart must not repeat the job. */
   #isFinishedJob = false;
   #isDownForGood = false;
+  #isRedeploying = false;
+  /** Its `beforeExit` listeners have run. */
+  #hasHadLastTurn = false;
   #startedAt: Millis = 0;
   #shortestFailedStart: Millis = Infinity;
 
@@ -46,6 +57,13 @@ export class Supervisor {
     this.#world = world;
     this.process = process;
     this.#main = typeof main === "function" ? main : resolveEntry(main);
+    const twin = world.supervisors.find((other) => other.role !== TEST && String(other.#main) === String(this.#main));
+    this.role = twin?.role ?? process.name;
+  }
+
+  /** A generated SIGTERM has reached it, and it has not started again yet. */
+  get isRedeploying(): boolean {
+    return this.#isRedeploying && !this.#isDownForGood;
   }
 
   /** It should keep running through the fault period, although the run does not wait for it to finish. */
@@ -84,8 +102,11 @@ export class Supervisor {
     }
     actor.sessions.onOpened = (id, requested, granted) => {
       this.sessions.set(id, granted);
+      this.longestSession = Math.max(this.longestSession ?? 0, granted);
       world.coverage.sessionOpened(requested, granted, world.plan);
     };
+    if (this.#isRedeploying) this.downAfterStop = Infinity;
+    this.#isRedeploying = this.#hasHadLastTurn = false;
     this.#phase = "main";
     this.#startedAt = world.now;
     return (this.process.actor = actor);
@@ -97,7 +118,7 @@ export class Supervisor {
       if (typeof main === "string" || this.process.options.freshModules === true) modulesOf(actor).servesAll = true;
       if (typeof main === "string") {
         modulesOf(actor).main = main;
-        const exports = await modulesOf(actor).import(main);
+        const exports = await modulesOf(actor).importEntry(main);
         main = [exports["default"], Object(exports["default"]).default].find(isMainFunction);
         if (main === undefined) {
           if (this.#phase === "main") this.#phase = "script";
@@ -109,6 +130,7 @@ export class Supervisor {
         throw new TypeError("a generator function never runs: use an async function");
       const value = await result;
       if (!actor.alive || this.#phase === "stopping") return;
+      if (actor.exitCode && actor.acceptors.size === 0 && value !== result) throw new ProcessExit(actor.exitCode);
       const isListening = actor.acceptors.size > 0 && actor.name !== TEST;
       if (value === result || this.#isBackground || actor.hasNewWork || isListening) this.#phase = "returned";
       this.#isFinishedJob = value !== result && !isListening && this.process.options.daemon !== true;
@@ -130,20 +152,41 @@ export class Supervisor {
         `${actor.name} ended without using the network or a timer. Its module must start its work when loaded, or in its default export.`,
       );
     }
-    if (this.#phase === "returned") this.#phase = "main";
-    else actor.later(() => this.threw(actor, new ProcessExit(0)));
+    if (this.#phase === "returned" && !actor.exitCode) this.#phase = "main";
+    else if (!this.#hasHadLastTurn && actor.events.listenerCount("beforeExit") > 0) {
+      this.#hasHadLastTurn = true;
+      actor.later(() => void actor.events.emit("beforeExit", actor.exitCode ?? 0));
+    }
+    // A job that has returned is not waited for, so the run could end before a task.
+    else if (this.#phase === "returned") this.threw(actor, new ProcessExit(actor.exitCode!));
+    else actor.later(() => this.threw(actor, new ProcessExit(actor.exitCode ?? 0)));
   }
 
   signal(signal: string | number): void {
     const actor = this.process.actor!;
     const name = Object.entries(constants.signals).find((entry) => entry.includes(signal))?.[0];
     if (name === undefined) return;
-    actor.later(() => {
+    actor.whenAwake(() => {
       const isHandled = name !== "SIGKILL" && actor.events.listenerCount(name) > 0;
       if (isHandled) actor.events.emit(name, name);
       else if (this.#phase === "stopping") this.#exit(actor, this.downAfterStop);
       else if (!IGNORED_SIGNALS.includes(name)) this.threw(actor, new Error(`killed by ${name}`));
     });
+  }
+  /** A generated SIGTERM is about to reach it. As under a service manager, it restarts however it ends, and is killed if it does not. */
+  redeploy(): void {
+    const world = this.#world;
+    const actor = this.process.actor!;
+    if (!actor.alive || this.#isRedeploying || this.#phase === "stopping") return;
+    this.#isRedeploying = true;
+    this.downAfterStop = world.scaled(REDEPLOY_DOWN);
+    const { testActor } = world;
+    const kill = (): void => {
+      if (!actor.alive) return;
+      world.log(actor.name, `has not exited ${world.scaled(SHUTDOWN_MAX)} ms after SIGTERM`);
+      this.#exit(actor, this.downAfterStop);
+    };
+    testActor.refTimer(testActor.setTimer(kill, world.scaled(SHUTDOWN_MAX)), false);
   }
   /** The `stop` fault has reached the process. */
   stop(): void {
@@ -160,6 +203,7 @@ export class Supervisor {
     // A typical uncaughtException listener logs the error and exits.
     const error = isExit && isBug(actor.handledError) ? actor.handledError : thrown;
     if (error instanceof ProcessExit) {
+      const { exitCode } = actor;
       const listeners = actor.events.listeners("exit");
       actor.events.removeAllListeners("exit");
       try {
@@ -167,6 +211,8 @@ export class Supervisor {
       } catch (inListener) {
         return this.threw(actor, inListener);
       }
+      // A listener may have changed the code.
+      if (actor.exitCode !== exitCode) return this.threw(actor, new ProcessExit(actor.exitCode ?? 0));
       const isStopping = this.#phase === "stopping";
       if (error.code === 0 || (isStopping && error.code === 128 + constants.signals.SIGTERM)) {
         if (!isStopping && (actor.name === TEST || (process.options.daemon === true && !actor.hasActed))) {
@@ -177,6 +223,10 @@ export class Supervisor {
         if (down === Infinity) process.finish({ value: undefined });
         return this.#exit(actor, down);
       }
+    }
+    if (this.#isRedeploying && !isBug(error)) {
+      world.log(actor.name, `throws ${describeError(error)}`);
+      return this.#exit(actor, this.downAfterStop);
     }
     const { restartAfter } = process.options;
     // With no restart and no fault to blame, the process has failed at its only start.

@@ -14,6 +14,9 @@ export interface Violation {
 /** Says that a property does not hold. The first time counts; the run ends. */
 export type Blame = (property: string, what: string) => void;
 
+/** The property that every run has. */
+export const EVERYBODY_GETS_DONE = "everybody gets done";
+
 /** What a simulated process throws when it calls `process.exit`. */
 export class ProcessExit extends Error {
   readonly code: number;
@@ -29,6 +32,8 @@ export class TreeUnavailable extends Error {}
 
 export const SHARED_CLIENT =
   "this client was opened by another process or run: open one in each process, or give each its own modules with the option freshModules or by starting it from a module";
+export const SHARED_MODULE =
+  "The module is shared by all processes and runs: start each process from a module, or import it with load";
 /** The assertion that the Node client hits when it is used with another process's clock. */
 const OTHER_CLOCK = "the monotonic clock never goes back";
 
@@ -97,9 +102,24 @@ export function describeError(error: unknown): string {
   return `${error.name}: ${error.message}${why === "" ? "" : ` (${why})`}`;
 }
 
+/** Also the promises of libraries, and requests that start when they are awaited. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | undefined)?.then === "function";
+}
+
 /** Evaluates a condition. Refuses a promise, which would count as true. */
+export function valueOf(condition: () => unknown): unknown {
+  const answer = condition();
+  if (isThenable(answer)) throw new TypeError("a condition must be synchronous, and this one is async");
+  return answer;
+}
+
 export function ask(condition: () => boolean): boolean {
-  const answer: unknown = condition();
-  if (types.isPromise(answer)) throw new TypeError("a condition must be synchronous, and this one is async");
-  return Boolean(answer);
+  return Boolean(valueOf(condition));
+}
+
+/** For a report: "the condition last returned 0". */
+export function describeValue(value: unknown): string {
+  const shown = inspect(value, { depth: 2, breakLength: Infinity, maxArrayLength: 10, maxStringLength: 200 });
+  return `the condition last returned ${shown}`;
 }

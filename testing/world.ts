@@ -6,6 +6,7 @@ import { requirePath } from "../core/client/paths.ts";
 import type { ZooKeeper } from "../core/client/zookeeper.ts";
 import { clientAddressOf } from "../sim/run/ensemble.ts";
 import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
+import { outsideHandler } from "../sim/kernel/tripwires.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { hostsOf } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
@@ -13,10 +14,14 @@ import type { ConnectOptions, Environment } from "./environment.ts";
 import { RunCoverage } from "./coverage.ts";
 import type { PlannedFault } from "./faults.ts";
 import { scaled } from "./faults.ts";
+import type { FinalCheck } from "./final-checks.ts";
 import { validateFault, validateProcess } from "./options.ts";
 import { describeHang } from "./report/hang.ts";
 import type { RunPlan } from "./run.ts";
 import { callers } from "./runtime/platform.ts";
+import { outOfSimulation, running } from "./runtime/runtime.ts";
+import { CallTriggers } from "./search/triggers.ts";
+import { Directories } from "./directories.ts";
 import { randomStream } from "./seeds.ts";
 import { Supervisor, TEST } from "./supervisor.ts";
 import type { Backend, ServerWatch } from "./backend/backend.ts";
@@ -26,7 +31,7 @@ import type { Main, ProcessControl, ProcessOptions } from "./simulated-process.t
 import { SimulatedProcess } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { Blame, Violation } from "./violation.ts";
-import { ask, describeError, TreeUnavailable } from "./violation.ts";
+import { describeError, describeValue, EVERYBODY_GETS_DONE, TreeUnavailable, valueOf } from "./violation.ts";
 
 export interface ArmOptions {
   /** The test passes even if the fault strikes in no run. */
@@ -42,15 +47,6 @@ export interface ActiveWatch extends ServerWatch {
   readonly process: string;
 }
 
-export interface FinalCheck {
-  readonly property: string;
-  /** Undefined once it holds; otherwise what is wrong. */
-  readonly missing: () => string | undefined;
-  readonly within: Millis;
-  /** It checks everything that has happened so far, not the current state. */
-  readonly isHistory?: boolean;
-}
-
 interface Watcher {
   readonly property: string;
   readonly look: (say: Blame) => void;
@@ -62,6 +58,7 @@ export class World implements ProcessControl {
   readonly backend: Backend;
   readonly plan: RunPlan;
   readonly coverage: RunCoverage = new RunCoverage();
+  readonly calls: CallTriggers = new CallTriggers(this);
   readonly #streams = new Map<string, () => number>();
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
@@ -71,6 +68,7 @@ export class World implements ProcessControl {
   readonly #closeWatchers: Watcher[] = [];
   readonly #logs: ((process: string, text: string) => void)[] = [];
   readonly #points: LogPoints = new LogPoints();
+  readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
   #violation: Violation | undefined;
   /** When all faults were last healed. */
@@ -91,7 +89,12 @@ export class World implements ProcessControl {
       return target !== undefined;
     };
     backend.onChange = () => this.#ask(this.#closeWatchers);
-    backend.onFault = (fault) => this.coverage.struck(fault, backend.network);
+    runtime.onPoint = (actor, passed) => actor.name !== TEST && this.calls.reached(actor.name, passed);
+    backend.onFault = (fault) => {
+      this.coverage.struck(fault, backend.network);
+      if (fault.kind === "pause") this.#processes.get(fault.host)?.process.actor?.notePause();
+      if (fault.kind === "stop" && this.coverage.generated.has(fault)) this.#processes.get(fault.host)?.redeploy();
+    };
   }
 
   /** @deprecated The former name of `backend`. */
@@ -136,21 +139,35 @@ export class World implements ProcessControl {
     return this.#streams.get(name)!;
   }
 
+  /**
+   * The path of a real directory for the process `name`, to pass in `env`, say. It is empty when the run begins, survives
+   * the restarts of the process, and is removed when the run ends.
+   */
+  directory(name: string): string {
+    this.#named.add(name);
+    return outOfSimulation(() => this.#directories.of(name));
+  }
+
   // The test body is a process too. Generated faults spare it.
 
   connect(options?: ConnectOptions): Promise<ZooKeeper> {
     return this.#environment!.connect(options);
   }
   sleep(delay: Millis): Promise<void> {
-    return this.#environment!.sleep(delay);
+    // A process that sleeps on the test's timer would wake up although it was killed or paused.
+    const caller = running();
+    const isProcess = caller !== undefined && caller !== this.testActor;
+    return isProcess
+      ? new Promise((resolve) => void caller.setTimer(resolve, Math.max(0, Number(delay) || 0)))
+      : this.#environment!.sleep(delay);
   }
   /** Waits until `condition` holds. Rejects when it does not within so many milliseconds. */
   async until(condition: () => boolean, within: Millis = this.scaled(30_000)): Promise<void> {
     const end = this.now + within;
-    while (!isSeen(condition)) {
+    for (let value = valueIfSeen(condition); !value; value = valueIfSeen(condition)) {
       if (this.now >= end)
         throw new AssertionError({
-          message: `world.until: the condition was not met within ${within} ms: ${String(condition)}`,
+          message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
         });
       await this.sleep(5);
     }
@@ -219,6 +236,7 @@ export class World implements ProcessControl {
   heal(): void {
     this.#calmSince = this.now;
     this.#points.disarm();
+    this.calls.disarm();
     this.backend.heal();
   }
   /** Ends the sessions of a process by resuming and closing them from the test's host. */
@@ -284,7 +302,7 @@ export class World implements ProcessControl {
   }
   /** Reports a violation and ends the run. Only the first one counts. */
   readonly blame: Blame = (property, what) => {
-    this.#violation ??= { property, what, at: this.now };
+    if (running()?.isInterrupted !== true) this.#violation ??= { property, what, at: this.now };
   };
   /** Calls `look` whenever code under test has run. If it throws, `property` is violated. */
   watch(look: (say: Blame) => void, property: string = "a property"): void {
@@ -296,6 +314,26 @@ export class World implements ProcessControl {
   watchClosely(look: (say: Blame) => void, property?: string): void {
     this.watch(look, property);
     this.#closeWatchers.push(this.#watchers.at(-1)!);
+  }
+  /** Runs a callback of the test on the test's host, so that its clocks, timers and randomness are simulated. */
+  observe<T>(callback: () => T): T {
+    return outsideHandler(() => this.backend.runtime.observe(this.testActor, callback));
+  }
+  /** Advances time by `lasts`. True if `isOver` or a violation ended the wait early. */
+  async pass(lasts: Millis, isOver: () => boolean = () => false): Promise<boolean> {
+    const end = await this.backend.pass(this.now + lasts, () => {
+      this.look();
+      return this.violation !== undefined || isOver();
+    });
+    if (end === "endless") this.blame(EVERYBODY_GETS_DONE, "the event limit was reached before the run ended");
+    return end !== "late";
+  }
+  /** Sessions that may still be open, although no running process is connected with them. */
+  abandonedSessions(): OpenSession[] {
+    const actors = this.supervisors.map(({ process }) => process.actor!).filter(({ alive }) => alive);
+    return this.#sessionsOf(undefined).filter(
+      ({ id }) => this.backend.mayHaveSession(id) && !actors.some(({ sessions }) => sessions.isConnected(id)),
+    );
   }
   /** Checked once the faults have healed and all processes have finished. */
   readonly promises: FinalCheck[] = [];
@@ -336,6 +374,9 @@ export class World implements ProcessControl {
   get supervisors(): readonly Supervisor[] {
     return [...this.#processes.values()];
   }
+  supervisorOf(name: string): Supervisor {
+    return this.#processes.get(name)!;
+  }
   get testActor(): ProcessActor {
     return this.#processes.get(TEST)!.process.actor!;
   }
@@ -348,9 +389,12 @@ export class World implements ProcessControl {
     this.#violation ??= { property, what: describeError(error), at: this.now, error };
   }
   /** Arms a fault that need not strike. */
-  schedule({ when, fault }: ScheduledFault): void {
-    for (const name of hostsOf({ when, fault })) this.#named.add(name);
+  schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
+    if (isGenerated) this.coverage.generated.add(fault);
+    // A shrunk schedule may no longer lead to the process whose point it names.
+    if (!isGenerated || !("passes" in when)) for (const name of hostsOf({ when, fault })) this.#named.add(name);
     if ("logs" in when) this.#points.arm(when, fault);
+    else if ("passes" in when) this.calls.arm(when, fault);
     else this.backend.arm(when, fault);
   }
   /** Arms a fault that must strike in some run. `site` identifies it across runs. */
@@ -363,12 +407,13 @@ export class World implements ProcessControl {
   end(): void {
     this.backend.runtime.over = true;
     for (const { process } of this.#processes.values()) process.actor?.dispose();
+    this.#directories.remove();
   }
 
   #ask(watchers: readonly Watcher[]): void {
     for (const { property, look } of watchers) {
       try {
-        look(this.blame);
+        this.observe(() => look(this.blame));
       } catch (error) {
         if (error instanceof TreeUnavailable) continue;
         this.fail(property, error);
@@ -377,9 +422,9 @@ export class World implements ProcessControl {
   }
 }
 
-function isSeen(condition: () => boolean): boolean {
+function valueIfSeen(condition: () => boolean): unknown {
   try {
-    return ask(condition);
+    return valueOf(condition);
   } catch (error) {
     if (error instanceof TreeUnavailable) return false;
     throw error;

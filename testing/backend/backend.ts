@@ -17,7 +17,10 @@ export interface ProcessHost {
   readonly now: Millis;
   /** Milliseconds since 1970, as its wall clock has them. */
   readonly wall: Millis;
+  /** Its events wait, because it is paused or slow. */
   readonly paused: boolean;
+  /** It is paused. */
+  readonly stopped: boolean;
   /** When its last pause ended, on the backend's clock; -Infinity if it was never paused. */
   readonly resumedAt: Micros;
   /** Translates `host:port` of the test's network to the address that this host dials. */
@@ -50,6 +53,8 @@ export interface Backend {
   /** Sessions that have timed out. Real servers do not report them. */
   readonly expiries: number;
   hasSession(id: bigint): boolean;
+  /** As `hasSession`, but true where the servers do not say. */
+  mayHaveSession(id: bigint): boolean;
   watches(): ServerWatch[];
   readonly runtime: Runtime;
   /** Called after each change of the tree. Real servers are polled instead. */

@@ -10,7 +10,7 @@ import { drawRun, tellRun } from "../report/recorder.ts";
 import { pathOf } from "../report/saved-run.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
-import { runIn, withSessionLimit } from "../run.ts";
+import { runIn, withServerSettings } from "../run.ts";
 import { SimulationError } from "../report/simulation-error.ts";
 import { World } from "../world.ts";
 
@@ -38,7 +38,7 @@ export async function simulateForReal(
   try {
     for (const seed of seeds) {
       const body = await bodyFor(seed);
-      const backend = new RealBackend(withSessionLimit({ ...plan, seed }), options);
+      const backend = new RealBackend(withServerSettings({ ...plan, seed }), options);
       try {
         coverage.add(await runForReal(name, { ...plan, seed, faults: realFaults(plan.faults) }, body, backend));
       } finally {

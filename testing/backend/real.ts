@@ -199,7 +199,7 @@ export class RealBackend implements Backend {
   }
 
   tree(below: string): ReadonlyMap<string, NodeSeen> {
-    const timeout = running() === undefined ? POLL_TIMEOUT_MS : READ_TIMEOUT_MS;
+    const timeout = running() === undefined || this.runtime.isObserving ? POLL_TIMEOUT_MS : READ_TIMEOUT_MS;
     const nodes = outOfSimulation(() => this.#view!.read(below, this.#traffic.newest, timeout));
     if (nodes === undefined)
       throw new TreeUnavailable(`cannot read ${below}: no server is available; world.until retries`);
@@ -208,6 +208,9 @@ export class RealBackend implements Backend {
 
   hasSession(): never {
     throw new TypeError("world.sessions() needs simulated servers; skip this check when VIVARIUM_REAL is set");
+  }
+  mayHaveSession(): boolean {
+    return true;
   }
   watches(): never {
     throw new TypeError("world.watches() needs simulated servers; skip this check when VIVARIUM_REAL is set");
@@ -272,6 +275,9 @@ class RealProcessHost implements ProcessHost {
     return outOfSimulation(() => Date.now());
   }
   get paused(): boolean {
+    return this.#host.paused;
+  }
+  get stopped(): boolean {
     return this.#host.paused;
   }
   get resumedAt(): Micros {

@@ -139,6 +139,9 @@ export class SimulatedBackend implements Backend {
   hasSession(id: bigint): boolean {
     return this.#sessions.isOpen.get(id) ?? this.#serving().some(({ state }) => state.sessions.isLive(id as SessionId));
   }
+  mayHaveSession(id: bigint): boolean {
+    return this.hasSession(id);
+  }
   watches(): ServerWatch[] {
     const all = this.#serving().flatMap(({ state }) => [...state.watches.entries()]);
     return all.map(([watcher, path, kind]) => ({ session: (watcher as Origin).session, path, kind }));
@@ -193,6 +196,9 @@ class SimulatedProcessHost implements ProcessHost {
   }
   get paused(): boolean {
     return this.#host.paused;
+  }
+  get stopped(): boolean {
+    return this.#host.stopped;
   }
   get resumedAt(): Micros {
     return this.#host.resumedAt;

@@ -1,14 +1,17 @@
 /** Repeats a run with a recorder attached, to report it. */
+import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../coverage.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
-import { findFakeTimers, findRealWork } from "../runtime/real-work.ts";
+import { findFakeTimers } from "../runtime/real-work.ts";
 import type { RunningTest } from "../settings.ts";
 import { isPrecondition } from "../violation.ts";
+import { muted } from "./console-output.ts";
 import { Recorder } from "./recorder.ts";
 import { commandFor } from "./replay-command.ts";
 import { compareWithSaved, isOfOtherBuild, failureOf, pathOf, saveRun } from "./saved-run.ts";
 import type { SavedRun } from "./saved-run.ts";
+import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
 
 const LATENCIES_TRIED = 20;
@@ -20,11 +23,13 @@ export interface FailedTest {
   readonly notes: readonly string[];
   /** Encoded for the saved run. */
   readonly values: string | undefined;
+  /** See {@link SavedRun.foundWith}. */
+  readonly foundWith: readonly ScheduledFault[] | undefined;
 }
 
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
 export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
-  const recorder = new Recorder();
+  const recorder = new Recorder(true);
   const latencies = isOfOtherBuild(plan) ? await findLatencies(plan, body) : undefined;
   const outcome = await runOnce({ ...plan, latencies }, body, recorder);
   const { violation, coverage } = outcome;
@@ -44,9 +49,9 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
 
 /** Undefined if the saved run fails as it is, or under none of the latencies tried. */
 async function findLatencies(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
-  if ((await runOnce(plan, body)).violation !== undefined) return undefined;
+  if ((await runOnce(plan, body, muted())).violation !== undefined) return undefined;
   for (let latencies = 1; latencies <= LATENCIES_TRIED; latencies++) {
-    const { violation } = await runOnce({ ...plan, latencies }, body);
+    const { violation } = await runOnce({ ...plan, latencies }, body, muted());
     if (violation?.property === plan.property) return latencies;
   }
   return undefined;
@@ -57,22 +62,22 @@ export async function explain(
   plan: RunPlan,
   body: Body,
   failed: Outcome,
-  { name, test, notes, values }: FailedTest,
+  { name, test, notes, values, foundWith }: FailedTest,
 ): Promise<SimulationError> {
   const recorder = new Recorder();
-  const real = findRealWork();
-  const again = await runOnce(plan, body, recorder).finally(real.stop);
+  const again = await runOnce(plan, body, recorder, selfCheck(true));
   const { seed } = plan;
   const isSame = again.violation?.property === failed.violation!.property;
   const violation = isSame ? again.violation! : failed.violation!;
-  const paragraphs = [`${violation.property}: ${violation.what}`, ...notes, ...failed.coverage.notes];
+  const findings = new Set([...notes, ...failed.coverage.notes, ...again.coverage.notes]);
+  const paragraphs = [`${violation.property}: ${violation.what}`, ...findings];
   if (!isSame || again.hash !== failed.hash) {
     paragraphs.push(
       `Seed ${seed} behaved differently when repeated: the code under test depends on something outside the seed, such as a file that it changes or module state that outlives a run. Start the process from a module to get fresh state.`,
     );
   }
-  const outside = findFakeTimers() ?? real.first();
-  if (outside !== undefined) paragraphs.push(`${outside}\nVirtual time does not wait for it.`);
+  const fake = findFakeTimers();
+  if (fake !== undefined) paragraphs.push(fake);
   if (!isSame) return new SimulationError(paragraphs.join("\n\n"), violation, seed, undefined);
   const { faults, drawn } = failed;
   const file = saveRun(
@@ -82,6 +87,7 @@ export async function explain(
       seed,
       drawn,
       ...(values !== undefined && { values }),
+      ...(foundWith !== undefined && { foundWith }),
       faults,
       failure: failureOf(again),
     },

@@ -1,12 +1,15 @@
 /** Records a run and formats its timeline and page, including what the processes logged. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
 import type { FactListener } from "../../sim/kernel/facts.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { Simulator } from "../../sim/kernel/simulator.ts";
+import type { RunEvent } from "../../sim/timeline/event-log.ts";
+import type { Weight } from "../../sim/timeline/interval.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf } from "../../sim/timeline/operations.ts";
 import { formatStory, missedOf, tellStory } from "../../sim/timeline/timeline.ts";
@@ -17,13 +20,17 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
-import { EVERYBODY_GETS_DONE } from "../run.ts";
+import { EVERYBODY_GETS_DONE } from "../violation.ts";
+import { captureOutput } from "./console-output.ts";
+import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
 import { TrafficLog } from "./traffic-log.ts";
 import type { World } from "../world.ts";
 
 /** How many client requests a timeline shows in full. */
 const TOLD_MAX = 12;
+const PRINTS = "prints ";
+const PRINTED_MAX = 200;
 
 export class Recorder implements RunObserver {
   readonly #eventLog: EventLog = new EventLog();
@@ -36,7 +43,27 @@ export class Recorder implements RunObserver {
   #world: World | undefined;
   #simulator: Simulator | undefined;
 
-  attach(world: World, { simulator, runtime }: SimulatedBackend): void {
+  readonly #output: RunObserver;
+
+  /** `prints`: the console output of processes is printed as well as recorded. */
+  constructor(prints: boolean = false) {
+    this.#output = captureOutput((process, text) => {
+      const line = stripVTControlCharacters(text)
+        .trim()
+        .replace(/[\s\p{Cc}]+/gu, " ");
+      const shown = line.length > PRINTED_MAX ? `${line.slice(0, PRINTED_MAX)}…` : line;
+      if (process !== TEST && shown !== "") this.#eventLog.said(process, `${PRINTS}${shown}`);
+      return !prints;
+    });
+  }
+
+  detach(): void {
+    this.#output.detach!();
+  }
+
+  attach(world: World, backend: SimulatedBackend): void {
+    const { simulator, runtime } = backend;
+    this.#output.attach!(world, backend);
     this.#world = world;
     this.#simulator = simulator;
     const history = new ClientHistory(
@@ -120,6 +147,17 @@ function runOf(
   });
   const wrong = violation && { invariant: violation.property, what: violation.what, at: violation.at };
   const missed = missedOf(faults, eventLog);
-  const story = tellStory(told, eventLog, { violation: wrong, end, missed }, full ? { full } : { toldMax: TOLD_MAX });
+  const { hits, faults: struck } = world.coverage;
+  const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
+  // A restart is a crash too, but not a cause.
+  const weightOf = (event: RunEvent): Weight | undefined => {
+    if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
+    return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
+  };
+  const ending = { violation: wrong, end, missed, struck: struck.length };
+  const story = {
+    ...tellStory(told, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
+    names: [...world.clients, TEST],
+  };
   return { servers: world.servers, clients: world.clients, log: eventLog, story, violation: wrong };
 }

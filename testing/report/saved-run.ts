@@ -6,15 +6,16 @@ import { inspect } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import { scheduledFaultSchema } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
-import { fingerprint } from "../../sim/explore/report.ts";
+import { runScenario } from "../../sim/run/run-scenario.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
 import { parseJson } from "../../sim/scenario/json.ts";
+import { plannedFaultSchema } from "../options.ts";
 import type { Outcome } from "../run.ts";
 import { exactly, millis, plain, read, text, whole } from "../../sim/scenario/schema.ts";
 
 export interface SavedRun {
-  /** Absent in format 1, whose runs did not wait for daemons. */
+  /** Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers. */
   readonly version?: number | undefined;
   /** The generated values, serialized by V8, in base64. */
   readonly values?: string;
@@ -26,12 +27,14 @@ export interface SavedRun {
   /** The faults were generated, so they are armed only when the first process starts. */
   readonly drawn?: boolean;
   readonly faults: readonly ScheduledFault[];
+  /** The faults before shrinking, if the search placed them and the values must be generated and shrunk again. */
+  readonly foundWith?: readonly ScheduledFault[];
   /** Since version 2. */
   readonly failure?: { readonly build: string; readonly what: string; readonly at: number; readonly hash: string };
 }
 
 const DIRECTORY = ".vivarium";
-const FORMAT_VERSION = 2;
+const FORMAT_VERSION = 3;
 const SCHEMA = exactly({
   version: v.optional(v.pipe(whole, v.maxValue(FORMAT_VERSION, "the file needs a newer Vivarium"))),
   failure: v.exactOptional(exactly({ build: text, what: text, at: millis, hash: text })),
@@ -40,7 +43,8 @@ const SCHEMA = exactly({
   property: text,
   seed: whole,
   drawn: v.exactOptional(v.boolean()),
-  faults: v.array(scheduledFaultSchema),
+  foundWith: v.exactOptional(v.array(plannedFaultSchema)),
+  faults: v.array(plannedFaultSchema),
 });
 
 /** The path of a run's files without the extension, relative to the working directory. `source`: the file that the test is in, if it is known. */
@@ -56,7 +60,17 @@ export function pathOf(run: Pick<SavedRun, "test" | "seed">, source: string = ""
   return path.join(DIRECTORY, `${words}-${hash}-seed-${run.seed}`.replace(/^-/, ""));
 }
 
-const build = (): string => `${VERSION}+${fingerprint()}`;
+let fingerprint: string | undefined;
+
+/** One short run with a failover stands for all: a change of the servers' messages or of a latency changes it. */
+function build(): string {
+  const crash: ScheduledFault = { when: { at: 200 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } };
+  const steps = [100, 400].map((at) => ({ at, op: "create", path: `/${at}` }) as const);
+  fingerprint ??= runScenario(
+    scenario({ clients: [{ steps }], faults: [crash], calmAt: 500, phases: [] }),
+  ).hash.toString(16);
+  return `${VERSION}+${fingerprint}`;
+}
 
 export function failureOf({ violation, hash }: Outcome): NonNullable<SavedRun["failure"]> {
   return { build: build(), what: violation!.what, at: violation!.at, hash: hash.toString(16) };
@@ -67,7 +81,9 @@ export function saveRun(run: SavedRun, source?: string): string {
   const file = `${pathOf(run, source)}.json`;
   mkdirSync(DIRECTORY, { recursive: true });
   const { faults, ...rest } = { ...run, version: FORMAT_VERSION };
-  const head = Object.entries(rest).map(([key, value]) => `  ${JSON.stringify(key)}: ${JSON.stringify(value)},\n`);
+  const head = Object.entries(rest).map(
+    ([key, value]) => `  ${JSON.stringify(key)}: ${JSON.stringify(value, plain)},\n`,
+  );
   const lines = faults.map((fault) => `\n    ${JSON.stringify(fault, plain)}`);
   writeFileSync(file, `{\n${head.join("")}  "faults": [${lines.join(",")}${lines.length > 0 ? "\n  " : ""}]\n}\n`);
   return file;

@@ -3,6 +3,7 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
+import { muted } from "./console-output.ts";
 import { dropFaults } from "./drop-faults.ts";
 import { runOnce } from "../run.ts";
 
@@ -10,12 +11,17 @@ import { runOnce } from "../run.ts";
 const RUNS = 200;
 
 /** `until`: when to stop looking, by `performance.now()`. Returns the smallest failing run that was found. */
-export async function shrinkFaults(plan: RunPlan, body: Body, failed: Outcome, until: number): Promise<Outcome> {
+export async function shrinkFaults(
+  plan: RunPlan,
+  body: Body,
+  failed: Outcome,
+  until: number,
+): Promise<Outcome & { readonly tries: number }> {
   let best = failed;
   let runs = 0;
   const attempt = async (faults: readonly ScheduledFault[]): Promise<boolean> => {
     runs++;
-    const outcome = await runOnce({ ...plan, faults, drawn: failed.drawn }, body);
+    const outcome = await runOnce({ ...plan, faults, drawn: failed.drawn }, body, muted());
     if (!isSameFailure(outcome, failed)) return false;
     best = outcome;
     return true;
@@ -31,7 +37,7 @@ export async function shrinkFaults(plan: RunPlan, body: Body, failed: Outcome, u
       }
     }
   }
-  return best;
+  return { ...best, tries: runs };
 }
 
 /** Also compares the kind of error: "ann fails" covers all of them, and an assertion must not shrink to a lost connection. */

@@ -4,7 +4,6 @@
  */
 import crypto from "node:crypto";
 import http from "node:http";
-import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import os from "node:os";
 import timers from "node:timers";
@@ -18,10 +17,12 @@ import { LOOPBACK } from "./addresses.ts";
 import { installEscapes } from "./escapes.ts";
 import { installFetch } from "./fetch.ts";
 import { installHttp } from "./http.ts";
+import { installHttp2 } from "./http2.ts";
+import { installClocks } from "./clocks.ts";
 import { installServer } from "./server.ts";
 import { installThreadPool } from "./thread-pool.ts";
 import { installDns } from "./dns.ts";
-import { installProcess } from "./process.ts";
+import { exportBuiltins, installProcess } from "./process.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { sleep, ticks } from "./timer-promises.ts";
 import type { ConnectTo } from "./socket.ts";
@@ -39,6 +40,8 @@ export function installBuiltins(): void {
   installNet();
   installServer();
   installHttp();
+  installHttp2();
+  installClocks();
   installFetch();
   installThreadPool();
   installDns();
@@ -54,7 +57,7 @@ export function installBuiltins(): void {
   patch(os, "hostname", ({ name }) => name);
   patch(os, "networkInterfaces", networkInterfaces);
   installProcess();
-  syncBuiltinESMExports();
+  exportBuiltins();
 }
 
 function networkInterfaces({ ip }: ProcessActor): object {

@@ -2,7 +2,6 @@
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
 import dns from "node:dns";
-import http2 from "node:http2";
 import net from "node:net";
 import threads from "node:worker_threads";
 import { NotSimulatedError } from "../violation.ts";
@@ -34,7 +33,6 @@ export function installEscapes(): void {
       : real(...args),
   );
   forbid(dgram.Socket.prototype, ["bind", "connect", "send"], "UDP");
-  forbid(http2, ["connect"], "HTTP/2", "use HTTP/1.1 in the test");
   for (const owner of [dns, dns.promises]) forbid(owner, ["lookupService"], "dns.lookupService");
   wrap(childProcess.ChildProcess.prototype, "spawn", (process, real, args) =>
     unlessCompiler(process, "a child process", () => real(...args)),

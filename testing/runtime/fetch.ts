@@ -5,7 +5,10 @@
 import http from "node:http";
 import https from "node:https";
 import { pipeline } from "node:stream";
-import { wrap } from "./patch.ts";
+import { SHARED_MODULE } from "../violation.ts";
+import { wrapIfPresent } from "./patch.ts";
+import type { ProcessActor } from "./process-actor.ts";
+import { running } from "./runtime.ts";
 
 interface DispatchOptions {
   readonly origin: string;
@@ -29,16 +32,18 @@ interface Handler {
   onResponseError?(controller: object, error: Error): void;
 }
 
+const DISPATCHERS: readonly symbol[] = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`));
 // undici's defaults, in milliseconds.
 const KEEP_ALIVE = 4000;
 const RESPONSE_TIMEOUT = 300_000;
 const AGENT = new http.Agent({ keepAlive: true, timeout: KEEP_ALIVE });
 
 export function installFetch(): void {
-  wrap(globalThis, "fetch", async (process, real, [input, init]) => {
+  wrapIfPresent(globalThis, "fetch", async (process, real, [input, init]) => {
     if (isMocked()) return real(input, init);
     const options = init as RequestInit | undefined;
-    const dispatcher = options?.dispatcher ?? { dispatch: options?.body instanceof FormData ? dispatchForm : dispatch };
+    const dispatcher = options?.dispatcher ??
+      chosenDispatcher(process) ?? { dispatch: options?.body instanceof FormData ? dispatchForm : dispatch };
     const response = await (init instanceof Request
       ? real(new Request(input as string, init), { dispatcher, signal: init.signal })
       : real(input, { ...options, dispatcher }));
@@ -49,9 +54,51 @@ export function installFetch(): void {
 
 /** The test has installed undici's MockAgent. */
 function isMocked(): boolean {
-  return [1, 2].some(
-    (version) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`))?.isMockActive,
-  );
+  return DISPATCHERS.some((key) => Reflect.get(globalThis, key)?.isMockActive);
+}
+
+/** What the process has passed to `setGlobalDispatcher`. undici itself sets the first one, while it loads. */
+function chosenDispatcher({ dispatchers }: ProcessActor): unknown {
+  // As in Node, fetch ignores a dispatcher of another major interface.
+  const version = Number.parseInt(process.versions["undici"] ?? "") >= 8 ? 1 : 0;
+  return dispatchers.get(DISPATCHERS[version]!)?.slice(1).at(-1);
+}
+
+/** The `globalThis` of a copy of undici that a process has loaded. Each process has its own global dispatcher. */
+export const UNDICI_GLOBAL: object = new Proxy(
+  {},
+  {
+    get(own, key) {
+      if (!DISPATCHERS.includes(key as symbol) || isMocked()) return Reflect.get(globalThis, key) as unknown;
+      return (
+        running()
+          ?.dispatchers.get(key as symbol)
+          ?.at(-1) ?? Reflect.get(own, key)
+      );
+    },
+    has: (_, key) => key in globalThis,
+    set: (_, key, value) => Reflect.set(globalThis, key, value),
+    defineProperty(own, key, descriptor) {
+      if (!DISPATCHERS.includes(key as symbol))
+        return (
+          Reflect.defineProperty(globalThis, key, descriptor) &&
+          (descriptor.configurable !== false || Reflect.defineProperty(own, key, descriptor))
+        );
+      const dispatchers = running()?.dispatchers;
+      dispatchers?.set(key as symbol, [...(dispatchers.get(key as symbol) ?? []), descriptor.value]);
+      // A proxy can report a non-configurable property only if its target has it.
+      return Reflect.defineProperty(own, key, { ...descriptor, value: undefined });
+    },
+  },
+);
+
+/** Returns a function that gives a warning if a shared copy of undici has replaced the real global dispatcher since. */
+export function watchGlobalDispatcher(): () => string | undefined {
+  const before = Reflect.get(globalThis, DISPATCHERS[0]!) as unknown;
+  return () =>
+    before === undefined || before === Reflect.get(globalThis, DISPATCHERS[0]!) || isMocked()
+      ? undefined
+      : `fetch ignores the dispatcher that this run passed to undici's setGlobalDispatcher. ${SHARED_MODULE}.`;
 }
 
 function dispatchForm(options: DispatchOptions, handler: Handler): boolean {

@@ -4,6 +4,8 @@
  */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
+import { SHARED_MODULE } from "../violation.ts";
+import { userLine } from "./platform.ts";
 import { bound, running } from "./runtime.ts";
 import type { ProcessActor } from "./process-actor.ts";
 
@@ -43,6 +45,11 @@ class SimulatedTimer {
   }
   refresh(): this {
     if (this.#isClosed) return this;
+    const caller = running();
+    if (caller?.alive === true && !this.#process.alive)
+      caller.warn(
+        `${caller.name} restarts a timer of a process that has ended, at ${userLine()}. It never fires. ${SHARED_MODULE}.`,
+      );
     this.#process.clearTimer(this.#id);
     this.#id = this.#process.setTimer(this.#callback, this.#delay, this.#every);
     return this.#setRef(this.#hasRef);
@@ -150,6 +157,8 @@ export function installGlobals(): void {
   });
   installCrypto();
   installAbortSignal();
+  // For recipes/instants.ts.
+  replace(globalThis, Symbol.for("vivarium.process"), running);
 }
 
 /** After `vi.setSystemTime` vitest puts back the `Date` that was there before the kit was. */
@@ -211,6 +220,6 @@ function simulatedDate(Real: DateConstructor): DateConstructor {
   });
 }
 
-function replace(owner: object, name: string, value: unknown): void {
+function replace(owner: object, name: string | symbol, value: unknown): void {
   Object.defineProperty(owner, name, { value, configurable: true, writable: true, enumerable: false });
 }

@@ -1,7 +1,7 @@
 /** Node's own HTTP code runs on simulated sockets. This removes its real clock, and the state that processes would share. */
 import http from "node:http";
 import { LOOPBACK } from "./addresses.ts";
-import { wrap } from "./patch.ts";
+import { unsupportedNode, wrap } from "./patch.ts";
 
 export function installHttp(): void {
   // An agent, such as the global one, keeps a separate pool for each process.
@@ -24,7 +24,7 @@ export function installHttp(): void {
     (process, real, args, response) => {
       const { sendDate, req, statusCode } = response;
       const caller = req.socket?.remoteAddress ?? LOOPBACK;
-      process.log(
+      process.logResponse(
         `${req.method} ${req.url} from ${caller === LOOPBACK ? process.name : process.names.hostOf(caller)}: ${statusCode}`,
       );
       response.sendDate = false;
@@ -42,6 +42,8 @@ export function stopConnectionChecks(server: object): void {
     /connectionsCheckingInterval/i.test(description),
   );
   if (key !== undefined) clearInterval(Reflect.get(server, key) as NodeJS.Timeout);
+  else if (server instanceof http.Server && server.listening)
+    throw unsupportedNode("connectionsCheckingInterval in an HTTP server");
 }
 
 /** A killed process never closes its sockets, and the garbage collector does not free a native HTTP parser. */

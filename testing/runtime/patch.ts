@@ -16,14 +16,22 @@ export function patch<Name extends string>(
 
 export type Callback = (...args: unknown[]) => unknown;
 
-/** As `patch`, with the original function bound to `self`. Skips a function that this version of Node does not have. */
-export function wrap<Self = unknown>(
-  owner: object,
-  name: string,
-  simulated: (process: ProcessActor, real: Callback, args: unknown[], self: Self) => unknown,
-): void {
+type Wrapper<Self> = (process: ProcessActor, real: Callback, args: unknown[], self: Self) => unknown;
+
+/** Tests would pass without simulating what the missing part does. */
+export function unsupportedNode(missing: string): Error {
+  return new Error(`vivarium/testing does not support Node ${process.version}, which has no ${missing}`);
+}
+
+/** For a public function that only some versions of Node have. */
+export function wrapIfPresent<Self = unknown>(owner: object, name: string, simulated: Wrapper<Self>): void {
+  if (typeof Reflect.get(owner, name) === "function") wrap(owner, name, simulated);
+}
+
+/** As `patch`, with the original function bound to `self`. Throws if there is none. */
+export function wrap<Self = unknown>(owner: object, name: string, simulated: Wrapper<Self>): void {
   const real = Reflect.get(owner, name) as Callback | undefined;
-  if (typeof real !== "function") return;
+  if (typeof real !== "function") throw unsupportedNode(`function ${name} in ${owner.constructor?.name}`);
   function either(this: Self, ...args: unknown[]): unknown {
     const process = running();
     return process === undefined ? real!.apply(this, args) : simulated(process, real!.bind(this), args, this);

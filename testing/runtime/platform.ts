@@ -1,5 +1,6 @@
 /** Access to the real Node process and call stack. jest runs tests in a sandbox with copies of `process` and `node:module`. */
 import type Module from "node:module";
+import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
 
 export const realProcess = runInThisContext("process") as NodeJS.Process;
@@ -17,4 +18,30 @@ export function callers(limit: number): string[] {
   } finally {
     Object.assign(Error, saved);
   }
+}
+
+/** The package's `dist`, or the checkout while its own tests run from source. */
+const OWN_FOLDER = fileURLToPath(new URL("../..", import.meta.url));
+const OWN_FILE = /^(core|net|sim|recipes|testing)[/\\]/;
+const NOT_USERS = /^(node:|null:|undefined:)|node_modules.(@?vite|vitest|@?jest)/;
+
+/** For a result of {@link callers}. */
+export function isOwnFile(site: string): boolean {
+  const file = site.startsWith("file:") ? fileURLToPath(site) : site;
+  return file.startsWith(OWN_FOLDER) && OWN_FILE.test(file.slice(OWN_FOLDER.length));
+}
+
+/** `file:line:column` of the innermost caller that is not Node, the kit or the test runner. */
+export function userCaller(): string | undefined {
+  return callers(20).find((site) => !NOT_USERS.test(site) && !isOwnFile(site));
+}
+
+/** As {@link userCaller}, and slower: the line is that of the source, if the file was compiled. */
+export function userLine(): string | undefined {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 20;
+  const { stack = "" } = new Error("caller");
+  Error.stackTraceLimit = stackTraceLimit;
+  const sites = stack.split("\n").map((frame) => /^\s+at (?:async )?(?:.*? \()?(.*:\d+:\d+)\)?$/.exec(frame)?.[1]);
+  return sites.find((site) => site !== undefined && !NOT_USERS.test(site) && !isOwnFile(site));
 }

@@ -13,6 +13,11 @@ import { isFinal } from "../../core/client/events.ts";
 import { ChildActor } from "./child-actor.ts";
 import type { Acceptor } from "./link.ts";
 import { hostLink } from "./link.ts";
+import type { FileUse } from "./file-history.ts";
+import { Files } from "./files.ts";
+import { userLine } from "./platform.ts";
+import type { Passed } from "./points.ts";
+import { ZooKeeperCalls } from "./zookeeper-calls.ts";
 import { outOfSimulation, running } from "./runtime.ts";
 import type { Addresses } from "./addresses.ts";
 import { Sessions } from "../sessions.ts";
@@ -71,6 +76,15 @@ export class ProcessActor implements Actor {
   hasNewWork = false;
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
+  exitCode: number | undefined;
+  /** It was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
+  isInterrupted = false;
+  readonly files: Files = new Files(this);
+  /** What its own instance of undici keeps on `globalThis`, oldest first. */
+  readonly dispatchers: Map<symbol, unknown[]> = new Map();
+  readonly #calls = new ZooKeeperCalls((passed) => this.passes(passed));
+  /** When it was last paused, or ended. */
+  #stoppedAt: Millis = Infinity;
   #hasListened = false;
   #ports = 0;
   #ioStreak = 0;
@@ -99,6 +113,33 @@ export class ProcessActor implements Actor {
   /** Its process has neither ended nor been killed. */
   get alive(): boolean {
     return !this.#runtime.over && !this.exiting && this.host.runs(this);
+  }
+  /** Its run has ended. */
+  get isOver(): boolean {
+    return this.#runtime.over;
+  }
+  get runId(): object {
+    return this.#runtime.id;
+  }
+  get isRunning(): boolean {
+    return running() === this;
+  }
+  /** Unlike `host.paused`, false for a process that is only slow. */
+  get isPaused(): boolean {
+    return this.host.stopped;
+  }
+  /** It ended or was paused before this instant. What was under way then has finished, and no more of its code may run. */
+  get isFrozen(): boolean {
+    return !this.isOver && (!this.alive || this.isPaused) && this.now > this.#stoppedAt;
+  }
+  belongsTo(runtime: Runtime): boolean {
+    return runtime === this.#runtime;
+  }
+  notePause(): void {
+    if (this.alive && !this.isPaused) this.#stoppedAt = this.now;
+  }
+  get instant(): { readonly monotonic: Millis; readonly wall: Millis } {
+    return { monotonic: this.now, wall: this.wall };
   }
   /** Milliseconds on the monotonic clock of its machine. */
   get now(): Millis {
@@ -143,6 +184,43 @@ export class ProcessActor implements Actor {
   log(text: string): void {
     this.#runtime.onLog(this.name, text);
   }
+  /** An HTTP response is a line of the timeline, and a point before it is sent. */
+  logResponse(text: string): void {
+    this.log(text);
+    this.passes({ type: "step", text: `response to ${text.replace(/(\?\S*)? from .*/, "")}` });
+  }
+  warn(text: string): void {
+    this.#runtime.onWarning(text);
+  }
+  /** Returns true if the console output must not be printed. */
+  output(text: string): boolean {
+    return this.#runtime.onOutput(this.name, text);
+  }
+  /** Returns true if a fault at this point loses the data that has just arrived. */
+  passes(passed: Passed): boolean {
+    return this.alive && this.#runtime.onPoint(this, passed);
+  }
+  usesFile(file: string, use: FileUse, isListing: boolean): void {
+    const history = this.#runtime.fileHistory;
+    if (this.variables === undefined) return history?.prepared(file, use);
+    const left = outOfSimulation(() => history?.used(this.runId, file, use, isListing));
+    if (left === undefined) return;
+    this.warn(
+      `A process reads ${left}, which an earlier run wrote, at ${userLine()}. Keep its files in world.directory(name), which is empty in each run.`,
+    );
+  }
+  noteWrite(): void {
+    this.#runtime.writes++;
+  }
+  /** The runtime waits for the writes that an HTTP/2 session defers, until the returned function is called. */
+  holdNativeSession(): () => void {
+    let count = 1;
+    this.#runtime.nativeSessions++;
+    return () => {
+      this.#runtime.nativeSessions -= count;
+      count = 0;
+    };
+  }
   get ip(): string {
     return this.names.ipOf(this.name)!;
   }
@@ -163,7 +241,10 @@ export class ProcessActor implements Actor {
   }
   /** Frees what the process holds outside itself, once it has ended. Runs no user code. */
   dispose(): void {
+    this.#stoppedAt = this.now;
     outOfSimulation(() => {
+      // What the test body opens, the test may use afterwards.
+      if (this.variables !== undefined) this.files.close();
       for (const handle of this.handles) handle.dispose();
       for (const cleanup of this.cleanups.values()) cleanup();
     });
@@ -192,6 +273,12 @@ export class ProcessActor implements Actor {
     this.#runtime.later(this, callback);
   }
 
+  /** As `later`, but not before a pause has ended. */
+  whenAwake(callback: () => void): void {
+    if (this.isPaused) this.setTimer(callback, 0);
+    else this.later(callback);
+  }
+
   /** An uncaught error goes to the listeners on `process`. Without any, it ends the process. */
   threw(error: unknown, event: string = "uncaughtException", promise?: unknown): void {
     const handler = [event, "uncaughtException"].find((name) => this.events.listenerCount(name) > 0);
@@ -214,6 +301,7 @@ export class ProcessActor implements Actor {
     const child = new ChildActor(actor, this.host, this.#owners, this.names, (conn, to, bytes) => {
       this.sessions.sent(conn, to, bytes, actor);
       this.#runtime.traffic?.sent(this.name, conn, to, bytes);
+      this.#calls.sent(conn, to, bytes);
     });
     this.#children.add(child);
     if (accepted !== undefined) this.#owners.set(accepted, child);
@@ -250,6 +338,7 @@ export class ProcessActor implements Actor {
     this.#dispatch(cx, conn, (actor, own) => actor.onConnected(own, conn));
   }
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
+    if (!this.#calls.received(conn, bytes)) return;
     this.#runtime.traffic?.received(this.name, conn, bytes);
     this.sessions.received(conn, bytes);
     this.#dispatch(cx, conn, (actor, own) => actor.onReceived(own, conn, bytes));
@@ -260,6 +349,8 @@ export class ProcessActor implements Actor {
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
     this.#dispatch(cx, conn, (actor, own) => actor.onClosed(own, conn, cause));
     this.#owners.delete(conn);
+    this.#calls.closed(conn);
+    this.sessions.closed(conn);
   }
   onStopRequested(): void {
     this.later(() => this.#runtime.onStop(this));

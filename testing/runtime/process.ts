@@ -1,5 +1,6 @@
 /** What Node's `process` is to simulated processes: each has its own pid, environment, exit, signals, clock and listeners. */
 import type { EventEmitter } from "node:events";
+import { syncBuiltinESMExports } from "node:module";
 import type { AnyFunction, Simulated } from "./patch.ts";
 import { patch, patchValue, put } from "./patch.ts";
 import { outOfSimulation, running } from "./runtime.ts";
@@ -36,6 +37,56 @@ export function installProcess(): void {
   });
   installClock();
   installListening();
+  installExitCode();
+}
+
+/** Updates the named imports of built-in modules. `env` and `argv` are read once, so they become views. */
+export function exportBuiltins(): void {
+  const names = ["env", "argv"] as const;
+  const real = names.map((name) => process[name]);
+  for (const [i, name] of names.entries())
+    Reflect.set(
+      process,
+      name,
+      viewOf(real[i]!, () => process[name]),
+    );
+  syncBuiltinESMExports();
+  for (const [i, name] of names.entries()) Reflect.set(process, name, real[i]);
+}
+
+/** Behaves as the object that `current` returns at the time. */
+function viewOf(real: object, current: () => object): object {
+  return new Proxy(real, {
+    get: (_, key) => Reflect.get(current(), key) as unknown,
+    set: (_, key, value) => Reflect.set(current(), key, value),
+    has: (_, key) => Reflect.has(current(), key),
+    deleteProperty: (_, key) => Reflect.deleteProperty(current(), key),
+    defineProperty: (_, key, descriptor) => Reflect.defineProperty(current(), key, descriptor),
+    ownKeys: () => Reflect.ownKeys(current()),
+    getOwnPropertyDescriptor: (_, key) => Reflect.getOwnPropertyDescriptor(current(), key),
+  });
+}
+
+/** Node does not let `process.exitCode` be redefined, so a simulated process gets a proxy as its global `process`. */
+function installExitCode(): void {
+  let node = process;
+  const ownerOf = (key: PropertyKey): ProcessActor | undefined =>
+    key === "exitCode" && running()?.variables !== undefined ? running() : undefined;
+  const own = new Proxy(node, {
+    get: (target, key) => Reflect.get(ownerOf(key) ?? target, key) as unknown,
+    set(target, key, value) {
+      const owner = ownerOf(key);
+      if (owner === undefined) return Reflect.set(target, key, value);
+      owner.exitCode = (value ?? undefined) === undefined ? undefined : Number(value);
+      return true;
+    },
+  });
+  const real = node;
+  Object.defineProperty(globalThis, "process", {
+    get: () => (node === real && running()?.variables !== undefined ? own : node),
+    set: (value: NodeJS.Process) => void (node = value === own ? real : value),
+    configurable: true,
+  });
 }
 
 /** `process.env` and `process.argv` for one start. The real environment is copied on first use. */

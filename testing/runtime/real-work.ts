@@ -1,9 +1,10 @@
 /**
  * Finds real timers, watchers and ports in simulated processes, which virtual time does not wait for. The hook is slow,
- * so it runs only to explain a failure.
+ * so it runs only in some runs.
  */
 import { createHook } from "node:async_hooks";
-import { fileURLToPath } from "node:url";
+import { callers, isOwnFile, userCaller, userLine } from "./platform.ts";
+import type { ProcessActor } from "./process-actor.ts";
 import { isDateForeign, running } from "./runtime.ts";
 
 /** Node's async resource types, in words. */
@@ -17,41 +18,36 @@ const KINDS: Readonly<Record<string, string>> = {
   MESSAGEPORT: "a message port",
   RANDOMBYTESREQUEST: "real randomness",
 };
-const OWN_FOLDER = fileURLToPath(new URL("..", import.meta.url));
+const TIMERS = ["Timeout", "Immediate"];
 
-export interface RealWork {
-  /** `ann uses a real timer at …/lock.ts:12:7`; undefined when there was nothing of the kind. */
-  readonly first: () => string | undefined;
-  readonly stop: () => void;
-}
-
-export function findRealWork(): RealWork {
-  let found: string | undefined;
+/**
+ * Reports "ann uses a real timer at lock.ts:12:7". `isTimer`: the user's code itself has started a timer, which is never
+ * harmless. Returns a function that ends the search.
+ */
+export function findRealWork(
+  isOfRun: (process: ProcessActor) => boolean,
+  found: (text: string, isTimer: boolean) => void,
+): () => void {
   const hook = createHook({
     init(_id, type) {
-      const process = found === undefined && type in KINDS ? running() : undefined;
-      const where = process?.alive ? callerOf(new Error("where")) : undefined;
-      if (where !== undefined) found = `${process!.name} uses ${KINDS[type]} ${where}`;
+      const process = type in KINDS ? running() : undefined;
+      if (process === undefined || !process.alive || !isOfRun(process)) return;
+      const isTimer = TIMERS.includes(type);
+      const line = isTimer && !isStartedByUser() ? undefined : userLine();
+      if (line !== undefined) found(`${process.name} uses ${KINDS[type]} at ${line}`, isTimer);
     },
   }).enable();
-  return { first: () => found, stop: () => void hook.disable() };
+  return () => void hook.disable();
+}
+
+/** Node and the test runner start timers for themselves. */
+function isStartedByUser(): boolean {
+  const site = callers(12).find((one) => !isOwnFile(one) && !/^node:(internal\/)?(async_hooks|timers)/.test(one));
+  return site !== undefined && site === userCaller();
 }
 
 /** The fake timers of vitest, jest and sinon replace the simulated ones. */
 export function findFakeTimers(): string | undefined {
   if (!("clock" in setTimeout || isDateForeign())) return undefined;
   return "time is faked (vi.useFakeTimers, vi.setSystemTime), which hides virtual time: restore real timers before calling simulate";
-}
-
-/** The first stack frame in the user's code. */
-function callerOf({ stack = "" }: Partial<Error> = {}): string | undefined {
-  const places = stack.split("\n").slice(1);
-  return places
-    .find(
-      (place) =>
-        !/\(node:|at node:|\(<anonymous>\)$/.test(place) &&
-        !place.includes(OWN_FOLDER) &&
-        !/node_modules.@?vite/.test(place),
-    )
-    ?.trim();
 }

@@ -7,6 +7,8 @@ import { NotSimulatedError } from "../violation.ts";
 import type { Addresses } from "./addresses.ts";
 import { PendingImports } from "./pending-imports.ts";
 import type { ProcessActor } from "./process-actor.ts";
+import type { FileHistory } from "./file-history.ts";
+import type { Passed } from "./points.ts";
 import type { TrafficListener } from "../report/traffic-log.ts";
 
 /** The process whose code is running; undefined outside of simulations. */
@@ -17,6 +19,8 @@ const realImmediate: typeof setImmediate = setImmediate;
 const { setTimeout: realTimeout, clearTimeout: realClearTimeout } = globalThis;
 /** Real milliseconds that virtual time waits for one file, crypto or import operation. */
 const IO_TIMEOUT = 30_000;
+/** So many turns without a write mean that no HTTP/2 session has one pending. */
+const NATIVE_TURNS = 3;
 const realNextTick: typeof process.nextTick = process.nextTick.bind(process);
 
 export function running(): ProcessActor | undefined {
@@ -66,6 +70,8 @@ interface Io {
 }
 
 export class Runtime {
+  /** Identifies the run without keeping it in memory. */
+  readonly id: object = {};
   readonly #io: Io[] = [];
   readonly #imports = new PendingImports();
   onListen: (process: ProcessActor) => void = () => {};
@@ -73,6 +79,18 @@ export class Runtime {
   onLog: (process: string, text: string) => void = () => {};
   onStop: (process: ProcessActor) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;
+  /** Returns true if the data that has just arrived is lost. */
+  onPoint: (process: ProcessActor, passed: Passed) => boolean = () => false;
+  /** Console output. Returns true if it must not be printed. */
+  onOutput: (process: string, text: string) => boolean = () => false;
+  /** The files that the test's earlier runs wrote. */
+  fileHistory: FileHistory | undefined;
+  /** A callback of the test is running, such as a condition. */
+  isObserving = false;
+  /** Open HTTP/2 sessions. */
+  nativeSessions = 0;
+  /** Counts the writes to sockets. */
+  writes = 0;
   #tasks: Task[] = [];
   #touched = false;
   #pid = PID_MAX;
@@ -113,6 +131,16 @@ export class Runtime {
     return RUNNING.run(process, body);
   }
 
+  observe<T>(process: ProcessActor, callback: () => T): T {
+    const { isObserving } = this;
+    this.isObserving = true;
+    try {
+      return this.as(process, callback);
+    } finally {
+      this.isObserving = isObserving;
+    }
+  }
+
   /** Runs all that can run without advancing time. */
   async settle(): Promise<void> {
     do {
@@ -126,6 +154,12 @@ export class Runtime {
     if (this.#tasks.length === 0 && this.#io.length > 0) await this.#finishIo(this.#io.shift()!);
     const task = this.#tasks.shift();
     await turn(() => void (task !== undefined && this.#run(task)));
+    // An HTTP/2 session writes in a later turn of Node's event loop, and again after each write has finished.
+    for (let quiet = 0; quiet < NATIVE_TURNS && this.nativeSessions > 0; quiet++) {
+      const { writes } = this;
+      await turn(() => {});
+      if (this.writes !== writes) quiet = -1;
+    }
   }
 
   async #finishIo({ process, name, start }: Io): Promise<void> {

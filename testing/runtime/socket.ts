@@ -10,6 +10,7 @@ import type { Address, CloseCause, Millis } from "../../core/actor.ts";
 import { running } from "./runtime.ts";
 import { isLoopback, LOOPBACK } from "./addresses.ts";
 import { refuse } from "./escapes.ts";
+import { Exchanges } from "./exchanges.ts";
 import { releaseParser } from "./http.ts";
 import type { Link, LinkEvents } from "./link.ts";
 import { Framing, hostLink, serviceAddress } from "./link.ts";
@@ -53,6 +54,8 @@ export class SimulatedSocket extends Duplex {
   #events: LinkEvents | undefined;
   /** Set if the peer is a process rather than a server. */
   #framing: Framing | undefined;
+  /** Set if this side has dialled a process. */
+  #exchanges: Exchanges | undefined;
   /** Events run in the async context of `connect` or `listen`. */
   #scope: AsyncResource | undefined;
   #unflushed = 0;
@@ -115,6 +118,7 @@ export class SimulatedSocket extends Duplex {
     this.#open(`a connection to ${peer}:${port}`, ip, port, process.ephemeralPort());
     if (names.isProcess(peer)) {
       this.#framing = new Framing();
+      this.#exchanges = new Exchanges(peer, (passed) => process.passes(passed));
       this.#link = process.host.dial(process, isOwn ? own : serviceAddress(peer, port, "network"), this.#newEvents());
     } else {
       const to = `${peer}:${port}` as Address;
@@ -183,7 +187,9 @@ export class SimulatedSocket extends Duplex {
     this.#link?.resume();
   }
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error) => void): void {
+    this.#process.noteWrite();
     if (this.pending) return this.#whenConnected(done, () => this._write(chunk, _encoding, done));
+    this.#exchanges?.sending(chunk);
     this.bytesWritten += chunk.length;
     this.#touch();
     if (this.#framing === undefined) this.#link!.send(Buffer.from(chunk));
@@ -234,7 +240,7 @@ export class SimulatedSocket extends Duplex {
   #reset(): void {
     // What Node's own sockets call, and its types leave out.
     (this as unknown as { _undestroy(): void })._undestroy();
-    this.#framing = this.#events = undefined;
+    this.#framing = this.#events = this.#exchanges = undefined;
     this.#peerEnded = this.#peerClosed = false;
     this.#unsent = undefined;
     this.#paused = false;
@@ -259,6 +265,7 @@ export class SimulatedSocket extends Duplex {
       received: (bytes) =>
         deliver(() => {
           const { data, fin } = this.#framing?.decode(bytes) ?? { data: bytes, fin: false };
+          if (data.length > 0 && this.#exchanges?.receiving() === false) return;
           if (data.length > 0) this.#onReceived(data);
           if (fin) this.#onEnd();
         }),

@@ -4,10 +4,9 @@
  */
 import crypto from "node:crypto";
 import fs from "node:fs";
-import { buffer } from "node:stream/consumers";
 import zlib from "node:zlib";
 import type { Callback } from "./patch.ts";
-import { wrap } from "./patch.ts";
+import { wrap, wrapIfPresent } from "./patch.ts";
 import { callers } from "./platform.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { bound, outOfSimulation } from "./runtime.ts";
@@ -20,11 +19,13 @@ const FILE_HANDLE =
 
 export function installThreadPool(): void {
   for (const name of Object.keys(fs).filter((key) => `${key}Sync` in fs)) {
-    wrapCallback(fs, name);
+    wrapSyncFileCall(name);
+    wrapFileCallback(name);
     // The promise form of glob is an iterator.
-    if (name !== "glob") wrapFileCall(fs.promises, name);
+    if (name !== "glob") wrapFilePromise(fs.promises, name);
   }
-  for (const name of CRYPTO.split(" ")) wrapCallback(crypto, name);
+  for (const name of CRYPTO.split(" "))
+    wrapIfPresent(crypto, name, (process, real, args) => callInOrder(process, name, real, args));
   const subtle = Object.getPrototypeOf(crypto.subtle) as object;
   for (const name of Object.getOwnPropertyNames(subtle)) if (name !== "constructor") wrapPromise(subtle, name);
   for (const name of ["compile", "instantiate"])
@@ -36,50 +37,120 @@ export function installThreadPool(): void {
   }
 }
 
-function wrapCallback(owner: object, name: string): void {
-  wrap(owner, name, (process, real, args) => {
-    const at = args.findLastIndex((arg) => typeof arg === "function");
-    if (at < 0) return real(...args);
-    const callback = bound(args[at] as Callback);
-    let done: Callback;
-    const result = new Promise<() => void>((resolve) => (done = (...values) => resolve(() => callback(...values))));
-    // Starts now, so that invalid arguments throw to the caller.
-    outOfSimulation(() => real(...args.with(at, done)));
-    return process.awaitIo(name, () => result);
+/** Loggers write to the standard streams by descriptor. Returns the length of the text if it must not be printed. */
+function capturedOutput(
+  process: ProcessActor,
+  name: string,
+  [descriptor, data]: readonly unknown[],
+): number | undefined {
+  if (name !== "write" || (descriptor !== 1 && descriptor !== 2)) return undefined;
+  return process.output(String(data)) ? Buffer.byteLength(data as string) : undefined;
+}
+
+function wrapSyncFileCall(name: string): void {
+  wrapIfPresent(fs, `${name}Sync`, (process, real, args) => {
+    const captured = capturedOutput(process, name, args);
+    if (captured !== undefined) return captured;
+    const { files } = process;
+    // Node implements one call with others, which are not points of their own.
+    if (!process.files.isOwnCall()) return outOfSimulation(() => real(...args));
+    if (!files.mayCall(name, args, true)) return files.interrupt(`${name}Sync`);
+    const finished = files.started(name, args);
+    let result: unknown;
+    try {
+      return (result = outOfSimulation(() => real(...args)));
+    } finally {
+      outOfSimulation(() => finished(result));
+    }
   });
+}
+
+function wrapFileCallback(name: string): void {
+  wrapIfPresent(fs, name, (process, real, args) => {
+    const callback = args.findLast((arg) => typeof arg === "function") as Callback | undefined;
+    const captured = capturedOutput(process, name, args);
+    if (captured !== undefined) return process.awaitIo(name, () => Promise.resolve(() => callback?.(null, captured)));
+    if (!process.files.isOwnCall()) return callInOrder(process, name, real, args);
+    const { files } = process;
+    if (!files.mayCall(name, args, false)) return undefined;
+    const call = (): unknown => callInOrder(process, name, real, args, files.started(name, args));
+    return process.isPaused ? process.whenAwake(bound(call)) : call();
+  });
+}
+
+/** `finished` is called with the result as soon as Node has it. */
+function callInOrder(
+  process: ProcessActor,
+  name: string,
+  real: Callback,
+  args: unknown[],
+  finished: (result: unknown) => void = () => {},
+): unknown {
+  const at = args.findLastIndex((arg) => typeof arg === "function");
+  let done: Callback = () => {};
+  const callback = at < 0 ? undefined : bound(args[at] as Callback);
+  const result = new Promise<() => void>((resolve) => {
+    done = (...values) => {
+      finished(values[1]);
+      resolve(() => callback?.(...values));
+    };
+  });
+  try {
+    // Starts now, so that invalid arguments throw to the caller.
+    const returned = outOfSimulation(() => real(...(at < 0 ? args : args.with(at, done))));
+    if (at >= 0) return process.awaitIo(name, () => result);
+    outOfSimulation(() => finished(undefined));
+    return returned;
+  } catch (error) {
+    outOfSimulation(() => finished(undefined));
+    throw error;
+  }
 }
 
 function inOrder(process: ProcessActor, name: string, start: () => unknown): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    process.awaitIo(name, async () => {
-      try {
-        const value = await start();
-        return () => resolve(value);
-      } catch (error) {
-        return () => reject(error);
-      }
-    });
+    const call = (): void =>
+      process.awaitIo(name, async () => {
+        try {
+          const value = await start();
+          return () => resolve(value);
+        } catch (error) {
+          return () => reject(error);
+        }
+      });
+    if (process.isPaused) process.whenAwake(call);
+    else call();
   });
 }
 
 function wrapPromise(owner: object, name: string): void {
-  wrap(owner, name, (process, real, args) => {
+  wrapIfPresent(owner, name, (process, real, args) => {
     const result = outOfSimulation(() => real(...args)) as Promise<unknown>;
     if (isCalledByNode()) return result;
-    result.catch(() => {});
+    outOfSimulation(() => void result.catch(() => {}));
     return inOrder(process, name, () => result);
   });
 }
 
 /** These start one at a time, so that concurrent calls on one file do not race. */
-function wrapFileCall(owner: object, name: string): void {
-  wrap(owner, name, async (process, real, args) => {
+function wrapFilePromise(owner: object, name: string): void {
+  wrapIfPresent(owner, name, async (process, real, args) => {
     if (name === "readFile" && isCalledByNode()) return real(...args);
+    const isOwn = process.files.isOwnCall();
     // A stream to be written may need virtual time to pass.
     const at = args.findIndex((arg) => Symbol.asyncIterator in Object(arg));
-    if (at >= 0) args[at] = await buffer(args[at] as AsyncIterable<Buffer>);
+    if (at >= 0) {
+      const chunks: unknown[] = [];
+      for await (const chunk of args[at] as AsyncIterable<unknown>) chunks.push(chunk);
+      args[at] = chunks;
+    }
+    const { files } = process;
+    // The call of a dead process never starts.
+    if (isOwn) files.mayCall(name, owner === fs.promises ? args : [owner, ...args], false);
     const result = await inOrder(process, name, () => real(...args));
-    if (name === "open") for (const method of FILE_HANDLE.split(" ")) wrapFileCall(result as object, method);
+    if (name !== "open") return result;
+    for (const method of FILE_HANDLE.split(" ")) wrapFilePromise(result as object, method);
+    if (isOwn) files.started(name, args)(result);
     return result;
   });
 }

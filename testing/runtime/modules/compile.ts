@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import type * as Esbuild from "esbuild";
 import type { Callback } from "../patch.ts";
 import { RealModule } from "../platform.ts";
+import { projectOf, withDecoratorMetadata } from "./tsconfig.ts";
 
 export interface Import {
   readonly specifier: string;
@@ -22,6 +23,8 @@ export interface Compiled {
 }
 
 const HOOKS = "__vivarium";
+/** Marks the file of undici that keeps its dispatcher on `globalThis`. */
+const UNDICI = "undici.globalDispatcher.";
 /** In esbuild's output these statements start a line, and all local exports are in one list. */
 const IMPORT = /^(import (?:[^;]*? from )?|export \* from )("[^"]*")[^;]*;$/gm;
 const EXPORTS = /^export \{([^}]*)\};$/m;
@@ -47,7 +50,7 @@ function compileFile(file: string): Compiled {
   });
   if (file.endsWith(".json")) return commonJs(`module.exports = JSON.parse(${JSON.stringify(source)});`);
   if (!isDeclaredEsm(file)) {
-    const isPlain = !/\.(c?ts|[jt]sx)$/.test(file) && !/\bimport\s*\(/.test(source);
+    const isPlain = !/\.(c?ts|[jt]sx)$/.test(file) && !/\bimport\s*\(/.test(source) && !source.includes(UNDICI);
     try {
       return commonJs(isPlain ? source : `\n${transform(file, source, "cjs")}`);
     } catch {
@@ -98,14 +101,16 @@ function importedNames(clause: string): [string, string][] {
 }
 
 function transform(file: string, source: string, format: "cjs" | "esm"): string {
-  const { code, map } = esbuild().transformSync(source, {
+  const isTyped = /\.([cm]?ts|[jt]sx)$/.test(file);
+  const { code, map } = esbuild().transformSync(withDecoratorMetadata(file, source) ?? source, {
+    tsconfigRaw: JSON.stringify({ compilerOptions: isTyped ? projectOf(file)?.compilerOptions : {} }),
     format,
     sourcefile: file,
     loader: file.endsWith("x") ? "tsx" : file.endsWith("ts") ? "ts" : "js",
     target: `node${process.versions.node}`,
     // Without template literals, no text in a string can start a line.
     supported: { "template-literal": false },
-    define: { "import.meta": `${HOOKS}.meta` },
+    define: { "import.meta": `${HOOKS}.meta`, ...(source.includes(UNDICI) && { globalThis: `${HOOKS}.undiciGlobal` }) },
     charset: "utf8",
     legalComments: "none",
     sourcemap: true,

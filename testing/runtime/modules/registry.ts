@@ -5,13 +5,16 @@
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import * as errors from "../../../core/client/errors.ts";
+import { UNDICI_GLOBAL } from "../fetch.ts";
 import { wrap } from "../patch.ts";
 import { isSandboxed, RealModule } from "../platform.ts";
 import type { ProcessActor } from "../process-actor.ts";
 import * as runtime from "../runtime.ts";
 import type { Compiled, Import } from "./compile.ts";
 import { compile } from "./compile.ts";
+import { isMocked } from "./mocks.ts";
 import { resolveModule } from "./resolve.ts";
+import { canVitestLoad, isCommonJs, VitestModules } from "./vitest.ts";
 
 export type Exports = Record<string, unknown>;
 
@@ -43,7 +46,7 @@ export function modulesOf(process: ProcessActor): ModuleRegistry {
         : real(specifier);
     });
   }
-  if (!registries.has(process)) registries.set(process, new ModuleRegistry());
+  if (!registries.has(process)) registries.set(process, new ModuleRegistry(process));
   return registries.get(process)!;
 }
 
@@ -60,7 +63,11 @@ export class ModuleRegistry {
   /** By file name. This is `require.cache`. */
   readonly #cache: Record<string, Module>;
 
-  constructor(preloaded: Record<string, Module> = {}) {
+  readonly #process: ProcessActor | undefined;
+  #vitest: VitestModules | undefined;
+
+  constructor(process: ProcessActor | undefined, preloaded: Record<string, Module> = {}) {
+    this.#process = process;
     this.#cache = preloaded;
   }
 
@@ -78,13 +85,39 @@ export class ModuleRegistry {
     return isEsm && "module.exports" in exports ? exports["module.exports"] : exports;
   }
 
-  async import(file: string): Promise<Exports> {
-    const module = this.#load(file);
+  /** Imports a module that the test names. */
+  importEntry(file: string): Promise<Exports> {
+    const isOwn = file.startsWith(OWN_FOLDER);
+    if (isOwn || isInstalled(file) || !canVitestLoad(file) || outOfSimulation(() => isCommonJs(file)))
+      return this.import(file);
+    const packages = {
+      isShared: (name: string) =>
+        name.startsWith(OWN_FOLDER) || /^@?vitest\b|node_modules.(@?vitest|fast-check)[/\\]/.test(name),
+      import: async (name: string) => {
+        const resolved = outOfSimulation(() => resolveModule(name, file, "import"));
+        const namespace = await this.import(resolved);
+        // As vitest does for CommonJS that was compiled from an ES module.
+        const { exports, isEsm } = this.#cache[resolved]!;
+        return isEsm !== true && exports?.["__esModule"] === true && "default" in exports ? exports : namespace;
+      },
+    };
+    this.#vitest ??= new VitestModules(this.#process!, packages, (name) => name === this.main);
+    return this.#vitest.import(file);
+  }
+
+  async import(file: string, parent?: string): Promise<Exports> {
+    const module = this.#load(file, parent);
     await module.evaluated;
     return namespaceOf(module);
   }
 
   #load(file: string, parent: string = ""): Module {
+    // Test runners do not apply mocks to what installed packages import.
+    if (parent !== "" && !isInstalled(parent) && outOfSimulation(() => isMocked(file))) {
+      this.#process?.warn(
+        `The test mocks ${file}, but ${parent} gets the real module. Mocks reach a process only through import statements, under vitest 4 or newer.`,
+      );
+    }
     if (file in this.#cache) return this.#cache[file]!;
     const isOwn = file.startsWith(OWN_FOLDER);
     if (isOwn && isSandboxed) {
@@ -160,7 +193,11 @@ export class ModuleRegistry {
   /** Defines the names of one import statement. Returns a function that loads its module. */
   #link(file: string, { specifier, names = [] }: Import, bindings: Exports): () => Module {
     let module: Module | undefined;
-    const load = (): Module => (module ??= this.#load(outOfSimulation(() => resolveModule(specifier, file, "import"))));
+    const load = (): Module =>
+      (module ??= this.#load(
+        outOfSimulation(() => resolveModule(specifier, file, "import")),
+        file,
+      ));
     for (const [name, local] of names)
       expose(bindings, local, () => (name === "*" ? namespaceOf(load()) : namespaceOf(load())[name]));
     return load;
@@ -180,17 +217,23 @@ export class ModuleRegistry {
       main: file === this.main,
       resolve: (specifier: string) => urlOf(resolve(specifier)),
     };
-    return { meta, import: (specifier: unknown) => Promise.resolve().then(() => this.import(resolve(specifier))) };
+    const load = (specifier: unknown): Promise<Exports> =>
+      Promise.resolve().then(() => this.import(resolve(specifier), file));
+    return { meta, import: load, undiciGlobal: UNDICI_GLOBAL };
   }
 }
 
 const own = (file: string): string => path.join(OWN_FOLDER, file);
 /** Vivarium's own modules under jest, where Node's `require` would load them outside the sandbox and its patched globals. */
-const SANDBOXED: ModuleRegistry = new ModuleRegistry({
+const SANDBOXED: ModuleRegistry = new ModuleRegistry(undefined, {
   [own("core/client/errors.js")]: { exports: errors, isEsm: true },
   [own("testing/runtime/runtime.js")]: { exports: runtime, isEsm: true },
   [own("testing/register.js")]: { exports: {}, isEsm: true },
 });
+
+function isInstalled(file: string): boolean {
+  return /[/\\]node_modules[/\\]/.test(file);
+}
 
 function namespaceOf(module: Module): Exports {
   if (module.isEsm) return module.exports;

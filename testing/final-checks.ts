@@ -1,0 +1,157 @@
+/** The checks at the end of a run, once the faults have healed and the jobs have finished. */
+import { types } from "node:util";
+import type { Millis } from "../core/actor.ts";
+import { describeError } from "./violation.ts";
+import type { World } from "./world.ts";
+
+export interface FinalCheck {
+  readonly property: string;
+  /** Undefined once it holds; otherwise what is wrong. */
+  readonly missing: () => string | undefined | Promise<string | undefined>;
+  readonly within: Millis;
+  /** How long it must hold without a break. Default 0. */
+  readonly staysFor?: Millis;
+  /** It checks everything that has happened so far, not the current state. */
+  readonly isHistory?: boolean;
+}
+
+const QUORUM_WITHIN: Millis = 30_000;
+const POLL: Millis = 10;
+/** Between the end of one call of an async check and the next. */
+const ASYNC_POLL: Millis = 50;
+/** How long a call of an async check may outlast its time limit. */
+const ASYNC_GRACE: Millis = 1000;
+const PENDING = "the check has not returned";
+
+/** All time limits count from the same instant. */
+export async function runFinalChecks(world: World): Promise<void> {
+  if (world.violation !== undefined || world.promises.length === 0) return;
+  world.heal();
+  await awaitQuorum(world);
+  await checkAll(world, world.promises, "after all faults healed");
+}
+
+/**
+ * Waits until the sessions that no process uses any more have expired. Their nodes may have satisfied a check, so the
+ * checks of the current state run again.
+ */
+export async function outlastAbandonedSessions(world: World): Promise<void> {
+  const abandoned = world.abandonedSessions();
+  if (world.violation !== undefined || abandoned.length === 0) return;
+  await awaitQuorum(world);
+  const end = world.now + 1.5 * Math.max(...abandoned.map(({ timeout }) => timeout));
+  while (world.violation === undefined && world.now < end && world.abandonedSessions().length > 0)
+    await world.pass(5 * POLL);
+  const ofState = world.promises.filter(({ isHistory }) => isHistory !== true);
+  await checkAll(world, ofState, "after the abandoned sessions expired");
+}
+
+/** Histories grow while services run on. */
+export function checkHistories(world: World): void {
+  for (const { property, missing, isHistory } of world.promises) {
+    const what = isHistory === true && world.violation === undefined ? world.observe(missing) : undefined;
+    if (typeof what === "string") world.blame(property, what);
+  }
+}
+
+/** The committed tree is not known until the servers have a leader again. */
+async function awaitQuorum(world: World): Promise<void> {
+  const end = world.now + QUORUM_WITHIN;
+  // Polls, because `pass` checks only after code under test has run.
+  while (!world.backend.united && world.violation === undefined && world.now < end) await world.pass(POLL);
+}
+
+async function checkAll(world: World, checks: readonly FinalCheck[], since: string): Promise<void> {
+  let open = checks.toSorted((a, b) => a.within - b.within).map((check) => new Attempt(world, check, since));
+  // A node that is gone for an instant breaks `staysFor`.
+  world.watchClosely(() => {
+    for (const attempt of open) if (attempt.isHolding) attempt.look();
+  });
+  const isDecided = (): boolean => (open = open.filter((attempt) => !attempt.decide())).length === 0;
+  while (world.violation === undefined && !isDecided()) {
+    const next = Math.min(...open.map((attempt) => attempt.nextLook));
+    await world.pass(Math.max(1, next - world.now), () => isDecided() || open.some(({ nextLook }) => nextLook < next));
+  }
+  open = [];
+}
+
+/** One check, from the start of its time limit. */
+class Attempt {
+  readonly #world: World;
+  readonly #check: FinalCheck;
+  readonly #since: string;
+  readonly #deadline: Millis;
+  #missing: string | undefined = PENDING;
+  #holdsSince: Millis = Infinity;
+  #breaks = 0;
+  /** When the last answer came. */
+  #answeredAt: Millis = -Infinity;
+  /** When the call of an async check began, while it lasts. */
+  #calledAt: Millis | undefined;
+  /** When an async check may be called again. */
+  #callAt: Millis = 0;
+
+  constructor(world: World, check: FinalCheck, since: string) {
+    this.#world = world;
+    this.#check = check;
+    this.#since = since;
+    this.#deadline = world.now + check.within;
+  }
+
+  get isHolding(): boolean {
+    return this.#missing === undefined;
+  }
+  /** When it must be looked at even if no code under test runs until then. */
+  get nextLook(): Millis {
+    const { now } = this.#world;
+    const grace = this.#deadline + ASYNC_GRACE;
+    const times = this.isHolding ? [this.#holdsSince + (this.#check.staysFor ?? 0)] : [this.#deadline, grace];
+    // A condition on the clock changes without any event.
+    return Math.min(...[...times, this.#callAt].filter((at) => at > now), now + 10 * POLL);
+  }
+
+  look(): void {
+    const world = this.#world;
+    if (this.#calledAt !== undefined || world.now < this.#callAt) return;
+    try {
+      const missing = world.observe(this.#check.missing);
+      if (!types.isPromise(missing)) return this.#record(missing);
+      this.#calledAt = world.now;
+      void missing.catch(describeError).then((what) => {
+        this.#calledAt = undefined;
+        this.#callAt = world.now + ASYNC_POLL;
+        this.#record(what);
+      });
+    } catch (error) {
+      // A condition may throw until the nodes that it reads exist.
+      this.#record(describeError(error));
+    }
+  }
+
+  /** True once it has passed or failed. */
+  decide(): boolean {
+    const { now } = this.#world;
+    const { property, within, staysFor = 0 } = this.#check;
+    const hasPassed = (): boolean => this.#answeredAt >= this.#holdsSince + staysFor;
+    if (hasPassed()) return true;
+    const patience = Math.max(within, staysFor) + ASYNC_GRACE;
+    if (now - (this.#calledAt ?? now) > patience) this.#record(PENDING);
+    if (now < this.#deadline || this.#callAt === 0 || this.isHolding) this.look();
+    if (hasPassed()) return true;
+    if (this.isHolding || now < this.#deadline + (this.#calledAt === undefined ? 0 : ASYNC_GRACE)) return false;
+    const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;
+    const breaks = this.#breaks === 0 ? "" : `; it held before, but never for ${staysFor} ms`;
+    this.#world.blame(property, `${this.#missing}${limit}${breaks}`);
+    return true;
+  }
+
+  #record(missing: string | undefined): void {
+    const { now } = this.#world;
+    // After the time limit, a check that has broken must not start over.
+    if (this.#breaks > 0 && !this.isHolding && now > this.#deadline) return;
+    if (missing !== undefined && this.isHolding) this.#breaks++;
+    this.#missing = missing;
+    this.#answeredAt = now;
+    this.#holdsSince = missing === undefined ? Math.min(this.#holdsSince, now) : Infinity;
+  }
+}

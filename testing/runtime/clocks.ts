@@ -1,0 +1,54 @@
+/** The less common ways to read a clock: `Intl`, `Temporal`, performance marks and the machine's uptime. */
+import os from "node:os";
+import { patch, wrap } from "./patch.ts";
+import { running } from "./runtime.ts";
+
+interface Temporal {
+  readonly Now: { timeZoneId(): string };
+  readonly Instant: {
+    fromEpochMilliseconds(millis: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> };
+  };
+}
+
+export function installClocks(): void {
+  installIntl();
+  patch(os, "uptime", (process) => process.readClock("now") / 1000);
+  wrap(performance, "mark", (process, real, [name, options]) =>
+    real(name, { startTime: process.readClock("now"), ...(options as object) }),
+  );
+  wrap(performance, "measure", (process, real, args) => {
+    const [name, start, end] = args;
+    const options = typeof start === "string" ? { start } : ((start ?? {}) as object);
+    const isOpen = end === undefined && !("end" in options) && !("duration" in options);
+    return isOpen ? real(name, { ...options, end: process.readClock("now") }) : real(...args);
+  });
+  const temporal = Reflect.get(globalThis, "Temporal") as Temporal | undefined;
+  if (temporal !== undefined) installTemporal(temporal);
+}
+
+/** Without a date, a formatter takes the present. */
+function installIntl(): void {
+  const { prototype } = Intl.DateTimeFormat;
+  const orNow = (date: unknown): unknown => (date === undefined ? running()?.readClock("wall") : date);
+  const format = Object.getOwnPropertyDescriptor(prototype, "format")!;
+  const formats = new WeakMap<object, (date?: unknown) => string>();
+  Object.defineProperty(prototype, "format", {
+    ...format,
+    get(this: object) {
+      const real = format.get!.call(this) as (date: unknown) => string;
+      if (!formats.has(real)) formats.set(real, (date) => real(orNow(date)));
+      return formats.get(real);
+    },
+  });
+  wrap(prototype, "formatToParts", (_process, real, [date]) => real(orNow(date)));
+}
+
+function installTemporal({ Now, Instant }: Temporal): void {
+  wrap(Now, "instant", (process) => Instant.fromEpochMilliseconds(process.readClock("wall")));
+  for (const name of ["zonedDateTime", "plainDateTime", "plainDate", "plainTime"]) {
+    wrap(Now, `${name}ISO`, (process, _real, [zone = Now.timeZoneId()]) => {
+      const zoned = Instant.fromEpochMilliseconds(process.readClock("wall")).toZonedDateTimeISO(zone);
+      return name === "zonedDateTime" ? zoned : zoned[`toP${name.slice(1)}`]!();
+    });
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The descriptors that the kit has closed for processes that ended. A shared module, such as a logger that opens its file on
+ * first use, may still have the number. It stays reserved, so that a write through it cannot reach another file.
+ */
+import fs from "node:fs";
+import { devNull } from "node:os";
+
+const { closeSync, fstatSync, openSync } = fs;
+/** Of earlier runs. All of the latest run are kept. */
+const RESERVED_MAX = 6;
+/** Free numbers below the wanted one that may have to be filled first. */
+const GAPS_MAX = 256;
+
+interface Reserved {
+  readonly file: string;
+  readonly isForWriting: boolean;
+  readonly run: object;
+}
+
+const reserved = new Map<number, Reserved>();
+/** For a number that a later process has used: the same file, opened again. It is never closed. */
+const reopened = new Map<number, number>();
+
+/** Returns a function that closes the descriptor and reserves its number. Call both outside the simulation. */
+export function closerOf(descriptor: number, entry: Reserved): () => void {
+  // A module that opens the file again has let go of its old number.
+  for (const [number, { file }] of reserved) if (file === entry.file) release(number);
+  const opened = identityOf(descriptor);
+  return () => {
+    // Native code or the test may have closed it, and the number may now be another file's.
+    if (opened === undefined || identityOf(descriptor) !== opened) return;
+    closeSync(descriptor);
+    for (const [number, { run }] of reserved) if (reserved.size >= RESERVED_MAX && run !== entry.run) release(number);
+    if (occupy(descriptor)) reserved.set(descriptor, entry);
+  };
+}
+
+/** The descriptor that a call on `descriptor` must use. Throws if the position in its file is needed, which is lost. */
+export function currentDescriptor(descriptor: number, call: string): number {
+  const entry = reserved.get(descriptor);
+  if (entry === undefined && !reopened.has(descriptor)) return descriptor;
+  if (call === "close") {
+    const other = reopened.get(descriptor);
+    if (other !== undefined) closeSync(other);
+    reopened.delete(descriptor);
+    reserved.delete(descriptor);
+    return descriptor;
+  }
+  if (entry !== undefined) {
+    if (!entry.isForWriting) {
+      throw new TypeError(
+        `the descriptor of ${entry.file} was closed when its process ended: open the file in each process, or start each from a module`,
+      );
+    }
+    reopened.set(descriptor, openSync(entry.file, "a"));
+    reserved.delete(descriptor);
+  }
+  return reopened.get(descriptor)!;
+}
+
+function identityOf(descriptor: number): string | undefined {
+  try {
+    const { dev, ino } = fstatSync(descriptor);
+    return `${dev} ${ino}`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The system hands out the lowest free number. False if another thread took this one. */
+function occupy(descriptor: number): boolean {
+  const others: number[] = [];
+  let next = openSync(devNull, "r+");
+  for (; next < descriptor && others.length < GAPS_MAX; next = openSync(devNull, "r+")) others.push(next);
+  for (const other of next === descriptor ? others : [...others, next]) closeSync(other);
+  return next === descriptor;
+}
+
+function release(descriptor: number): void {
+  reserved.delete(descriptor);
+  // Code outside the processes may have closed it.
+  const { dev, ino } = fs.statSync(devNull);
+  if (identityOf(descriptor) === `${dev} ${ino}`) closeSync(descriptor);
+}

@@ -1,0 +1,99 @@
+/** The faults that can be placed at a point of a process. */
+import type { Millis } from "../../core/actor.ts";
+import type { Fault } from "../../sim/faults/table.ts";
+import type { PointType } from "../runtime/points.ts";
+
+/** A point, and what a fault needs to know besides. */
+export interface Site {
+  readonly type: PointType;
+  readonly process: string;
+  readonly peer: string | undefined;
+  readonly servers: readonly string[];
+  readonly leader: string | undefined;
+  /** The longest session of the process; undefined if it has had none. */
+  readonly session: Millis | undefined;
+  /** The longest session of any process. */
+  readonly longestSession: Millis;
+  readonly handlesSigterm: boolean;
+}
+
+interface PointFault {
+  /** The kinds that the `faults` option must allow. */
+  readonly kinds: readonly Fault["kind"][];
+  /** How much sooner than others it is tried, by type of point. It does not apply to the other types. */
+  readonly weights: Readonly<Partial<Record<PointType, number>>>;
+  readonly applies?: (site: Site) => boolean;
+  readonly records: (site: Site) => Fault[];
+}
+
+/** The old session is still open after the restart. */
+const RESTART: Millis = 50;
+/** Below the default `syncLimit`, so that the follower keeps serving. */
+const LAG: Millis = 350;
+
+const hasSession = ({ session }: Site): boolean => session !== undefined;
+const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "reset" });
+const isolate = ({ process, servers }: Site, lasts: Millis): Fault => {
+  return { kind: "partition", groups: [[process], servers], oneWay: false, lasts };
+};
+/** Long enough for the session to expire and a successor to make progress. */
+const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
+
+const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
+  crash: {
+    kinds: ["crash"],
+    weights: { written: 3, read: 1, idle: 2, send: 2, arrival: 2, step: 3, truncated: 1 },
+    records: ({ process }) => [{ kind: "crash", host: process, seed: 0, down: RESTART }],
+  },
+  "long pause": {
+    kinds: ["pause"],
+    weights: { request: 1, written: 2, read: 2, event: 1, idle: 2, send: 4, arrival: 1, step: 2 },
+    records: (site) => [{ kind: "pause", host: site.process, lasts: pastExpiry(site) }],
+  },
+  "lost request": { kinds: ["cut"], weights: { request: 2 }, records: (site) => [cut(site)] },
+  "lost reply": { kinds: ["cut"], weights: { written: 4, read: 2, arrival: 4 }, records: (site) => [cut(site)] },
+  disconnect: {
+    kinds: ["cut", "partition"],
+    weights: { written: 1, read: 1, event: 2, idle: 2 },
+    applies: hasSession,
+    records: (site) => [cut(site), isolate(site, Math.ceil(site.session! / 4))],
+  },
+  expiry: {
+    kinds: ["partition"],
+    weights: { request: 1, written: 2, read: 1, event: 1, idle: 2, send: 1, step: 2 },
+    applies: hasSession,
+    records: (site) => [isolate(site, pastExpiry(site))],
+  },
+  "lagging server": {
+    kinds: ["slow"],
+    weights: { written: 1, read: 1, send: 1, arrival: 1, step: 1 },
+    applies: ({ leader, servers, longestSession }) => leader !== undefined && servers.length > 2 && longestSession > 0,
+    records({ leader, servers, peer, longestSession }) {
+      const followers = servers.filter((server) => server !== leader);
+      const to = followers.find((server) => server === peer) ?? followers[0]!;
+      return [{ kind: "slow", from: leader!, to, by: LAG, lasts: longestSession }];
+    },
+  },
+  SIGTERM: {
+    // The process restarts afterwards, which only `crash` has allowed it to expect.
+    kinds: ["stop", "crash"],
+    weights: { written: 1, read: 1, idle: 2, send: 2, step: 3 },
+    applies: ({ handlesSigterm }) => handlesSigterm,
+    records: ({ process }) => [{ kind: "stop", host: process }],
+  },
+};
+const ROWS = Object.entries(POINT_FAULTS);
+
+/** Each name is repeated by its weight. */
+export function faultNamesAt(site: Site, allowed: readonly string[]): string[] {
+  const names: string[] = [];
+  for (const [name, { kinds, weights, applies }] of ROWS) {
+    if (!kinds.every((kind) => allowed.includes(kind)) || applies?.(site) === false) continue;
+    for (let i = weights[site.type] ?? 0; i > 0; i--) names.push(name);
+  }
+  return names;
+}
+
+export function faultsAt(site: Site, name: string): Fault[] {
+  return POINT_FAULTS[name]!.records(site);
+}

@@ -1,0 +1,114 @@
+/** Arms the faults of one run: those written, those drawn from its seed, or those that the search places as it goes. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import type { ScheduledFault } from "../../sim/faults/table.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
+import type { RunState } from "../../sim/search/online-planner.ts";
+import type { FaultPoint } from "../../sim/search/planner.ts";
+import type { PlannedFault, Trouble } from "../faults.ts";
+import { CLIENT_FAULTS, drawClientFaults, drawOutage, drawServiceFaults, GENERATED, scaledFault } from "../faults.ts";
+import type { Passed } from "../runtime/points.ts";
+import type { World } from "../world.ts";
+import { drawEveryday } from "./everyday.ts";
+import type { Site } from "./point-faults.ts";
+import { faultNamesAt, faultsAt } from "./point-faults.ts";
+
+export interface ProcessPoint extends FaultPoint {
+  /** The schedule that has this fault strike here. */
+  readonly scheduleOf: (fault: string) => ScheduledFault[];
+}
+
+/** A run's part in the search. */
+export interface RunSearch {
+  /** What is drawn before the run: a random schedule, nothing, or the nth everyday event. */
+  readonly draws: "random" | "nothing" | number;
+  /** Also offer the points inside a call. The stand-ins of many tests overwrite a file in place, so sampling leaves them out. */
+  readonly isExhaustive?: boolean;
+  readonly choose: (point: ProcessPoint, state: RunState) => string | undefined;
+}
+
+export function isDrawn(faults: readonly (PlannedFault | string)[] = CLIENT_FAULTS): boolean {
+  return typeof faults[0] === "string";
+}
+
+/** Returns the schedule. A generated one grows while the run lasts. */
+export function armSchedule(world: World, drawn: boolean, calmAt: Millis): readonly ScheduledFault[] {
+  const { plan, backend } = world;
+  if (!isDrawn(plan.faults)) {
+    return (plan.faults as readonly PlannedFault[]).map((entry) => {
+      if (drawn || GENERATED.has(entry.fault)) world.schedule(entry, drawn);
+      else world.scheduleTracked(entry, JSON.stringify(entry.when));
+      return { when: entry.when, fault: entry.fault };
+    });
+  }
+  world.coverage.hasGeneratedFaults = true;
+  const schedule: ScheduledFault[] = [];
+  const add = (faults: readonly ScheduledFault[]): void => {
+    schedule.push(...faults);
+    for (const fault of faults) world.schedule(fault, true);
+  };
+  const only = plan.faults as readonly string[] | undefined;
+  const trouble: Trouble = { servers: world.servers, clients: world.clients, from: world.now, to: calmAt, only };
+  const draws = plan.search?.draws ?? "random";
+  if (plan.search !== undefined) followPoints(world, plan.search, trouble, schedule);
+  if (typeof draws === "number") add(drawEveryday(backend.fork("everyday"), draws, trouble));
+  if (draws !== "nothing" && schedule.length === 0)
+    drawRandom(world, trouble, (faults) => add(faults.map((one) => scaledFault(one, plan))));
+  return schedule;
+}
+
+function drawRandom(world: World, trouble: Trouble, add: (faults: readonly ScheduledFault[]) => void): void {
+  const { plan, backend } = world;
+  const random: Prng = backend.fork("outage");
+  const hasDaemons = plan.jobsOnly !== true && world.supervisors.some(({ process }) => process.options.daemon);
+  const outage = hasDaemons && random.chance(1, 3) ? drawOutage(random, trouble) : [];
+  if (outage.length > 0) return add(outage);
+  add(drawClientFaults(backend.fork("faults"), trouble));
+  const notListening = new Set(trouble.clients);
+  backend.runtime.onListen = ({ name }) => {
+    if (notListening.delete(name))
+      add(drawServiceFaults(backend.fork(`faults of ${name}`), name, { ...trouble, from: world.now + 1 }));
+  };
+}
+
+function followPoints(
+  world: World,
+  { choose, isExhaustive = false }: RunSearch,
+  trouble: Trouble,
+  schedule: ScheduledFault[],
+): void {
+  const { only = CLIENT_FAULTS, to: calmAt } = trouble;
+  world.calls.placeWith((when, passed) => {
+    const isClosed = world.now >= calmAt || world.calmSince !== Infinity;
+    const { hasFaults } = world.coverage;
+    // A long run has many points after its faults, and most of them a run without faults passes too.
+    if ((isClosed && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
+    const site = siteOf(world, when, passed);
+    const point: ProcessPoint = {
+      kind: `${world.supervisorOf(when.process).role}: ${when.passes}`,
+      faults: faultNamesAt(site, only),
+      scheduleOf: (name) => faultsAt(site, name).map((fault) => ({ when, fault })),
+    };
+    const recovery = world.now < world.calls.placedUntil ? "recovering" : "recovered";
+    const name = choose(point, isClosed ? "closed" : hasFaults ? recovery : "fresh");
+    if (name === undefined) return [];
+    const placed = point.scheduleOf(name);
+    schedule.push(...placed);
+    return placed.map(({ fault }) => fault);
+  });
+}
+
+function siteOf(world: World, { process }: CallPoint, { type, peer }: Passed): Site {
+  const supervisor = world.supervisorOf(process);
+  const longest = Math.max(...world.supervisors.map(({ longestSession = 0 }) => longestSession));
+  return {
+    type,
+    process,
+    peer,
+    servers: world.servers,
+    leader: world.leader,
+    session: supervisor.longestSession,
+    longestSession: longest,
+    handlesSigterm: supervisor.process.actor!.events.listenerCount("SIGTERM") > 0,
+  };
+}

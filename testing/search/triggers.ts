@@ -1,0 +1,79 @@
+/** Faults that wait until a process passes a point. */
+import type { Millis } from "../../core/actor.ts";
+import type { Fault } from "../../sim/faults/table.ts";
+import type { CallPoint } from "../../sim/faults/when.ts";
+import type { Passed } from "../runtime/points.ts";
+import { kindOfText } from "../runtime/points.ts";
+import type { World } from "../world.ts";
+
+/** Returns the faults that are to strike at a point, which `when` names for a replay. */
+export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
+
+const NONE: readonly Fault[] = [];
+/** How long the recovery from a fault is given, after the fault has ended. */
+const RECOVERY: Millis = 300;
+
+export class CallTriggers {
+  readonly #world: World;
+  #placedUntil: Millis = 0;
+  #placer: Placer | undefined;
+  #waiting: { readonly when: CallPoint; readonly fault: Fault; left: number }[] = [];
+  readonly #counts = new Map<string, number>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** When the generated faults that have struck at points are over, with the recovery from them. */
+  get placedUntil(): Millis {
+    return this.#placedUntil;
+  }
+
+  arm(when: CallPoint, fault: Fault): void {
+    this.#waiting.push({ when, fault, left: when.nth });
+  }
+  /** Points count from now on, as they do for a fault that is armed now. */
+  placeWith(placer: Placer): void {
+    this.#placer = placer;
+  }
+  disarm(): void {
+    this.#waiting = [];
+  }
+
+  /** Has the faults strike that are due. Returns true if the data that has just arrived is lost. */
+  reached(process: string, passed: Passed): boolean {
+    const world = this.#world;
+    const due = this.#due(process, passed);
+    if (due.length === 0) return false;
+    for (const fault of due.filter((one) => world.coverage.generated.has(one))) {
+      const lasts = "lasts" in fault ? fault.lasts : "down" in fault ? fault.down : 0;
+      this.#placedUntil = Math.max(this.#placedUntil, world.now + lasts + world.scaled(RECOVERY));
+      world.coverage.placed++;
+    }
+    const strike = (): void => due.forEach((fault) => world.strike(fault));
+    // ZooKeeper's points are passed inside an event of the host, which no fault may interrupt.
+    if (passed.peer !== undefined && world.servers.includes(passed.peer)) world.testActor.later(strike);
+    else strike();
+    return due.some((fault) =>
+      fault.kind === "cut"
+        ? fault.from === process && fault.to === passed.peer
+        : fault.kind === "crash" && fault.host === process,
+    );
+  }
+
+  #due(process: string, passed: Passed): readonly Fault[] {
+    if (this.#placer === undefined && this.#waiting.length === 0) return NONE;
+    const passes = kindOfText(passed.text);
+    const due = this.#waiting
+      .filter((one) => one.when.process === process && one.when.passes === passes && --one.left === 0)
+      .map(({ fault }) => fault);
+    if (due.length > 0) this.#waiting = this.#waiting.filter(({ left }) => left > 0);
+    if (this.#placer === undefined) return due;
+    const key = `${process}\0${passes}`;
+    const nth = (this.#counts.get(key) ?? 0) + 1;
+    this.#counts.set(key, nth);
+    const placed = this.#placer({ process, nth, passes }, passed);
+    for (const fault of placed) this.#world.coverage.generated.add(fault);
+    return [...due, ...placed];
+  }
+}
