@@ -40,7 +40,7 @@ test("a naive client fails and ours does not: exit code 0", async () => {
 
 test("a story says how", async () => {
   await run([1], { story: true });
-  expect(out).toMatch(/Ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
+  expect(out).toMatch(/ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
 });
 
 test("node-zookeeper-client runs as it is, and is not told that its session is over", async () => {
@@ -51,7 +51,7 @@ test("node-zookeeper-client runs as it is, and is not told that its session is o
 
 test("what a client asked for is its own, also where it numbers requests from 0", async () => {
   await run([1], { client: OTHERS, story: true });
-  expect(out).toMatch(/Ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:5;/);
+  expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:5;/);
 });
 
 test("what a client throws need not get from one thread to another", async () => {

@@ -1,8 +1,9 @@
 /** What users stored with commit ed0b5ce opens whole. That commit wrote fixtures/ed0b5ce; never regenerate it. */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
+import { tmpdir } from "node:os";
 import path from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
 import { readFailure } from "../../sim/scenario/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
@@ -29,6 +30,16 @@ async function threeMembers() {
   for (const site of sites) fs.cpSync(fixture("member"), site.root, { recursive: true });
   return sites;
 }
+
+test("a saved run fails in the same way", () => {
+  // Another first seed, so that a search that ignored the file would not find the same run.
+  const env = { ...process.env, VIVARIUM_REPLAY: fixture("saved-run.json"), VIVARIUM_SEED: "500" };
+  const cwd = fs.mkdtempSync(path.join(tmpdir(), "vivarium-compat-"));
+  onTestFinished(() => fs.rmSync(cwd, { recursive: true }));
+  const { stdout } = spawnSync(process.execPath, [fixture("../0.1.0/lock.mjs")], { cwd, env, encoding: "utf8" });
+  const violation = { property: "one at a time: the lock", at: expect.closeTo(1131, -1) };
+  expect(JSON.parse(stdout)).toMatchObject({ seed: 1, violation });
+});
 
 test("two members' directories form an ensemble with every node", async () => {
   const sites = (await threeMembers()).slice(1);

@@ -156,10 +156,11 @@ test("a condition that is async would always hold, and is refused", async () => 
   const holds = (() => Promise.resolve(false)) as unknown as () => boolean;
   const asks: readonly ((world: World) => unknown)[] = [
     (world) => always(world, "it holds", holds),
-    (world) => eventually(world, "it holds", holds),
     (world) => world.until(holds),
   ];
   for (const ask of asks) await expect(once(ask)).rejects.toThrow("a condition must be synchronous");
+  // A final check awaits it.
+  await expect(once((world) => eventually(world, "it holds", holds, 100))).rejects.toThrow("last returned false");
 });
 
 test("below what is no path nobody looks for orphans in vain", async () => {

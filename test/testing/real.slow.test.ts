@@ -54,8 +54,8 @@ test("what goes wrong with real servers is a story too", async () => {
   expect(error).toBeInstanceOf(SimulationError);
   const { message, violation } = error as SimulationError;
   expect(violation.property).toBe("one at a time: the lock");
-  expect(message).toMatch(/(Ann|Bob) creates \/lock \(ephemeral\)/);
-  expect(message).toMatch(/(Ann|Bob): has it/);
+  expect(message).toMatch(/(ann|bob) creates \/lock \(ephemeral\)/);
+  expect(message).toMatch(/(ann|bob): has it/);
   expect(message).toMatch(/partition \{(ann|bob)\}/i);
 }, 60_000);
 

@@ -135,7 +135,7 @@ test("whoever is started again and again is told why", async () => {
     }),
   );
   expect(failure.violation.what).toContain("ann (restarted after Error: unavailable;");
-  expect(failure.message).toMatch(/Ann: throws Error.*Ann: throws Error.*Ann is killed and restarts/s);
+  expect(failure.message).toMatch(/ann: throws Error.*ann: throws Error.*ann is killed and restarts/s);
 });
 
 const wrong: readonly (readonly [options: object, complaint: string])[] = [
@@ -305,14 +305,14 @@ test("a test may set something up first: then it is in peace, and what is drawn 
     await zk.close();
     await world.sleep(500);
     const main = async ({ connect, sleep, run: nth }: Environment): Promise<void> => {
-      await (await connect()).exists("/jobs");
+      await (await connect({ retry: true })).exists("/jobs");
       if (nth > 1) throw new TypeError("somebody killed it");
       await sleep(3000);
     };
     world.process("ann", main);
   });
   const { message } = await failureOf(run);
-  expect(message).toMatch(/^ann fails: TypeError: somebody killed it.*Ann is killed/s);
+  expect(message).toMatch(/^ann fails: TypeError: somebody killed it.*ann is killed/s);
   expect(message).not.toContain("behaved differently");
 });
 
@@ -401,7 +401,7 @@ test("of however many writes a story tells the one that was done and never answe
     });
     eventually(world, "a wish", () => false, 0);
   });
-  expect((await failureOf(run)).message).toMatch(/Ann sets \/sum at server\d; /);
+  expect((await failureOf(run)).message).toMatch(/ann sets \/sum at server\d; /);
 });
 
 test("by hand: something happens as a process says so", async () => {

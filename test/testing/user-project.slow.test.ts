@@ -43,7 +43,11 @@ test("an Express service has the same trace twice", () => {
 
 test.each([
   ["cjs", "", 'const { simulate } = require("vivarium/testing");'],
-  ["mjs", "--experimental-vm-modules ", 'import { simulate } from "vivarium/testing";'],
+  [
+    "mjs",
+    "--experimental-vm-modules ",
+    'import { jest } from "@jest/globals"; import { simulate } from "vivarium/testing";',
+  ],
 ])("jest runs a test in %s", (type, flags, header) => {
   write(
     "api.cjs",
@@ -55,6 +59,8 @@ test.each([
       require("http").createServer((_, response) => setTimeout(() => response.end(answer), 500)).listen(80);
     };`,
   );
+  write("stubbed.cjs", "");
+  write("requires.cjs", 'module.exports = () => require("./stubbed.cjs");');
   write(
     `kit.test.${type}`,
     `${header}
@@ -64,6 +70,10 @@ test.each([
       expect(restarts).toBe(1);
     });
     test("expect fails the test", () => expect(once(({ run }) => expect(run).toBe(2))).rejects.toThrow("npx jest kit.test"));
+    jest.mock("./stubbed.cjs");
+    test("a mock that cannot apply is named", async () => {
+      expect((await once("./requires.cjs")).warnings.join()).toContain("stubbed.cjs, but");
+    });
     test("a service", () => simulate({ runs: 2, faults: [] }, async (world) => {
       await world.process("api", "./api.cjs", { env: { ROLE: "api" } }).done;
       expect(await (await fetch("http://api/")).text()).toBe("true,api,true");
@@ -74,7 +84,50 @@ test.each([
     node(
       `${flags}node_modules/jest/bin/jest.js ${preset}--cacheDirectory cache --no-watchman --testTimeout 60000 kit.test.${type}`,
     ),
-  ).toContain("3 passed");
+  ).toContain("4 passed");
+});
+
+test("a TypeScript service has its aliases and decorators, and under vitest its mocks and coverage", () => {
+  mkdirSync(path.join(project, "service"));
+  const options = { experimentalDecorators: true, paths: { "@/*": ["./*"] } };
+  write("service/base.json", JSON.stringify({ compilerOptions: options }));
+  write("service/tsconfig.json", '// A comment\n{ "extends": "./base.json" }');
+  write("service/billing.ts", 'export const charge = (id: string) => "real " + id;');
+  write("service/legacy.cjs", 'module.exports = () => require("@/billing").charge("1");');
+  write(
+    "service/main.ts",
+    `import { charge } from "@/billing";
+    const Param = (..._: unknown[]) => {};
+    let calls = 0;
+    class Api { get(@Param id: string) { return charge(id) + " " + ++calls; } }
+    export default async () => new Api().get("7");`,
+  );
+  const header = `import { simulate } from "vivarium/testing";
+    const results = [];
+    const start = (file) => simulate({ runs: 2, faults: [] }, async (world) => results.push(await world.process("api", file).done));`;
+  write("plain.mjs", `${header} await start("./service/main.ts"); console.log(results.join());`);
+  expect(node("plain.mjs")).toBe("real 7 1,real 7 1\n");
+
+  write("vitest.config.mjs", 'export default { resolve: { alias: { "@": import.meta.dirname + "/service" } } };');
+  write(
+    "mocks.test.mjs",
+    `import { expect, test, vi } from "vitest";
+    import { charge } from "@/billing";
+    vi.mock("@/billing", () => ({ charge: vi.fn((id) => "mock " + id) }));
+    ${header}
+    test("a mock applies, and other modules are fresh", async () => {
+      await start("./service/main.ts");
+      expect(results).toEqual(["mock 7 1", "mock 7 1"]);
+      expect(charge).toHaveBeenCalledTimes(2);
+    });
+    test("a mock that cannot apply is named", async () => {
+      expect((await start("./service/legacy.cjs")).warnings.join()).toMatch(/mocks .*billing.ts, but .*legacy.cjs gets the real/);
+    });`,
+  );
+  const output = node(
+    "node_modules/vitest/vitest.mjs run mocks.test --no-color --coverage --coverage.include service/main.ts --coverage.reporter text-summary",
+  );
+  expect(output).toMatch(/2 passed[^]*Lines +: 100%/);
 });
 
 test("fast-check type-checks and runs in a CommonJS project, and time waits for an import through tsx", () => {
