@@ -1,27 +1,28 @@
 // A deposed leader overwrites its successor's entries, until it sends a fencing token.
 // Run: node examples/fencing/fencing.test.js
 import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { always, simulate, sometimes } from "vivarium/testing";
-import { createStore } from "./store.js";
 
 function testService(name, FENCING) {
   return simulate({ name, runs: 50 }, (world) => {
-    const disk = { entries: [], token: 0 };
-    world.process("store", () => createStore(disk).listen(80), { daemon: true });
+    const FILE = join(world.directory("store"), "store.json");
+    world.process("store", new URL("store.ts", import.meta.url), { env: { FILE, PORT: "80" }, daemon: true });
 
     const env = { ZOOKEEPER: world.connectString, STORE: "http://store/", FENCING };
     for (const name of ["ann", "bob"]) {
-      world.process(name, new URL("service.js", import.meta.url), { env, daemon: true, restartAfter: 100 });
+      world.process(name, new URL("service.ts", import.meta.url), { env, daemon: true, restartAfter: 100 });
     }
 
-    let previous = [];
+    let stored = [];
     always(world, "the store loses no entry", () => {
-      const isKept = previous.every((entry, i) => disk.entries[i] === entry);
-      previous = disk.entries;
-      return isKept;
+      const previous = stored;
+      if (existsSync(FILE)) stored = JSON.parse(readFileSync(FILE, "utf8")).entries;
+      return previous.every((entry, i) => stored[i] === entry);
     });
-    sometimes(world, "the leader changes", () => new Set(disk.entries).size > 1);
+    sometimes(world, "the leader changes", () => new Set(stored).size > 1);
   });
 }
 
