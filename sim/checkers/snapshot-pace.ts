@@ -28,6 +28,10 @@ export class SnapshotPace implements FactListener {
     if (message === "took a snapshot" || message.startsWith("could not write a snapshot")) this.#since.set(host, 0);
   }
 
+  get isOverdue(): boolean {
+    return [...this.#since.values()].some((txns) => txns > this.#snapCount + SLACK);
+  }
+
   /** Call it when the servers are healthy and idle. */
   check(): void {
     for (const [host, txns] of this.#since) {

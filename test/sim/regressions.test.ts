@@ -20,6 +20,24 @@ test("two servers whose election timers run in step do not swap votes for ever",
   expect(violations(given, 4)).toEqual([]);
 });
 
+test("F3 waits for a snapshot that is under way when a short run ends", () => {
+  const steps = ["/a", "/b", "/b", "/c", "/c"].map((path, i): Step => ({
+    at: i === 0 ? 200 : 203,
+    op: "create",
+    path,
+  }));
+  const given = scenario({
+    config: { snapCount: 13 },
+    calmAt: 204,
+    phases: ["quorum", "service", "watches", "pausedLearner"],
+    sizes: { bytes: 2175, nodes: 2, txns: 3 },
+    probes: ["resume", "malformed", "acls", "logins"],
+    clients: [{ steps }],
+    faults: [{ when: { at: 100 }, fault: { kind: "crash", host: "server2", seed: 0, down: 60 } }],
+  });
+  expect(runScenario(given).violation).toBeUndefined();
+});
+
 test("a request renews its session when it leaves the throttle", () => {
   const steps = ["/a", "/b", "/c"].map((path): Step => ({ at: 400, op: "create", path }));
   const given = scenario({

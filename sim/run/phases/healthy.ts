@@ -7,6 +7,7 @@ import { expiryOf, silenceOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
 const IDLE_UNTIL: Millis = 30_000;
+const SNAPSHOT_WITHIN: Millis = 10_000;
 
 /** No server or link fails in this phase, so no server may leave its role, unless an epoch runs out of zxids. */
 export function stayHealthy(run: EnsembleRun): void {
@@ -19,6 +20,8 @@ export function stayHealthy(run: EnsembleRun): void {
   if (run.has("expiry")) expireSession(run);
   else if (run.has("idle")) run.runTo(IDLE_UNTIL);
   run.files.checkPurged(healthySince);
+  // A run without an idle phase may get here during a snapshot.
+  run.runUntil(SNAPSHOT_WITHIN, () => !run.snapshots.isOverdue);
   run.snapshots.check();
   checkJoined(run);
   const moved = names.find((name, i) => roles.of(name) !== before[i]);
