@@ -10,15 +10,15 @@ import { plural } from "../../sim/timeline/format.ts";
 import { whole } from "../options/integer.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { UsageError } from "../options/usage.ts";
-import type { Category } from "./draw.ts";
-import { CATEGORIES, categoryOf, drawSchedule } from "./draw.ts";
+import type { Category } from "../../real/chaos/draw.ts";
+import { CATEGORIES, categoryOf, drawSchedule } from "../../real/chaos/draw.ts";
 import type { FailureOptions } from "./failure.ts";
 import { reportFailure } from "./failure.ts";
-import type { Outcome } from "./run.ts";
-import { runOnce } from "./run.ts";
-import type { Settings } from "./schedule.ts";
-import { DEFAULTS, RANGES, readSchedule } from "./schedule.ts";
-import { NOT_DETERMINISTIC, tailOf } from "./trace.ts";
+import type { Outcome } from "../../real/chaos/run.ts";
+import { runOnce } from "../../real/chaos/run.ts";
+import type { Settings } from "../../real/chaos/schedule.ts";
+import { DEFAULTS, RANGES, readSchedule } from "../../real/chaos/schedule.ts";
+import { NOT_DETERMINISTIC, tailOf } from "../../real/chaos/trace.ts";
 
 interface ChaosOptions extends Partial<Settings>, Partial<FailureOptions> {
   readonly runs?: number;

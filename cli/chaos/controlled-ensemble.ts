@@ -13,10 +13,10 @@ import { ServerProcess } from "../../real/servers/server-process.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { EnsembleOptions } from "../ensemble.ts";
-import { controlRoutes } from "./control-routes.ts";
-import { serveControl } from "./control-server.ts";
-import { Sections } from "./sections.ts";
-import { START_MS, waitFor } from "./wait.ts";
+import { controlRoutes } from "../../real/chaos/control-routes.ts";
+import { serveControl } from "../../real/chaos/control-server.ts";
+import { Sections } from "../../real/chaos/sections.ts";
+import { START_MS, waitFor } from "../../real/chaos/wait.ts";
 
 type Say = (line: string) => void;
 

@@ -4,13 +4,15 @@ import path from "node:path";
 import { describePlanned } from "../../real/control/records.ts";
 import { plural } from "../../sim/timeline/format.ts";
 import { writePage } from "../options/page.ts";
-import { quoted, UsageError } from "../options/usage.ts";
-import type { Outcome } from "./run.ts";
-import { runOnce } from "./run.ts";
-import { formatSchedule } from "./schedule.ts";
-import type { Reproduce } from "./shrink.ts";
-import { shrink } from "./shrink.ts";
-import { tailOf } from "./trace.ts";
+import { quoted } from "../options/usage.ts";
+import { Refusal } from "../../real/chaos/refusal.ts";
+import { recordRun } from "../../viewer/record/run.ts";
+import type { Outcome } from "../../real/chaos/run.ts";
+import { runOnce } from "../../real/chaos/run.ts";
+import { formatSchedule } from "../../real/chaos/schedule.ts";
+import type { Reproduce } from "../../real/chaos/shrink.ts";
+import { shrink } from "../../real/chaos/shrink.ts";
+import { tailOf } from "../../real/chaos/trace.ts";
 
 export interface FailureOptions {
   readonly out: string;
@@ -30,14 +32,14 @@ export async function reportFailure(
   const file = (name: string): string => path.join(directory, name);
   let { schedule } = failed;
   const save = async (outcome: Outcome): Promise<void> => {
-    const { timeline, recording } = outcome.failure!;
+    const { timeline, page } = outcome.failure!;
     schedule = outcome.schedule;
     writeFileSync(file("schedule.json"), formatSchedule(schedule));
     writeFileSync(file("timeline.txt"), timeline);
     for (const [name, output] of outcome.outputs) writeFileSync(file(`${name}.log`), output);
     await writePage(
       { html: file("run.html") },
-      () => ({ recording }),
+      () => ({ recording: recordRun(page) }),
       () => {},
     );
   };
@@ -46,7 +48,7 @@ export async function reportFailure(
       const outcome = await runOnce(command, candidate, until);
       return outcome.failure?.signature === signature ? outcome : undefined;
     } catch (error) {
-      if (!(error instanceof UsageError)) throw error;
+      if (!(error instanceof Refusal)) throw error;
       console.log(`A run counts as not reproduced: ${error.message}`);
       return undefined;
     }

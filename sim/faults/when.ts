@@ -72,6 +72,9 @@ export interface CallPoint {
 }
 
 export type ProtocolPoint = Exclude<When, { readonly at: Millis } | LogPoint | CallPoint>;
+/** How the line begins that a process logs when it enters a critical section. */
+export const ENTERS = "enters";
+
 /** What only the events of one host lead to. */
 export type HostPoint = Extract<When, { readonly host: string }>;
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
+import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
 import { readFailure } from "../../sim/scenario/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
 import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";

@@ -3,13 +3,12 @@
  * command's speed is unknown.
  */
 import { Prng } from "../../core/base/prng.ts";
-import type { Struck } from "../../real/control/injector.ts";
-import type { ControlFault, Planned } from "../../real/control/records.ts";
-import { ANY, HOLDER } from "../../real/control/records.ts";
+import type { Struck } from "../control/injector.ts";
+import type { ControlFault, Planned } from "../control/records.ts";
+import { ANY, HOLDER } from "../control/records.ts";
 import { pick } from "../../sim/faults/fault-kind.ts";
 import type { When } from "../../sim/faults/when.ts";
-import { seldomLate } from "../../testing/faults.ts";
-import { ENTERS } from "../../testing/log-points.ts";
+import { ENTERS } from "../../sim/faults/when.ts";
 import type { Schedule, Settings } from "./schedule.ts";
 import { numbered } from "./schedule.ts";
 
@@ -80,6 +79,10 @@ export function drawSchedule(settings: Settings, only: readonly Category[], span
     }
   }
   return { ...settings, faults };
+}
+
+function seldomLate(dice: Prng, most: number): number {
+  return 1 + dice.below(1 + dice.below(most));
 }
 
 /** For the summary. Faults outside the categories go by their kind. */

@@ -2,9 +2,9 @@
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { ConnId } from "../../core/actor.ts";
-import type { Injector } from "../../real/control/injector.ts";
-import { Logs } from "../../real/observe/txn-logs.ts";
-import { monotonicMicros } from "../../real/servers/messages.ts";
+import type { Injector } from "../control/injector.ts";
+import { Logs } from "../observe/txn-logs.ts";
+import { monotonicMicros } from "../servers/messages.ts";
 import { PORTS } from "../../sim/run/ensemble.ts";
 import type { Micros } from "../../sim/kernel/events.ts";
 import type { TappedEnd } from "../../sim/network/packet-log.ts";
@@ -12,15 +12,21 @@ import type { Violation } from "../../sim/run/run-scenario.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { plural } from "../../sim/timeline/format.ts";
+import type { Story } from "../../sim/timeline/timeline.ts";
 import { formatStory, tellStory } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
-import { TrafficLog } from "../../testing/report/traffic-log.ts";
-import { recordRun } from "../../viewer/record/run.ts";
-import type { Recording } from "../../viewer/recording.ts";
+import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 
 export interface Rendered {
   readonly timeline: string;
-  readonly recording: Recording;
+  /** What the run page is made from. */
+  readonly page: {
+    readonly servers: readonly string[];
+    readonly clients: readonly string[];
+    readonly log: EventLog;
+    readonly story: Omit<Story, "report">;
+    readonly violation: Violation;
+  };
 }
 
 export const NOT_DETERMINISTIC =
@@ -102,7 +108,7 @@ export class Trace {
     ];
     const played = scenario({ name, voters: servers.length, calmAt: Infinity });
     const story = { ...tellStory(played, log, { violation, end: "" }, { full: true }), opening };
-    return { timeline: `${formatStory(story)}\n`, recording: recordRun({ servers, clients, log, story, violation }) };
+    return { timeline: `${formatStory(story)}\n`, page: { servers, clients, log, story, violation } };
   }
 
   #truncate(): void {

@@ -2,12 +2,12 @@
 import { readFileSync, statSync } from "node:fs";
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import type { Planned } from "../../real/control/records.ts";
-import { FAULTS_MAX, plannedSchema } from "../../real/control/records.ts";
+import type { Planned } from "../control/records.ts";
+import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
 import { parseJson } from "../../sim/scenario/json.ts";
 import type { Schema } from "../../sim/scenario/schema.ts";
 import { atMost, exactly, natural, plain, read } from "../../sim/scenario/schema.ts";
-import { UsageError } from "../options/usage.ts";
+import { Refusal } from "./refusal.ts";
 
 export interface Settings {
   readonly seed: number;
@@ -60,9 +60,9 @@ export function numbered(prefix: "server" | "client", length: number): string[] 
   return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
 }
 
-/** `given` overrides the file's settings. Throws a {@link UsageError}. */
+/** `given` overrides the file's settings. Throws a {@link Refusal}. */
 export function readSchedule(file: string, given: Partial<Settings>): Schedule {
-  const refuse = (complaint: string): Error => new UsageError(`schedule ${file}: ${complaint}`);
+  const refuse = (complaint: string): Error => new Refusal(`schedule ${file}: ${complaint}`);
   let input: unknown;
   try {
     const stat = statSync(file, { throwIfNoEntry: false });

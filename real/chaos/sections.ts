@@ -1,9 +1,9 @@
 /** Critical sections that clients report through the control API. */
 import type { Millis } from "../../core/actor.ts";
-import type { CommandHost } from "../../real/control/command-host.ts";
-import type { Injector } from "../../real/control/injector.ts";
-import { ENTERS } from "../../testing/log-points.ts";
-import { overlapOf } from "../../testing/overlap.ts";
+import type { CommandHost } from "../control/command-host.ts";
+import type { Injector } from "../control/injector.ts";
+import { ENTERS } from "../../sim/faults/when.ts";
+import { overlapOf } from "../../sim/checkers/overlap.ts";
 
 export interface Entry {
   readonly client: string;

@@ -1,8 +1,8 @@
 /** The routes of the control API (docs/chaos.md). */
 import * as v from "valibot";
-import type { Injector } from "../../real/control/injector.ts";
-import { describeFault, describePlanned, FAULTS_MAX, faultSchema, plannedSchema } from "../../real/control/records.ts";
-import type { Session } from "../../real/control/sessions.ts";
+import type { Injector } from "../control/injector.ts";
+import { describeFault, describePlanned, FAULTS_MAX, faultSchema, plannedSchema } from "../control/records.ts";
+import type { Session } from "../control/sessions.ts";
 import type { Schema } from "../../sim/scenario/schema.ts";
 import { count, exactly, oneOf, read, text } from "../../sim/scenario/schema.ts";
 import type { Routes } from "./control-server.ts";

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { CATEGORIES, categoryOf, drawSchedule } from "../../cli/chaos/draw.ts";
-import { type Reproduce, shrink } from "../../cli/chaos/shrink.ts";
-import type { Outcome } from "../../cli/chaos/run.ts";
-import { DEFAULTS, formatSchedule, readSchedule } from "../../cli/chaos/schedule.ts";
+import { CATEGORIES, categoryOf, drawSchedule } from "../../../real/chaos/draw.ts";
+import { type Reproduce, shrink } from "../../../real/chaos/shrink.ts";
+import type { Outcome } from "../../../real/chaos/run.ts";
+import { DEFAULTS, formatSchedule, readSchedule } from "../../../real/chaos/schedule.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-schedule-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -2,16 +2,17 @@
 import { mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
-import { CommandHost } from "../../real/control/command-host.ts";
-import type { Struck } from "../../real/control/injector.ts";
-import { Injector } from "../../real/control/injector.ts";
-import { RealEnsemble } from "../../real/ensemble.ts";
-import { withDefaults } from "../../real/pace.ts";
-import { ServerProcess } from "../../real/servers/server-process.ts";
+import { CommandHost } from "../control/command-host.ts";
+import type { Struck } from "../control/injector.ts";
+import { Injector } from "../control/injector.ts";
+import { RealEnsemble } from "../ensemble.ts";
+import { withDefaults } from "../pace.ts";
+import { ServerProcess } from "../servers/server-process.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { list } from "../../sim/timeline/format.ts";
-import { makeRunDirectory } from "../../testing/backend/run-directory.ts";
-import { quoted, UsageError } from "../options/usage.ts";
+import { makeRunDirectory } from "../servers/run-directory.ts";
+import { shellQuote } from "../../core/base/printable.ts";
+import { Refusal } from "./refusal.ts";
 import { controlRoutes } from "./control-routes.ts";
 import type { ControlServer } from "./control-server.ts";
 import { serveControl } from "./control-server.ts";
@@ -47,7 +48,7 @@ const TICKS_PER_SESSION = 10;
 const SERVER_LINES = ["forceSync=no", "maxClientCnxns=0", "extendedTypesEnabled=true", "admin.enableServer=false"];
 const RESTART_MICROS = 100_000;
 
-/** Leaves no process or directory behind. Throws the signal's reason, or a {@link UsageError} if the run tested nothing. */
+/** Leaves no process or directory behind. Throws the signal's reason, or a {@link Refusal} if the run tested nothing. */
 export async function runOnce(command: readonly string[], schedule: Schedule, signal: AbortSignal): Promise<Outcome> {
   signal.throwIfAborted();
   const directory = makeRunDirectory();
@@ -92,7 +93,7 @@ class Run {
       (what, server) => {
         // Some faults, such as corrupt packets, make a server exit.
         if (this.#injector.struck.length > 0) this.#ensemble.world.host(server).startLater(RESTART_MICROS);
-        else this.#abort.abort(new UsageError(what));
+        else this.#abort.abort(new Refusal(what));
       },
       (server, events) => new ServerProcess(server, events, { bundled: true }),
     );
@@ -139,8 +140,7 @@ class Run {
     const { clients, faults, seed } = this.#schedule;
     await this.#ensemble.layOut(this.#directory, SERVER_LINES);
     await this.#ensemble.start(async (otherwise, condition) => {
-      if (!(await waitFor(condition, START_MS, this.#signal)))
-        throw new UsageError(`${otherwise} after ${START_MS} ms`);
+      if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${otherwise} after ${START_MS} ms`);
     });
     this.#control = await serveControl(controlRoutes(injector, this.#sections, this.#signal));
     const shared = path.resolve(this.#directory, "shared");
@@ -186,7 +186,7 @@ class Run {
         const hint = /[\s=]/.test(program)
           ? "; no shell is used, so give the program and each argument separately"
           : "";
-        this.#abort.abort(new UsageError(`cannot run ${quoted(program)}: ${why}${hint}`));
+        this.#abort.abort(new Refusal(`cannot run ${shellQuote(program)}: ${why}${hint}`));
       },
     });
     this.#hosts.set(client, host);
@@ -230,6 +230,6 @@ class Run {
     );
     if (client === undefined) return;
     const complaint = `${client} never connected${failure ? ` (${failure.what})` : ""}. The command must open a session with the connect string in ZOOKEEPER_HOSTS.`;
-    throw new UsageError([complaint, ...tailOf(this.#hosts.get(client)!.output)].join("\n"));
+    throw new Refusal([complaint, ...tailOf(this.#hosts.get(client)!.output)].join("\n"));
   }
 }

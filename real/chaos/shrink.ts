@@ -1,8 +1,8 @@
 /** Shrinks the schedule of a run that is not deterministic, towards fewer faults and triggers that recur. */
-import type { Planned } from "../../real/control/records.ts";
-import { ANY, HOLDER, resolveRoles } from "../../real/control/records.ts";
-import { ENTERS } from "../../testing/log-points.ts";
-import { dropFaults } from "../../testing/report/drop-faults.ts";
+import type { Planned } from "../control/records.ts";
+import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
+import { ENTERS } from "../../sim/faults/when.ts";
+import { dropFaults } from "../drop-faults.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 
