@@ -1,9 +1,11 @@
-/** A user's command as a host that faults can pause, kill and restart. Signals go to its whole process group. */
+/** A user's command as a host that faults can pause, kill and restart. Signals go to its descendants too. */
 import { spawn } from "node:child_process";
 import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Micros } from "../../sim/kernel/events.ts";
 import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
 import type { AnyHost } from "../../sim/faults/fault-kind.ts";
+import { ProcessTree } from "./process-tree.ts";
 
 export interface CommandEvents {
   printed(line: string): void;
@@ -16,10 +18,9 @@ export interface CommandEvents {
 
 const OUTPUT_MAX = 256 * 1024;
 const LINE_MAX = 500;
-/** A daemon that has left the process group can keep the pipes open. */
+/** A process that is out of reach can keep the pipes open. */
 const DRAIN_MS = 500;
-/** Kills the group when standard input closes, which covers a SIGKILL of this process. */
-const WATCHDOG = 'read _; kill -9 "-$0"';
+const SHUTDOWN_POLL_MS = 50;
 
 export class CommandHost implements AnyHost {
   readonly name: string;
@@ -31,10 +32,11 @@ export class CommandHost implements AnyHost {
   readonly #command: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
   readonly #events: CommandEvents;
-  #pid: number | undefined;
+  #tree: ProcessTree | undefined;
   #closed: Promise<void> | undefined;
   /** The signal by which a fault is ending the process. */
   #ending: NodeJS.Signals | undefined;
+  #terminating = false;
   #pausedUntil = 0;
   #resume: NodeJS.Timeout | undefined;
   #restart: NodeJS.Timeout | undefined;
@@ -47,7 +49,7 @@ export class CommandHost implements AnyHost {
   }
 
   get running(): boolean {
-    return this.#pid !== undefined && this.#ending !== "SIGKILL";
+    return this.#tree !== undefined && this.#ending !== "SIGKILL";
   }
   get paused(): boolean {
     return this.running && this.#pausedUntil > 0;
@@ -66,30 +68,29 @@ export class CommandHost implements AnyHost {
       return this.#events.failedToStart(error as Error);
     }
     child.on("error", (error) => this.#events.failedToStart(error));
-    this.#pid = child.pid;
     this.#ending = undefined;
     const streams = [child.stdout, child.stderr];
-    const closed = [new Promise((resolve) => child.once("close", resolve))];
+    const closed: Promise<unknown>[] = [new Promise((resolve) => child.once("close", resolve))];
     if (child.pid !== undefined) {
       for (const stream of streams) this.#read(stream);
-      const watchdog = spawn("/bin/sh", ["-c", WATCHDOG, String(child.pid)], {
-        stdio: ["pipe", "ignore", "ignore"],
-        detached: true,
-      });
-      closed.push(new Promise((resolve) => watchdog.once("close", resolve).once("error", resolve)));
-      child.once("exit", () => {
+      const tree = new ProcessTree(child.pid);
+      this.#tree = tree;
+      closed.push(tree.closed);
+      const clearUp = async (): Promise<void> => {
+        // A wrapper such as `sh -c` dies of SIGTERM at once, while the service below it still shuts down.
+        while (this.#terminating && tree.hasMembers()) await sleep(SHUTDOWN_POLL_MS);
         // Background processes that it left behind.
-        this.#signal("SIGKILL");
-        this.#pid = undefined;
+        tree.kill();
+        this.#tree = undefined;
         this.heal();
-        watchdog.kill("SIGKILL");
         setTimeout(() => streams.forEach((stream) => stream.destroy()), DRAIN_MS).unref();
         this.#events.gone();
-      });
+      };
+      child.once("exit", () => void clearUp());
     }
     this.#closed = Promise.all(closed).then(() => {
       this.#closed = undefined;
-      if (this.#ending === "SIGTERM") this.startLater(0);
+      if (this.#ending === "SIGTERM" && !this.#terminating) this.startLater(0);
       else if (this.#ending === undefined && child.pid !== undefined)
         this.#events.exited(child.exitCode, child.signalCode);
     });
@@ -106,17 +107,26 @@ export class CommandHost implements AnyHost {
   crash(): void {
     clearTimeout(this.#restart);
     this.#restart = undefined;
-    this.#signal((this.#ending = "SIGKILL"));
+    this.#ending = "SIGKILL";
+    this.#tree?.kill();
   }
   /** It restarts once it has exited. */
   requestStop(): void {
-    this.#signal((this.#ending = "SIGTERM"));
+    this.#ending = "SIGTERM";
+    this.#tree?.signal("SIGTERM");
+  }
+  /** SIGTERM, without a restart. It has finished once its descendants have exited too. */
+  terminate(): void {
+    clearTimeout(this.#restart);
+    this.#restart = undefined;
+    this.#terminating = true;
+    this.#tree?.signal("SIGTERM");
   }
   pause(lasts: Micros): void {
     const until = performance.now() + lasts / MICROS_PER_MILLI;
     if (until <= this.#pausedUntil) return;
     this.#pausedUntil = until;
-    this.#signal("SIGSTOP");
+    this.#tree?.stop();
     clearTimeout(this.#resume);
     if (lasts !== Infinity) this.#resume = setTimeout(() => this.heal(), lasts / MICROS_PER_MILLI);
   }
@@ -124,7 +134,7 @@ export class CommandHost implements AnyHost {
     clearTimeout(this.#resume);
     if (this.paused) this.resumedAt = performance.now();
     this.#pausedUntil = 0;
-    this.#signal("SIGCONT");
+    this.#tree?.signal("SIGCONT");
   }
   /** Only servers have ids. */
   pose(): void {}
@@ -133,14 +143,6 @@ export class CommandHost implements AnyHost {
   async end(): Promise<void> {
     this.crash();
     await this.#closed;
-  }
-
-  #signal(signal: NodeJS.Signals): void {
-    try {
-      if (this.#pid !== undefined) process.kill(-this.#pid, signal);
-    } catch {
-      // The group is empty.
-    }
   }
 
   #read(stream: Readable): void {
