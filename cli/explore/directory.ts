@@ -69,8 +69,7 @@ export function saveScenario(directory: string, name: string, text: string): str
 }
 
 /** Writes all of a file or, when that fails, leaves what was there. */
-export function replace(file: string, text: string): void {
-  const draft = `${file}${DRAFT}`;
+export function replace(file: string, text: string, draft: string = `${file}${DRAFT}`): void {
   try {
     fs.writeFileSync(draft, text, { flush: true });
     fs.renameSync(draft, file);

@@ -6,6 +6,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
 import { grouped, plural } from "../timeline/format.ts";
 import type { Choices } from "./explore-seed.ts";
+import { formatJunit } from "./junit.ts";
 import type { CampaignReport, Failure } from "./report.ts";
 import { writeSettings } from "./settings.ts";
 
@@ -100,34 +101,11 @@ export function writeJunit(report: CampaignReport): string {
   const { seeds, seconds, failures, hash } = report;
   const done = seeds.reduce((sum, { count }) => sum + count, 0);
   const failed = failures.reduce((sum, { times }) => sum + times, 0);
-  const cases = failures.map(({ seed, invariant, what, times }) =>
-    [
-      `    <testcase classname="explore" name="seed ${seed}">`,
-      `      <failure type="${escaped(invariant)}" message="${escaped(what)}">${plural(times, "seed")} failed like this</failure>`,
-      `    </testcase>`,
-    ].join("\n"),
-  );
-  return [
-    `<?xml version="1.0" encoding="UTF-8"?>`,
-    `<testsuites>`,
-    `  <testsuite name="vivarium explore" tests="${cases.length + 1}" failures="${cases.length}" time="${seconds}">`,
-    `    <properties><property name="hash" value="${hash}"/></properties>`,
-    `    <testcase classname="explore" name="${done - failed} seeds passed" time="${seconds}"/>`,
-    ...cases,
-    `  </testsuite>`,
-    `</testsuites>`,
-    ``,
-  ].join("\n");
-}
-
-/** XML has no way at all to write most control characters. */
-function escaped(text: string): string {
-  const known: Readonly<Record<string, string>> = {
-    "&": "&amp;",
-    "<": "&lt;",
-    ">": "&gt;",
-    '"': "&quot;",
-    "\n": "&#10;",
-  };
-  return text.replace(/[&<>"\n]|[^\x20-\ufffd]/g, (found) => known[found] ?? "\ufffd");
+  return formatJunit("explore", seconds, { hash }, [
+    { name: `${done - failed} seeds passed`, seconds },
+    ...failures.map(({ seed, invariant, what, times }) => ({
+      name: `seed ${seed}`,
+      problem: { type: invariant, message: what, text: `${plural(times, "seed")} failed like this` },
+    })),
+  ]);
 }
