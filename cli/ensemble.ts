@@ -4,9 +4,8 @@
  */
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { InvalidArgumentError, Option } from "commander";
+import { Option } from "commander";
 import type { Command } from "commander";
-import { withoutPrefix } from "../net/config/system-properties.ts";
 import { claimDirectory, prepareDirectory, releaseDirectory } from "../net/directories.ts";
 import { standardOutput } from "../net/logger.ts";
 import type { LogLevel } from "../net/logger.ts";
@@ -15,6 +14,7 @@ import { connectString, layOut } from "../real/servers/layout.ts";
 import type { LocalServer } from "../real/servers/layout.ts";
 import { Member } from "../real/servers/member.ts";
 import type { Ending } from "../real/servers/member.ts";
+import { configLines } from "./options/config-line.ts";
 import { LOG_LEVELS } from "./options/log-levels.ts";
 import { HAS_TERMINAL, isEcho } from "../real/servers/signals.ts";
 import type { Report } from "../real/servers/supervision.ts";
@@ -47,7 +47,7 @@ export function register(command: Command): void {
     .option("-d, --data-dir <directory>", "parent of the servers' directories; kept on exit", "data/ensemble")
     .option("--restart", "restart a server that exits")
     .option("--control [port]", "run behind the fault proxy, with the HTTP API of docs/chaos.md", whole(0, 65_535))
-    .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", line, [])
+    .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("tickTime=500"), [])
     .addOption(new Option("--log-level <level>", "minimum log level in server.log").choices(LOG_LEVELS).default("info"))
     .addHelpText(
       "after",
@@ -247,10 +247,4 @@ function say(line: string): void {
 /** Our own prefix comes before it. */
 function strip(complaint: string): string {
   return complaint.replace(/^vivarium: /, "");
-}
-
-function line(text: string, before: readonly string[]): readonly string[] {
-  if (!/^[^=\s]+=/.test(text)) throw new InvalidArgumentError("Write e.g. --set tickTime=500.");
-  // With the prefix, Apache would ignore the line.
-  return [...before, withoutPrefix(text)];
 }

@@ -4,31 +4,26 @@ import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
-import { describePlanned } from "../../real/control/records.ts";
+import type { Category } from "../../real/chaos/faults.ts";
+import { CATEGORIES } from "../../real/chaos/faults.ts";
+import type { Settings } from "../../real/chaos/schedule.ts";
+import { CLIENTS_MAX, DEFAULTS, RANGES, readSchedule } from "../../real/chaos/schedule.ts";
+import type { Workload } from "../../real/chaos/workload.ts";
+import { HOSTS_PLACEHOLDER } from "../../real/chaos/workload.ts";
 import { HAS_TERMINAL } from "../../real/servers/signals.ts";
-import { plural } from "../../sim/timeline/format.ts";
+import { configLines } from "../options/config-line.ts";
 import { whole } from "../options/integer.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { UsageError } from "../options/usage.ts";
-import type { Category } from "../../real/chaos/draw.ts";
-import { CATEGORIES, categoryOf, drawSchedule } from "../../real/chaos/draw.ts";
-import type { FailureOptions } from "./failure.ts";
-import { reportFailure } from "./failure.ts";
-import type { Outcome } from "../../real/chaos/run.ts";
-import { runOnce } from "../../real/chaos/run.ts";
-import type { Settings } from "../../real/chaos/schedule.ts";
-import { DEFAULTS, RANGES, readSchedule } from "../../real/chaos/schedule.ts";
-import { NOT_DETERMINISTIC, tailOf } from "../../real/chaos/trace.ts";
+import type { Choices } from "./invocation.ts";
+import { Invocation } from "./invocation.ts";
 
-interface ChaosOptions extends Partial<Settings>, Partial<FailureOptions> {
-  readonly runs?: number;
+interface ChaosOptions extends Partial<Settings>, Partial<Choices>, Partial<Omit<Workload, "command">> {
   readonly schedule?: string;
-  readonly faults?: readonly Category[];
-  readonly span: number;
   readonly out: string;
-  readonly verbose?: true;
 }
 
+const PORT_MAX = 65_535;
 const RUNS_MAX = 1_000_000;
 const DRAWN = { runs: 20, shrinkSeconds: 60, repeat: 10 };
 const REPLAYED = { runs: 1, shrinkSeconds: 0, repeat: 0 };
@@ -49,25 +44,40 @@ export function register(command: Command): void {
         seedUpTo(Number.MAX_SAFE_INTEGER - RUNS_MAX),
       ),
     )
-    .option("--runs <n>", `number of runs ${defaults("runs")}`, whole(1, RUNS_MAX))
+    .option("--runs <n>", `number of runs with faults ${defaults("runs")}`, whole(1, RUNS_MAX))
     .addOption(setting("--clients <n>", "copies of the command"))
+    .option("--with <command>", "a shell command that runs beside the copies; can be repeated", repeated)
+    .option(
+      "--duration <seconds>",
+      "run the commands as services for this long, then stop them with SIGTERM",
+      whole(...RANGES.duration),
+    )
+    .option("--check <command>", "a shell command that must pass once the faults have healed", notEmpty)
+    .option("--port <port>", "the first of the ports that clients connect to (default: free ones)", whole(1, PORT_MAX))
+    .option("--set <key=value>", "a line for every server's zoo.cfg; can be repeated", configLines("enforceQuota=true"))
     .addOption(setting("--servers <n>", "servers in the ensemble"))
-    .option("--faults <list>", `draw only these: ${CATEGORIES.join(", ")}; or none`, categories)
-    .option("--span <n>", "draw triggers among each client's first n writes or reads", whole(1, 100_000), 8)
+    .option("--faults <list>", `place only these: ${CATEGORIES.join(", ")}; or none`, categories)
+    .option(
+      "--span <n>",
+      "place faults only at each client's first n writes or reads (default: all)",
+      whole(1, 100_000),
+    )
     .addOption(
       new Option("--schedule <file>", "read the faults and settings from a file").conflicts(["faults", "span"]),
     )
-    .addOption(setting("--timeout <seconds>", "a run that takes longer has hung"))
+    .addOption(setting("--timeout <seconds>", "a run that takes longer, apart from the time under faults, has hung"))
     .addOption(setting("--session-timeout <ms>", "the timeout that every session is granted"))
     .addOption(setting("--grace <ms>", "time that a client has after a pause to leave its sections"))
     .option("--shrink-seconds <n>", `time limit for shrinking ${defaults("shrinkSeconds")}`, whole(0, 86_400))
     .option("--repeat <n>", `runs that measure how often a failure reproduces ${defaults("repeat")}`, whole(0, 1000))
-    .option("--out <directory>", "where failures are saved", ".vivarium/chaos")
+    .option("--out <directory>", "where failures, report.json and junit.xml are saved", ".vivarium/chaos")
+    .option("--keep <path>", "a file or directory to save from the failing run; can be repeated", repeated)
     .option("--verbose", "print each run's schedule and the end of the commands' output")
     .addHelpText(
       "after",
       `
-Each copy finds its connect string in ZOOKEEPER_HOSTS. See docs/chaos.md.
+Each copy finds its connect string in ZOOKEEPER_HOSTS, and in place of
+${HOSTS_PLACEHOLDER} in its arguments. See docs/chaos.md.
 Exit code: 0 all runs passed, 1 a run failed, 2 bad input or no connection.
 
 Example:  vivarium chaos --clients 2 -- python3 -m pytest test_lock.py`,
@@ -87,7 +97,7 @@ async function chaos(command: readonly string[], options: ChaosOptions): Promise
   process.stdout.on("error", () => {});
   try {
     if (process.platform === "win32") throw new UsageError("chaos needs POSIX signals; on Windows, run it in WSL");
-    return await campaign(command, options, interrupt.signal);
+    return await invocationOf(command, options).run(interrupt.signal);
   } catch (error) {
     if (interrupt.signal.aborted) {
       console.error(`vivarium: interrupted by ${interrupt.signal.reason}`);
@@ -99,58 +109,28 @@ async function chaos(command: readonly string[], options: ChaosOptions): Promise
   }
 }
 
-async function campaign(command: readonly string[], options: ChaosOptions, signal: AbortSignal): Promise<number> {
-  const given: Partial<Settings> = Object.fromEntries(Object.entries(options).filter(([key]) => key in DEFAULTS));
-  const stored = options.schedule === undefined ? undefined : readSchedule(options.schedule, given);
-  const settings = stored ?? { ...DEFAULTS, ...given };
-  const { runs, faults = CATEGORIES, span, ...onFailure } = { ...(stored ? REPLAYED : DRAWN), ...options };
+function invocationOf(command: readonly string[], options: ChaosOptions): Invocation {
+  const { with: others = [], check, port, set = [], keep = [], schedule } = options;
+  const given: Partial<Settings> = Object.fromEntries(Object.entries(options).filter(([key]) => key in RANGES));
+  const settings = schedule === undefined ? { ...DEFAULTS, ...given } : readSchedule(schedule, given, others.length);
+  const clients = settings.clients + others.length;
+  if (clients > CLIENTS_MAX)
+    throw new UsageError(`--clients and --with make ${clients} commands; the limit is ${CLIENTS_MAX}`);
+  const ports = clients * settings.servers;
+  if (port !== undefined && port + ports - 1 > PORT_MAX)
+    throw new UsageError(`--port: ${ports} ports are needed, so the first can be ${PORT_MAX - ports + 1} at most`);
   prepareDirectory(options.out, "--out");
-  console.log(
-    `${plural(runs, "run")} with ${plural(settings.servers, "server")} and ${plural(settings.clients, "client")}; sessions time out after ${settings.sessionTimeout} ms.`,
-  );
-  console.log(NOT_DETERMINISTIC);
-
-  const struck: string[] = [];
-  let [passed, missed, entries] = [0, 0, 0];
-  let failed: Outcome | undefined;
-  while (passed < runs && failed === undefined) {
-    const schedule = stored ?? drawSchedule({ ...settings, seed: settings.seed + passed }, faults, span);
-    const outcome = await runOnce(command, schedule, signal);
-    const own = outcome.struck.map(categoryOf).filter((category) => category !== "heal");
-    const unused = schedule.faults.filter(({ fault }) => !outcome.struck.some((one) => one.fault === fault));
-    const name = stored ? `run ${passed + 1}` : `seed ${schedule.seed}`;
-    console.log(
-      `${name} ${outcome.failure ? "FAILED" : "passed"} in ${(outcome.lasted / 1000).toFixed(1)} s; struck: ${tally(own)}`,
-    );
-    for (const one of options.verbose ? schedule.faults : stored ? unused : [])
-      console.log(`  ${unused.includes(one) ? "never struck" : "struck"}: ${describePlanned(one)}`);
-    if (options.verbose)
-      for (const [client, output] of outcome.outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
-    struck.push(...own);
-    missed += unused.length;
-    entries += outcome.entries;
-    if (outcome.failure) failed = outcome;
-    else passed++;
-  }
-
-  console.log(
-    `\n${plural(passed, "run")} passed${failed ? ", 1 failed" : ""}. Faults struck: ${tally(struck)}.${missed > 0 ? ` Scheduled but never struck: ${missed}.` : ""}`,
-  );
-  if (entries > 0) console.log(`Critical sections were entered ${plural(entries, "time")}.`);
-  if (failed === undefined) {
-    if (struck.length === 0 && missed > 0)
-      console.log("Warning: no fault struck, so these runs tested no fault handling.");
-    return 0;
-  }
-  console.log(`\n${failed.failure!.invariant}: ${failed.failure!.what}`);
-  await reportFailure(command, failed, onFailure, signal);
-  return 1;
+  const choices = { ...(schedule === undefined ? DRAWN : REPLAYED), faults: CATEGORIES, span: Infinity, ...options };
+  return new Invocation({ command, with: others, check, port, set, keep }, settings, choices);
 }
 
-function tally(names: readonly string[]): string {
-  return (
-    [...new Set(names)].map((name) => `${names.filter((one) => one === name).length} ${name}`).join(", ") || "none"
-  );
+function notEmpty(text: string): string {
+  if (text.trim() === "") throw new InvalidArgumentError("It is empty.");
+  return text;
+}
+
+function repeated(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, notEmpty(text)];
 }
 
 function categories(text: string): Category[] {

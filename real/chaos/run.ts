@@ -1,65 +1,86 @@
-/** One chaos run: a new ensemble, the command's copies, and one schedule. */
-import { mkdirSync, rmSync } from "node:fs";
+/** One chaos run: a new ensemble, the commands, and one schedule. */
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
-import { CommandHost } from "../control/command-host.ts";
+import { ENTERS } from "../../sim/faults/when.ts";
+import { Conversation } from "../../sim/network/packet-log.ts";
+import { scenario } from "../../sim/scenario/scenario.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
 import { RealEnsemble } from "../ensemble.ts";
 import { withDefaults } from "../pace.ts";
-import { ServerProcess } from "../servers/server-process.ts";
-import { scenario } from "../../sim/scenario/scenario.ts";
-import { list } from "../../sim/timeline/format.ts";
+import type { LocalServer } from "../servers/layout.ts";
 import { makeRunDirectory } from "../servers/run-directory.ts";
-import { shellQuote } from "../../core/base/printable.ts";
-import { Refusal } from "./refusal.ts";
+import { ServerProcess } from "../servers/server-process.ts";
+import { RunClock } from "./clock.ts";
+import { Commands } from "./commands.ts";
 import { controlRoutes } from "./control-routes.ts";
 import type { ControlServer } from "./control-server.ts";
 import { serveControl } from "./control-server.ts";
+import { Effects } from "./effects.ts";
+import { EAGER_CONTAINER_CHECK } from "./faults.ts";
+import { describeWaiting, readOwners } from "./hang.ts";
+import { KeptFiles } from "./kept-files.ts";
+import type { Failure, Patience } from "./phases.ts";
+import { Phases } from "./phases.ts";
+import type { Recording } from "./points.ts";
+import { Refusal } from "./refusal.ts";
 import type { Schedule } from "./schedule.ts";
 import { Sections } from "./sections.ts";
+import { StepLog } from "./steps.ts";
 import type { Rendered } from "./trace.ts";
-import { tailOf, Trace } from "./trace.ts";
+import { Trace } from "./trace.ts";
 import { START_MS, waitFor } from "./wait.ts";
+import { Watches } from "./watches.ts";
+import type { Workload } from "./workload.ts";
+import { checkServerConfig, commandsOf, serverLines } from "./workload.ts";
 
-interface Failure {
-  readonly invariant: "command failed" | "command hangs" | "mutual exclusion is violated";
-  readonly what: string;
-  /** Equal for failures that count as the same one. */
-  readonly signature: string;
-  /** Whose output explains it. */
-  readonly client?: string;
-  /** Where holders overlapped. */
-  readonly section?: string;
+export interface Evidence extends Rendered {
+  /** Of a hang: lines about the watches. */
+  readonly waiting: readonly string[];
+  readonly kept: KeptFiles;
 }
 
 export interface Outcome {
   readonly schedule: Schedule;
   readonly struck: readonly Struck[];
+  /** Those of `struck` that did not reach their target. */
+  readonly withoutEffect: ReadonlySet<Struck>;
+  /** Only looked for if the servers remove containers eagerly. */
+  readonly removedContainer: boolean;
+  readonly warnings: readonly string[];
+  readonly recording: Recording;
   readonly lasted: Millis;
+  /** Without the time under faults. */
+  readonly pace: Patience;
   /** How often a critical section was entered. */
   readonly entries: number;
+  /** Whether two clients were ever connected at once. */
+  readonly together: boolean;
   readonly outputs: ReadonlyMap<string, string>;
-  readonly failure: (Failure & Rendered) | undefined;
+  readonly failure: (Failure & Evidence) | undefined;
 }
 
 const TICKS_PER_SESSION = 10;
-/** The machine keeps its power, so fsync would only cost time. All clients come from one address. */
-const SERVER_LINES = ["forceSync=no", "maxClientCnxns=0", "extendedTypesEnabled=true", "admin.enableServer=false"];
 const RESTART_MICROS = 100_000;
 
 /** Leaves no process or directory behind. Throws the signal's reason, or a {@link Refusal} if the run tested nothing. */
-export async function runOnce(command: readonly string[], schedule: Schedule, signal: AbortSignal): Promise<Outcome> {
+export async function runOnce(
+  workload: Workload,
+  schedule: Schedule,
+  signal: AbortSignal,
+  patience?: Patience,
+): Promise<Outcome> {
   signal.throwIfAborted();
   const directory = makeRunDirectory();
-  const run = new Run(command, schedule, directory, signal);
+  const run = new Run(workload, schedule, directory, signal);
   const cleanUp = (): void => {
     run.kill();
     rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   };
   process.on("exit", cleanUp);
   try {
-    return await run.play();
+    return await run.play(patience);
   } finally {
     process.off("exit", cleanUp);
     cleanUp();
@@ -67,169 +88,200 @@ export async function runOnce(command: readonly string[], schedule: Schedule, si
 }
 
 class Run {
-  readonly #command: readonly string[];
+  readonly #workload: Workload;
   readonly #schedule: Schedule;
   readonly #directory: string;
+  readonly #shared: string;
+  readonly #interrupt: AbortSignal;
   readonly #abort = new AbortController();
   readonly #signal: AbortSignal;
   readonly #ensemble: RealEnsemble;
   readonly #injector: Injector;
+  readonly #commands: Commands;
   readonly #sections: Sections;
+  readonly #effects: Effects;
+  readonly #watches: Watches;
   readonly #trace: Trace;
-  readonly #hosts = new Map<string, CommandHost>();
+  readonly #steps = new StepLog();
+  #clock: RunClock | undefined;
+  #servers: readonly LocalServer[] = [];
   #control: ControlServer | undefined;
-  #exit: Failure | undefined;
+  #together = false;
 
-  constructor(command: readonly string[], schedule: Schedule, directory: string, signal: AbortSignal) {
-    this.#command = command;
+  constructor(workload: Workload, schedule: Schedule, directory: string, signal: AbortSignal) {
+    this.#workload = workload;
     this.#schedule = schedule;
     this.#directory = directory;
+    this.#shared = path.resolve(directory, "shared");
+    this.#interrupt = signal;
     this.#signal = AbortSignal.any([signal, this.#abort.signal]);
-    const { seed, servers, sessionTimeout, grace } = schedule;
+    this.#ensemble = this.#newEnsemble();
+    const { network } = this.#ensemble;
+    // Before the injector's taps, so that a step is recorded before the fault that it triggers.
+    new Conversation(["client"], (...line) => this.#heard(...line), { pings: true }).listen(network);
+    const injector = (this.#injector = new Injector(this.#ensemble));
+    this.#commands = new Commands(injector, {
+      printed: (client, line) => {
+        this.#clock?.active();
+        this.#trace.printed(client, line);
+        injector.logged(client, line);
+      },
+      gone: (client) => this.#sections.leaveAll(client),
+      exited: (client, how) => this.#trace.note(client, how),
+      refused: (refusal) => this.#abort.abort(refusal),
+    });
+    this.#sections = new Sections(injector, this.#commands.hosts, schedule.grace);
+    this.#effects = new Effects(injector, this.#commands.hosts);
+    this.#watches = new Watches(network);
+    this.#trace = new Trace(injector);
+    injector.onNote = (client, text) => {
+      this.#trace.note(client, text);
+      if (text.startsWith(`${ENTERS} `)) this.#step(client, text);
+    };
+    injector.onStruck = (struck) => {
+      this.#clock?.struck(struck.fault, performance.now());
+      this.#effects.struck(struck);
+    };
+  }
+
+  async play(patience: Patience | undefined): Promise<Outcome> {
+    const [workload, schedule, injector, commands] = [this.#workload, this.#schedule, this.#injector, this.#commands];
+    mkdirSync(this.#shared);
+    const kept = new KeptFiles(statSync(this.#shared).mtimeMs);
+    let failure: Failure | undefined;
+    let seen: Pick<Outcome, "lasted" | "recording" | "pace" | "together">;
+    let waiting: readonly string[] = [];
+    try {
+      const clock = await this.#start();
+      const sections = this.#sections;
+      const phases = new Phases({
+        workload,
+        schedule,
+        injector,
+        commands,
+        sections,
+        clock,
+        patience,
+        signal: this.#signal,
+      });
+      failure = await phases.work();
+      const recording = { steps: [...this.#steps.steps], end: this.#steps.since(performance.now()) };
+      const together = this.#together;
+      failure ??= await phases.conclude();
+      if (failure === undefined) clock.active();
+      seen = {
+        recording,
+        together,
+        lasted: injector.now,
+        pace: { total: clock.elapsed, silence: clock.longestSilence },
+      };
+      this.#trace.stop();
+      if (failure?.invariant === "command hangs") waiting = await this.#explainHang(failure.clients);
+    } finally {
+      await this.#end();
+    }
+    if (failure !== undefined) {
+      for (const name of workload.keep) kept.keep(name);
+      kept.add(this.#shared, "run-dir");
+    }
+    const rendered =
+      failure && this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: seen.lasted }, this.#directory);
+    return {
+      ...seen,
+      schedule,
+      struck: injector.struck,
+      withoutEffect: this.#effects.withoutEffect,
+      removedContainer:
+        schedule.containerCheck === EAGER_CONTAINER_CHECK && this.#effects.removedContainer(this.#directory),
+      warnings: [...this.#effects.warnings],
+      entries: this.#sections.entries,
+      outputs: new Map([...commands.hosts].map(([name, { output }]) => [name, output])),
+      failure: failure && { ...failure, ...rendered!, waiting, kept },
+    };
+  }
+
+  kill(): void {
+    for (const host of this.#commands.hosts.values()) host.crash();
+    this.#ensemble.abandon();
+  }
+
+  #newEnsemble(): RealEnsemble {
+    const { seed, servers, sessionTimeout } = this.#schedule;
     const tickTime = Math.ceil(sessionTimeout / TICKS_PER_SESSION);
     const config = { tickTime, minSessionTimeout: sessionTimeout, maxSessionTimeout: sessionTimeout };
-    this.#ensemble = new RealEnsemble(
+    return new RealEnsemble(
       withDefaults(scenario({ name: "chaos", seed, voters: servers, config })),
       (what, server) => {
         // Some faults, such as corrupt packets, make a server exit.
         if (this.#injector.struck.length > 0) this.#ensemble.world.host(server).startLater(RESTART_MICROS);
         else this.#abort.abort(new Refusal(what));
       },
-      (server, events) => new ServerProcess(server, events, { bundled: true }),
+      (server, events) => new ServerProcess(server, events, { bundled: true, flags: true }),
     );
-    this.#injector = new Injector(this.#ensemble);
-    this.#sections = new Sections(this.#injector, this.#hosts, grace);
-    this.#trace = new Trace(this.#injector);
   }
 
-  async play(): Promise<Outcome> {
-    let failure: Failure | undefined;
-    let lasted: Millis;
-    try {
-      await this.#start();
-      failure = await this.#verdict();
-      lasted = this.#injector.now;
-    } finally {
-      this.#abort.abort();
-      this.#trace.stop();
-      this.#injector.disarm();
-      this.#control?.close();
-      await Promise.all([...[...this.#hosts.values()].map((host) => host.end()), this.#ensemble.world.end(true)]);
-    }
-    const schedule = this.#schedule;
-    return {
-      schedule,
-      lasted,
-      struck: this.#injector.struck,
-      entries: this.#sections.entries,
-      outputs: new Map([...this.#hosts].map(([name, { output }]) => [name, output])),
-      failure: failure && {
-        ...failure,
-        ...this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: lasted }, this.#directory),
-      },
-    };
-  }
-
-  kill(): void {
-    for (const host of this.#hosts.values()) host.crash();
-    this.#ensemble.abandon();
-  }
-
-  async #start(): Promise<void> {
-    const injector = this.#injector;
-    const { clients, faults, seed } = this.#schedule;
-    await this.#ensemble.layOut(this.#directory, SERVER_LINES);
+  async #start(): Promise<RunClock> {
+    const [injector, commands, schedule] = [this.#injector, this.#commands, this.#schedule];
+    this.#servers = await this.#ensemble.layOut(this.#directory, serverLines(this.#workload, schedule));
+    checkServerConfig(this.#servers[0]!.configFile);
     await this.#ensemble.start(async (otherwise, condition) => {
       if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${otherwise} after ${START_MS} ms`);
     });
     this.#control = await serveControl(controlRoutes(injector, this.#sections, this.#signal));
-    const shared = path.resolve(this.#directory, "shared");
-    mkdirSync(shared);
-    while (this.#hosts.size < clients) {
-      const name = await injector.addClient();
-      this.#addCommand(name, {
-        // Buffered output would be late in the timeline, and lost when the process is killed.
-        PYTHONUNBUFFERED: "1",
-        ...process.env,
-        ZOOKEEPER_HOSTS: injector.clients.get(name),
-        VIVARIUM_CLIENT: name,
-        VIVARIUM_CLIENTS: String(clients),
-        VIVARIUM_CONTROL: this.#control.url,
-        VIVARIUM_TOKEN: this.#control.token,
-        VIVARIUM_RUN_SEED: String(seed),
-        VIVARIUM_RUN_DIR: shared,
-      });
-    }
-    const timed = faults.filter(({ when }) => "at" in when);
-    for (const planned of faults) if (!timed.includes(planned)) injector.arm(planned);
-    // Times count from the first session, since a command may take any time to start.
-    injector.sessions.onConnected = () => timed.splice(0).forEach((planned) => injector.arm(planned));
-    for (const host of this.#hosts.values()) host.start();
-  }
-
-  #addCommand(client: string, env: NodeJS.ProcessEnv): void {
-    const host = new CommandHost(client, this.#command, env, {
-      printed: (line) => {
-        this.#trace.printed(client, line);
-        this.#injector.logged(client, line);
-      },
-      gone: () => this.#sections.leaveAll(client),
-      exited: (code, signal) => {
-        const signature = signal === null ? `exited with code ${code}` : `was ended by ${signal}`;
-        this.#trace.note(client, signature);
-        if (code !== 0)
-          this.#exit ??= { invariant: "command failed", what: `${client} ${signature}`, signature, client };
-      },
-      failedToStart: ({ code, message }) => {
-        const program = this.#command[0]!;
-        const why = code === "ENOENT" ? "command not found" : code === "EACCES" ? "not an executable file" : message;
-        const hint = /[\s=]/.test(program)
-          ? "; no shell is used, so give the program and each argument separately"
-          : "";
-        this.#abort.abort(new Refusal(`cannot run ${shellQuote(program)}: ${why}${hint}`));
-      },
-    });
-    this.#hosts.set(client, host);
-    this.#ensemble.world.addHost(host);
-  }
-
-  async #verdict(): Promise<Failure | undefined> {
-    const { timeout } = this.#schedule;
-    const unfinished = (): string[] =>
-      [...this.#hosts.values()].filter(({ finished }) => !finished).map(({ name }) => name);
-    const isOver = (): boolean => {
-      this.#sections.checkAll();
-      return (this.#sections.violation ?? this.#exit) !== undefined || unfinished().length === 0;
+    const all = commandsOf(this.#workload, schedule);
+    commands.env = {
+      VIVARIUM_CLIENTS: String(all.length),
+      VIVARIUM_CONTROL: this.#control.url,
+      VIVARIUM_TOKEN: this.#control.token,
+      VIVARIUM_RUN_SEED: String(schedule.seed),
+      VIVARIUM_RUN_DIR: this.#shared,
     };
-    const inTime = await waitFor(isOver, timeout * 1000, this.#signal);
-    const overlap = this.#sections.violation;
-    if (overlap !== undefined)
-      return {
-        invariant: "mutual exclusion is violated",
-        ...overlap,
-        signature: `overlap in ${overlap.section}`,
-      };
-    const failure: Failure | undefined = inTime
-      ? this.#exit
-      : {
-          invariant: "command hangs",
-          what: `${list(unfinished())} did not finish within ${timeout} s`,
-          signature: "hang",
-          client: unfinished()[0]!,
-        };
-    this.#requireConnection(failure);
-    return failure;
+    await commands.addClients(all, this.#workload.port);
+    const timed = schedule.faults.filter(({ when }) => "at" in when);
+    for (const planned of schedule.faults) if (!timed.includes(planned)) injector.arm(planned);
+    injector.sessions.onConnected = (client) => {
+      // Times count from the first session, since a command may take any time to start.
+      for (const planned of timed.splice(0)) injector.arm(planned);
+      this.#together ||= injector.sessions.attached.some(
+        (other) => other.client !== client && commands.hosts.has(other.client),
+      );
+    };
+    this.#clock = new RunClock(schedule, performance.now());
+    for (const host of commands.hosts.values()) host.start();
+    return this.#clock;
   }
 
-  #requireConnection(failure: Failure | undefined): void {
-    const { sessions, struck } = this.#injector;
-    // A fault may be the reason why it could not connect.
-    if (failure !== undefined && struck.length > 0) return;
-    const client = (failure === undefined ? [...this.#hosts.keys()] : [failure.client!]).find(
-      (name) => !sessions.connected.has(name),
-    );
-    if (client === undefined) return;
-    const complaint = `${client} never connected${failure ? ` (${failure.what})` : ""}. The command must open a session with the connect string in ZOOKEEPER_HOSTS.`;
-    throw new Refusal([complaint, ...tailOf(this.#hosts.get(client)!.output)].join("\n"));
+  #heard(from: string, to: string, says: string): void {
+    if (!says.startsWith("connect")) this.#effects.spoke(from);
+    if (says === "PING") return;
+    this.#clock?.active();
+    this.#step(to, says);
+  }
+  #step(client: string, line: string): void {
+    if (this.#commands.hosts.has(client))
+      this.#steps.add(client, line, performance.now(), this.#injector.struck.length);
+  }
+
+  async #explainHang(clients: readonly string[]): Promise<string[]> {
+    const { names, events } = this.#ensemble;
+    const { attached, open } = this.#injector.sessions;
+    const leader = this.#servers[names.indexOf(events.leader ?? "")];
+    const owners = leader && (await readOwners(leader.clientPort));
+    return clients.flatMap((client) => {
+      if (this.#commands.hosts.get(client)!.paused) return `${client} is still paused`;
+      if (!attached.some((session) => session.client === client)) return `${client} is not connected`;
+      return describeWaiting(client, this.#watches.of(client), owners, open);
+    });
+  }
+
+  async #end(): Promise<void> {
+    this.#abort.abort();
+    this.#trace.stop();
+    this.#injector.disarm();
+    this.#injector.sessions.onConnected = () => {};
+    this.#control?.close();
+    await Promise.all([...this.#commands.hosts.values()].map((host) => host.end()));
+    await this.#effects.findSurvivors(this.#interrupt);
+    await this.#ensemble.world.end(true);
   }
 }

@@ -19,6 +19,10 @@ export interface Settings {
   readonly grace: Millis;
   /** Seconds after which a run counts as hung. */
   readonly timeout: number;
+  /** Seconds for which the commands run as services. Absent: until they finish. */
+  readonly duration?: number;
+  /** How often the servers remove empty containers. Absent: every minute, as in Apache. */
+  readonly containerCheck?: Millis;
 }
 export interface Schedule extends Settings {
   readonly faults: readonly Planned[];
@@ -33,13 +37,18 @@ export const RANGES: Readonly<Record<keyof Settings, readonly [number, number]>>
   sessionTimeout: [500, 600_000],
   grace: [0, 600_000],
   timeout: [1, 86_400],
+  duration: [1, 86_400],
+  containerCheck: [1, 600_000],
 };
 const VERSION = 1;
 const FILE_BYTES_MAX = 1024 * 1024;
 
-function setting(name: keyof Settings): Schema<number> {
+function inRange(name: keyof Settings): Schema<number> {
   const [min, max] = RANGES[name];
-  return v.optional(v.pipe(atMost(natural, max), v.minValue(min, `expected ${min} or more`)), DEFAULTS[name]);
+  return v.pipe(atMost(natural, max), v.minValue(min, `expected ${min} or more`));
+}
+function setting(name: Exclude<keyof Settings, "duration" | "containerCheck">): Schema<number> {
+  return v.optional(inRange(name), DEFAULTS[name]);
 }
 
 const FILE = exactly({
@@ -50,6 +59,8 @@ const FILE = exactly({
   sessionTimeout: setting("sessionTimeout"),
   grace: setting("grace"),
   timeout: setting("timeout"),
+  duration: v.exactOptional(inRange("duration")),
+  containerCheck: v.exactOptional(inRange("containerCheck")),
   faults: v.pipe(
     v.array(v.unknown(), "expected a list"),
     v.maxLength(FAULTS_MAX, `expected ${FAULTS_MAX} faults at most`),
@@ -60,8 +71,8 @@ export function numbered(prefix: "server" | "client", length: number): string[] 
   return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
 }
 
-/** `given` overrides the file's settings. Throws a {@link Refusal}. */
-export function readSchedule(file: string, given: Partial<Settings>): Schedule {
+/** `given` overrides the file's settings. `others`: the commands besides the copies. Throws a {@link Refusal}. */
+export function readSchedule(file: string, given: Partial<Settings>, others: number = 0): Schedule {
   const refuse = (complaint: string): Error => new Refusal(`schedule ${file}: ${complaint}`);
   let input: unknown;
   try {
@@ -77,7 +88,7 @@ export function readSchedule(file: string, given: Partial<Settings>): Schedule {
   }
   const { version: _version, ...stored } = read(FILE, Array.isArray(input) ? { faults: input } : input, refuse);
   const settings = { ...stored, ...given };
-  const clients = numbered("client", settings.clients);
+  const clients = numbered("client", settings.clients + others);
   const planned = plannedSchema({ servers: numbered("server", settings.servers), clients, processes: clients });
   return { ...settings, ...read(v.object({ faults: v.array(planned) }), settings, refuse) };
 }

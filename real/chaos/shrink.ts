@@ -1,55 +1,70 @@
 /** Shrinks the schedule of a run that is not deterministic, towards fewer faults and triggers that recur. */
+import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
-import { ENTERS } from "../../sim/faults/when.ts";
 import { dropFaults } from "../drop-faults.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 
-/** Runs a schedule, and returns the outcome if it is the same failure. */
-export type Reproduce = (schedule: Schedule, signal: AbortSignal) => Promise<Outcome | undefined>;
+export interface Trials {
+  /** Runs a schedule, and returns the outcome if it is the same failure. */
+  reproduce(schedule: Schedule): Promise<Outcome | undefined>;
+  /** How often in a row a candidate must fail, so that one lucky run does not replace a reliable schedule. */
+  readonly times: number;
+  /** Receives each smaller failure. `wasRun` is false for the original run, without the faults that never struck. */
+  found(outcome: Outcome, wasRun: boolean): void;
+  /** Asked before each candidate. One that has started is finished, or a slow command could never be shrunk. */
+  isOver(): boolean;
+}
 
-/** Passes each smaller failure to `found`, until there is none or `signal` aborts. */
-export async function shrink(
-  failed: Outcome,
-  reproduce: Reproduce,
-  found: (outcome: Outcome) => Promise<void>,
-  signal: AbortSignal,
-): Promise<void> {
+/** False if candidates were left. */
+export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> {
   const all = failed.schedule.faults;
   const tried = new Set<string>();
+  let isDone = true;
   const stillFails = async (faults: readonly Planned[]): Promise<boolean> => {
     const key = JSON.stringify(faults);
-    if (tried.has(key)) return false;
+    if (tried.has(key) || !(isDone &&= !trials.isOver())) return false;
     tried.add(key);
-    const schedule = { ...failed.schedule, faults };
-    // Twice in a row, so that one lucky run does not replace a reliable schedule.
-    const outcome = (await reproduce(schedule, signal)) && (await reproduce(schedule, signal));
-    if (outcome !== undefined) await found(outcome);
-    return outcome !== undefined;
-  };
-  try {
-    const struck = all.filter(({ fault }) => failed.struck.some((one) => one.fault === fault));
-    // Faults that never struck played no part, so this run already stands for the schedule without them.
-    if (struck.length < all.length) await found({ ...failed, schedule: { ...failed.schedule, faults: struck } });
-    let kept = struck;
-    for (const aimed of aimedAtFirstHolder(struck, failed.failure?.section)) {
-      if (!(await stillFails([aimed]))) continue;
-      kept = [aimed];
-      break;
+    let outcome: Outcome | undefined;
+    for (let i = 0; i < trials.times; i++) {
+      outcome = await trials.reproduce({ ...failed.schedule, faults });
+      if (outcome === undefined) return false;
     }
-    await dropFaults(kept, stillFails, () => signal.aborted);
-  } catch (error) {
-    if (error !== signal.reason) throw error;
+    trials.found(outcome!, true);
+    return true;
+  };
+  let kept = all.filter(({ fault }) => failed.struck.some((one) => one.fault === fault));
+  // Faults that never struck played no part, so this run already stands for the schedule without them.
+  if (kept.length < all.length) trials.found({ ...failed, schedule: { ...failed.schedule, faults: kept } }, false);
+  for (const single of [...aimedAtFirstHolder(kept, failed.failure?.section), ...primeSuspect(failed, kept)]) {
+    if (!(await stillFails([single]))) continue;
+    kept = [single];
+    break;
   }
+  await dropFaults(kept, stillFails, () => !isDone);
+  return isDone;
 }
 
 /** Which client holds a lock at its nth write depends on a race, but there is always a first holder. */
 function aimedAtFirstHolder(faults: readonly Planned[], section: string | undefined): Planned[] {
   if (section === undefined) return [];
   const when = { process: ANY, nth: 1, logs: `${ENTERS} ${section}` };
-  return faults
-    .filter(({ fault }) => ["expire", "partition", "pause"].includes(fault.kind))
-    .flatMap(({ fault }) => resolveRoles(fault, (name) => [name.startsWith("client") ? HOLDER : name]))
-    .map((fault) => ({ when, fault }));
+  return (
+    faults
+      // The partition that ends an outage names every client.
+      .filter(
+        ({ fault }) =>
+          ["expire", "pause"].includes(fault.kind) || (fault.kind === "partition" && fault.groups[0]?.length === 1),
+      )
+      .flatMap(({ fault }) => resolveRoles(fault, (name) => [name.startsWith("client") ? HOLDER : name]))
+      .map((fault) => ({ when, fault }))
+  );
+}
+
+/** A command that hangs or gives up meets no later trigger, so the last fault is the likeliest cause, unless it only delays. */
+function primeSuspect({ struck }: Outcome, faults: readonly Planned[]): Planned[] {
+  if (faults.length < 2) return [];
+  const ordered = struck.flatMap((one) => faults.filter(({ fault }) => fault === one.fault && fault.kind !== "slow"));
+  return ordered.slice(-1);
 }

@@ -30,7 +30,7 @@ export interface Rendered {
 }
 
 export const NOT_DETERMINISTIC =
-  "Runs use real time and are not deterministic: a seed repeats the schedule, not the outcome.";
+  "Runs use real time and are not deterministic: a saved schedule repeats the faults, not the outcome.";
 const REQUESTS_MAX = 20_000;
 const BYTES_MAX = 64 * 1024 * 1024;
 const PRINTED_MAX = 200;
@@ -49,7 +49,6 @@ export class Trace {
 
   constructor(injector: Injector) {
     this.#injector = injector;
-    injector.onNote = (client, text) => this.note(client, text);
     const { network, names } = injector.ensemble;
     const traffic = new TrafficLog(this.#history);
     const ids = new Map<TappedEnd, ConnId>();

@@ -67,6 +67,8 @@ export function plannedSchema(hosts: Hosts): Schema<Planned> {
 }
 
 export function describeFault(fault: ControlFault): string {
+  if ("host" in fault && ["followers", "servers"].includes(fault.host))
+    return describeFault({ ...fault, host: `every ${fault.host.slice(0, -1)}` });
   return fault.kind === "expire"
     ? `${fault.host} is disconnected until its session expires`
     : kindOf(fault).tell(fault);
@@ -83,7 +85,7 @@ export function resolveRoles(fault: ControlFault, resolve: (name: string) => rea
   return resolveFaultRoles(fault, resolve);
 }
 
-function hostsIn(fault: ControlFault): readonly string[] {
+export function hostsIn(fault: ControlFault): readonly string[] {
   return fault.kind === "expire" ? [fault.host] : kindOf(fault).hostsOf(fault);
 }
 

@@ -23,7 +23,7 @@ const HANDSHAKE_BYTES_MAX = 1024;
 export class ProxiedSessions {
   /** Clients that have had a session. */
   readonly connected: Set<string> = new Set();
-  onConnected: () => void = () => {};
+  onConnected: (client: string) => void = () => {};
   readonly #ensemble: RealEnsemble;
   readonly #sessions = new Map<bigint, Session>();
   readonly #expiring = new Set<bigint>();
@@ -41,6 +41,12 @@ export class ProxiedSessions {
   get open(): Session[] {
     for (const id of this.#sessions.keys()) if (this.#ensemble.events.isClosed(id)) this.#sessions.delete(id);
     return [...this.#sessions.values()];
+  }
+
+  /** Those that have a connection at the moment. */
+  get attached(): Session[] {
+    const ids = new Set([...this.#ensemble.network.standing()].map((side) => this.#ids.get(side)));
+    return this.open.filter(({ id }) => ids.has(id));
   }
 
   expire(id: bigint): void {
@@ -74,6 +80,6 @@ export class ProxiedSessions {
     this.#ids.set(side.peer!, id);
     this.#sessions.set(id, { id, client: to, server: side.host.name, timeout });
     this.connected.add(to);
-    this.onConnected();
+    this.onConnected(to);
   }
 }

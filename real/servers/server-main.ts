@@ -27,7 +27,8 @@ class ToldFacts extends HostFacts {
   }
 }
 
-process.exitCode = await serve(() => withSettings(readConfigFile(orders.configFile)), {
+const env = process.argv[3] === "flags" ? { SERVER_JVMFLAGS: process.env["SERVER_JVMFLAGS"] } : {};
+process.exitCode = await serve(() => withSettings(readConfigFile(orders.configFile, { env })), {
   logLevel: process.argv[2] as LogLevel,
   supervised: true,
   listening: (logging) => new ToldFacts(logging),

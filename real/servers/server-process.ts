@@ -32,6 +32,8 @@ export type Launch = (server: LocalServer, events: ProcessEvents) => Launched;
 export interface ProcessOptions {
   /** Start from the bundle of real/build.mjs. It loads faster, but `tsc` alone does not update it. */
   readonly bundled?: boolean;
+  /** Apply the `-D` flags of SERVER_JVMFLAGS. */
+  readonly flags?: boolean;
   readonly logLevel?: LogLevel;
   readonly reported?: (report: Report) => void;
 }
@@ -46,9 +48,10 @@ export class ServerProcess implements Launched {
   constructor(
     server: LocalServer,
     events: ProcessEvents,
-    { bundled, logLevel = "info", reported }: ProcessOptions = {},
+    { bundled, flags, logLevel = "info", reported }: ProcessOptions = {},
   ) {
-    this.#member = new Member(server, [programFile(`${bundled ? "../bundle" : "servers"}/server-main.js`), logLevel], {
+    const program = programFile(`${bundled ? "../bundle" : "servers"}/server-main.js`);
+    this.#member = new Member(server, [program, logLevel, ...(flags ? ["flags"] : [])], {
       started: () => {},
       reported: (_member, report) => reported?.(report),
       talking: (_member, talk) => this.#listen(talk, events),

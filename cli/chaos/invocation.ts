@@ -1,0 +1,187 @@
+/** One invocation of `vivarium chaos`: prints the runs, the summary and the failure, and keeps the reports up to date. */
+import { appendFileSync } from "node:fs";
+import type { Ran, Summary } from "../../real/chaos/campaign.ts";
+import { Campaign } from "../../real/chaos/campaign.ts";
+import { SavedFailure } from "../../real/chaos/failure.ts";
+import { EAGER_CONTAINER_CHECK } from "../../real/chaos/faults.ts";
+import type { Search } from "../../real/chaos/placement.ts";
+import type { ReportedFailure } from "../../real/chaos/report.ts";
+import { describeFailure } from "../../real/chaos/report.ts";
+import type { Schedule, Settings } from "../../real/chaos/schedule.ts";
+import { NOT_DETERMINISTIC, tailOf } from "../../real/chaos/trace.ts";
+import type { Workload } from "../../real/chaos/workload.ts";
+import { describePlanned } from "../../real/control/records.ts";
+import { formatCoverage } from "../../sim/search/coverage.ts";
+import { grouped, plural } from "../../sim/timeline/format.ts";
+import { renderPage } from "../../viewer/html.ts";
+import { recordRun } from "../../viewer/record/run.ts";
+import { quoted } from "../options/usage.ts";
+import { writeReport } from "./report-files.ts";
+
+export interface Choices extends Search {
+  readonly shrinkSeconds: number;
+  readonly repeat: number;
+  readonly out: string;
+  readonly verbose?: true;
+}
+
+export class Invocation {
+  readonly #workload: Workload;
+  readonly #given: Settings | Schedule;
+  readonly #choices: Choices;
+  readonly #campaign: Campaign;
+  readonly #began = performance.now();
+  #finished = false;
+  #saved: SavedFailure | undefined;
+  #reproduced: ReportedFailure["reproduced"];
+
+  constructor(workload: Workload, given: Settings | Schedule, choices: Choices) {
+    this.#workload = workload;
+    this.#given = given;
+    this.#choices = choices;
+    this.#campaign = new Campaign(workload, given, choices);
+  }
+
+  /** Returns the exit code. */
+  async run(signal: AbortSignal): Promise<number> {
+    const { servers, clients, sessionTimeout } = this.#given;
+    console.log(
+      `${plural(this.#choices.runs, "run")} with ${plural(servers, "server")} and ${plural(clients + this.#workload.with.length, "client")}; sessions time out after ${sessionTimeout} ms.`,
+    );
+    console.log(NOT_DETERMINISTIC);
+    warn(this.#report());
+    let error: string | undefined;
+    try {
+      for await (const ran of this.#campaign.runs(signal)) {
+        this.#printRun(ran);
+        this.#report();
+      }
+      const { failed, summary } = this.#campaign;
+      if (!failed?.isBaseline) printSummary(summary, failed !== undefined);
+      warn(summary.warnings);
+      if (failed !== undefined) await this.#explain(failed, signal);
+      this.#finished = true;
+      return failed === undefined ? 0 : 1;
+    } catch (thrown) {
+      error = signal.aborted ? `interrupted by ${signal.reason}` : (thrown as Error).message;
+      throw thrown;
+    } finally {
+      this.#report(error);
+    }
+  }
+
+  #printRun({ name, outcome, isBaseline, struck, missed }: Ran): void {
+    const { failure, lasted, schedule, outputs, recording } = outcome;
+    const rest = isBaseline ? `recorded: ${plural(recording.steps.length, "step")}` : `struck: ${tally(struck)}`;
+    console.log(`${name} ${failure ? "FAILED" : "passed"} in ${(lasted / 1000).toFixed(1)} s; ${rest}`);
+    const { verbose } = this.#choices;
+    for (const one of verbose ? schedule.faults : "faults" in this.#given ? missed : []) {
+      const wasStruck = outcome.struck.some(({ fault }) => fault === one.fault);
+      const fate = !missed.includes(one) ? "struck" : wasStruck ? "no effect" : "never struck";
+      console.log(`  ${fate}: ${describePlanned(one)}`);
+    }
+    if (verbose) for (const [client, output] of outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
+  }
+
+  async #explain({ outcome, isBaseline }: Ran, signal: AbortSignal): Promise<void> {
+    const { out, shrinkSeconds, repeat } = this.#choices;
+    const { invariant, what, details, faults } = describeFailure(outcome);
+    console.log([`\n${invariant}: ${what}`, ...details].join("\n"));
+    if (isBaseline) console.log("\nThe command is broken by itself: it fails without any fault, so none was tried.");
+    if (outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0)
+      console.log("If it is a service that runs until it is stopped, add --duration 10.");
+    const saved = new SavedFailure(outcome, {
+      workload: this.#workload,
+      out,
+      pace: this.#campaign.pace,
+      signal,
+      renderPage: (page) => renderPage({ recording: recordRun(page) }),
+      say: console.log,
+    });
+    this.#saved = saved;
+    this.#finished = true;
+    this.#report();
+    console.log(`\nSaved in ${saved.directory}`);
+    if (shrinkSeconds > 0 && faults.length > 0) {
+      console.log(`Shrinking ${plural(faults.length, "fault")} for about ${shrinkSeconds} s`);
+      await saved.shrink(shrinkSeconds);
+      this.#report();
+    }
+    this.#printSaved(saved, isBaseline);
+    if (repeat === 0 || isBaseline) return;
+    console.log(`Repeating it ${plural(repeat, "time")}; Ctrl-C keeps the files`);
+    this.#reproduced = { times: await saved.repeat(repeat), of: repeat };
+    const rate = `The saved schedule reproduced the failure in ${this.#reproduced.times} of ${plural(repeat, "run")}.`;
+    appendFileSync(saved.file("timeline.txt"), `${rate}\n`);
+    console.log(rate);
+  }
+
+  #printSaved(saved: SavedFailure, isBaseline: boolean): void {
+    const { schedule, failure } = saved.outcome;
+    const { faults, containerCheck } = schedule;
+    if (faults.length > 0) console.log(`The saved schedule has ${plural(faults.length, "fault")}:`);
+    else if (!isBaseline) console.log("The command fails without any scheduled fault.");
+    for (const planned of faults) console.log(`  ${describePlanned(planned)}`);
+    if (containerCheck === EAGER_CONTAINER_CHECK)
+      console.log(`  and the servers remove empty containers every ${containerCheck} ms`);
+    warn([...failure!.kept.warnings]);
+    if (failure!.kept.files.size > 0)
+      console.log(`Kept:     ${plural(failure!.kept.files.size, "file")} of the failing run, in ${saved.directory}`);
+    console.log(
+      `Timeline: ${saved.file("timeline.txt")}\nRun page: ${saved.file("run.html")}\nReplay:   ${this.#replay(saved)}`,
+    );
+  }
+
+  #replay(saved: SavedFailure): string {
+    const { command, ...options } = this.#workload;
+    const flags = Object.entries(options).flatMap(([name, values]) =>
+      [values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
+    );
+    return `npx vivarium chaos ${["--schedule", saved.file("schedule.json"), ...flags, "--", ...command].map(quoted).join(" ")}`;
+  }
+
+  /** Returns warnings. */
+  #report(error?: string): string[] {
+    const { faults: _faults, ...settings } = { faults: [], ...this.#given };
+    const saved = this.#saved;
+    const failure: ReportedFailure | undefined = saved && {
+      ...describeFailure(saved.outcome),
+      withoutFaults: this.#campaign.failed!.isBaseline,
+      directory: saved.directory,
+      replay: this.#replay(saved),
+      ...(this.#reproduced && { reproduced: this.#reproduced }),
+    };
+    return writeReport(this.#choices.out, {
+      tool: "vivarium chaos",
+      settings,
+      finished: this.#finished,
+      ...(error !== undefined && { error }),
+      seconds: Math.round(performance.now() - this.#began) / 1000,
+      ...this.#campaign.summary,
+      failures: failure ? [failure] : [],
+    });
+  }
+}
+
+function printSummary({ passed, struck, missed, entries, faultPoints, writes }: Summary, hasFailed: boolean): void {
+  console.log(
+    `\n${plural(passed, "run")} passed${hasFailed ? ", 1 failed" : ""}. Faults struck: ${tally(struck)}.${missed > 0 ? ` Scheduled but never struck, or without effect: ${missed}.` : ""}`,
+  );
+  if (entries > 0) console.log(`Critical sections were entered ${plural(entries, "time")}.`);
+  if (hasFailed) return;
+  for (const line of formatCoverage(faultPoints)) console.log(line);
+  if (writes.recorded > 0)
+    console.log(`lost replies: tried ${grouped(writes.tried)} of ${plural(writes.recorded, "write")}`);
+}
+
+function warn(warnings: readonly string[]): void {
+  for (const warning of warnings) console.log(`Warning: ${warning}`);
+}
+
+function tally(counts: Readonly<Record<string, number>>): string {
+  return (
+    Object.entries(counts)
+      .map(([name, count]) => `${count} ${name}`)
+      .join(", ") || "none"
+  );
+}

@@ -1,0 +1,64 @@
+/** The time that a command has had to itself: the clock stands still while one of our faults holds it up. */
+import type { Millis } from "../../core/actor.ts";
+import type { ControlFault } from "../control/records.ts";
+import type { Schedule } from "./schedule.ts";
+
+/** For an election and a reconnect after a fault. Apache's client waits up to 2 s between two attempts. */
+const RECOVERY_MS = 2000;
+/** A command that hangs in a loop of requests for faults still has to time out. */
+const REQUESTED_TIMEOUTS = 10;
+
+export class RunClock {
+  elapsed: Millis = 0;
+  /** The time that did not count. */
+  excused: Millis = 0;
+  /** Of the silences that have ended. */
+  longestSilence: Millis = 0;
+  readonly #excusedMax: Millis;
+  #now: Millis;
+  #faultsEnd: Millis = -Infinity;
+  #activeAt: Millis = 0;
+
+  constructor({ faults, timeout, sessionTimeout }: Schedule, now: Millis) {
+    this.#now = now;
+    this.#excusedMax = faults.reduce(
+      (sum, { fault }) => sum + durationOf(fault) + (fault.kind === "expire" ? 3 * sessionTimeout : 0),
+      REQUESTED_TIMEOUTS * timeout * 1000,
+    );
+  }
+
+  /** Since the latest request, reply or line of output. */
+  get silence(): Millis {
+    return this.elapsed - this.#activeAt;
+  }
+
+  /** `isExpiring`: a session is being kept away until it expires. */
+  advance(now: Millis, isExpiring: boolean): void {
+    if (isExpiring) this.#faultsEnd = Math.max(this.#faultsEnd, now + RECOVERY_MS);
+    const underFault = Math.max(0, Math.min(now, this.#faultsEnd) - this.#now);
+    const excused = Math.min(underFault, this.#excusedMax - this.excused);
+    this.excused += excused;
+    this.elapsed += now - this.#now - excused;
+    this.#now = now;
+  }
+
+  struck(fault: ControlFault, now: Millis): void {
+    this.advance(now, false);
+    this.#faultsEnd =
+      fault.kind === "heal"
+        ? Math.min(this.#faultsEnd, now + RECOVERY_MS)
+        : Math.max(this.#faultsEnd, now + durationOf(fault));
+  }
+
+  active(): void {
+    this.longestSilence = Math.max(this.longestSilence, this.silence);
+    this.#activeAt = this.elapsed;
+  }
+}
+
+/** With its recovery. A fault that never ends excuses nothing, or the run would not end either. */
+function durationOf(fault: ControlFault): Millis {
+  const times = Object.entries(fault).filter(([key]) => ["lasts", "down", "stale", "age"].includes(key));
+  const total = times.reduce((sum, [, time]) => sum + (time as Millis), RECOVERY_MS);
+  return total === Infinity ? 0 : total;
+}

@@ -1,0 +1,79 @@
+/** Tells the faults that acted from those that did not, and notices processes that signals do not reach. */
+import path from "node:path";
+import { Reader } from "../../core/jute/reader.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { readTxnHeader } from "../../core/protocol/txns.ts";
+import type { CommandHost } from "../control/command-host.ts";
+import type { Injector, Struck } from "../control/injector.ts";
+import { HOLDER, hostsIn } from "../control/records.ts";
+import { Logs } from "../observe/txn-logs.ts";
+import { waitFor } from "./wait.ts";
+
+/** What a process sent just before its pause has arrived by then. */
+const IN_FLIGHT_MS = 300;
+const DISCONNECT_MS = 3000;
+/** Faults after which the proxy reads a client's bytes long after they were sent. */
+const HOLD_BYTES = ["partition", "block", "refuse", "narrow", "slowReader"];
+const WHY =
+  "The command did not start that process, or it detached itself at once, as build daemons and containers do.";
+
+export class Effects {
+  readonly withoutEffect: Set<Struck> = new Set();
+  readonly warnings: Set<string> = new Set();
+  readonly #injector: Injector;
+  readonly #hosts: ReadonlyMap<string, CommandHost>;
+  /** By client: its latest pause, once nothing can be in flight any more. */
+  readonly #pauses = new Map<string, Struck>();
+
+  constructor(injector: Injector, hosts: ReadonlyMap<string, CommandHost>) {
+    this.#injector = injector;
+    this.#hosts = hosts;
+  }
+
+  struck(struck: Struck): void {
+    const { fault } = struck;
+    const names = hostsIn(fault).map((name) => (name === HOLDER ? this.#injector.holder! : name));
+    const clients = names.filter((name) => this.#injector.clients.has(name));
+    if (clients.length > 0 && clients.every((name) => this.#hosts.get(name)?.finished)) this.withoutEffect.add(struck);
+    const [client] = clients;
+    if (fault.kind !== "pause" || client === undefined) return;
+    this.#pauses.delete(client);
+    const { resumedAt } = this.#hosts.get(client)!;
+    const watch = (): void =>
+      void (this.#hosts.get(client)!.resumedAt === resumedAt && this.#pauses.set(client, struck));
+    // An immediate runs after the sockets have been read, however late the timer was.
+    setTimeout(() => setImmediate(watch), IN_FLIGHT_MS).unref();
+  }
+
+  /** A request or a ping of `client` has reached the proxy. */
+  spoke(client: string): void {
+    const pause = this.#pauses.get(client);
+    if (pause === undefined || !this.#hosts.get(client)!.paused) return;
+    if (this.#injector.struck.some(({ fault }) => HOLD_BYTES.includes(fault.kind))) return;
+    this.withoutEffect.add(pause);
+    this.warnings.add(
+      `a pause does not count, because a process of ${client} was out of reach and kept sending. ${WHY}`,
+    );
+  }
+
+  /** Call once the commands have been killed, while the servers still run. */
+  async findSurvivors(signal: AbortSignal): Promise<void> {
+    const { ensemble, sessions, struck } = this.#injector;
+    // Such connections outlive their process.
+    const isHalfOpen = struck.some(({ fault }) => fault.kind === "cut" && fault.how === "half");
+    if (isHalfOpen || ensemble.world.servers.some(({ paused }) => paused)) return;
+    ensemble.network.heal();
+    const left = (): string[] => sessions.attached.map(({ client }) => client).filter((name) => this.#hosts.has(name));
+    await waitFor(() => signal.aborted || left().length === 0, DISCONNECT_MS, new AbortController().signal);
+    for (const client of left())
+      this.warnings.add(`a process of ${client} was out of reach and was not ended: it is still connected. ${WHY}`);
+  }
+
+  /** Reads the logs of the stopped servers, with `directory` as scratch space. */
+  removedContainer(directory: string): boolean {
+    const logs = new Logs(path.join(directory, "containers"));
+    logs.keep(this.#injector.ensemble.world.servers);
+    logs.read(() => {});
+    return [...logs.payloads.values()].some((txn) => readTxnHeader(new Reader(txn)).type === OpCode.deleteContainer);
+  }
+}

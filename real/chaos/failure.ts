@@ -1,0 +1,115 @@
+/** A failed run on disk: saves it, shrinks its schedule, and measures how often the result reproduces. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import type { Patience } from "./phases.ts";
+import { Refusal } from "./refusal.ts";
+import type { Outcome } from "./run.ts";
+import { runOnce } from "./run.ts";
+import type { Schedule } from "./schedule.ts";
+import { formatSchedule } from "./schedule.ts";
+import { shrink } from "./shrink.ts";
+import type { Rendered } from "./trace.ts";
+import type { Workload } from "./workload.ts";
+
+export interface FailureOptions {
+  readonly workload: Workload;
+  /** The failure gets a new directory in this one. */
+  readonly out: string;
+  /** Of the runs that passed. */
+  readonly pace: Patience | undefined;
+  readonly signal: AbortSignal;
+  readonly renderPage: (page: Rendered["page"]) => string;
+  readonly say: (line: string) => void;
+}
+
+export class SavedFailure {
+  readonly directory: string;
+  /** The run whose files are saved. */
+  outcome: Outcome;
+  readonly #options: FailureOptions;
+  /** Of a hang, so that a trial need not wait for the timeout. */
+  #patience: Patience | undefined;
+
+  /** Saves it. */
+  constructor(failed: Outcome, options: FailureOptions) {
+    this.outcome = failed;
+    this.#options = options;
+    this.directory = mkdtempSync(path.join(options.out, `seed-${failed.schedule.seed}-`));
+    if (failed.failure!.invariant === "command hangs") this.#patience = patienceFor(failed, options.pace);
+    writeFileSync(this.file("original.json"), formatSchedule(failed.schedule));
+    this.#save(failed);
+  }
+
+  file(name: string): string {
+    return path.join(this.directory, name);
+  }
+
+  /** No candidate starts after `seconds`. */
+  async shrink(seconds: number): Promise<void> {
+    const { say, signal } = this.#options;
+    const end = performance.now() + seconds * 1000;
+    let suspected: Schedule | undefined;
+    const isDone = await shrink(this.outcome, {
+      reproduce: (schedule) => this.#reproduce(schedule, this.#patience),
+      // The confirmation is a hang's second run.
+      times: this.#patience === undefined ? 2 : 1,
+      found: (outcome, wasRun) => {
+        if (this.#patience !== undefined && wasRun) suspected = outcome.schedule;
+        else this.#save(outcome);
+      },
+      isOver: () => performance.now() >= end,
+    });
+    signal.throwIfAborted();
+    if (!isDone) say("Shrinking stopped at its time limit (--shrink-seconds).");
+    if (suspected === undefined) return;
+    say(`Confirming the hang with the full timeout of ${suspected.timeout} s`);
+    const confirmed = await this.#reproduce(suspected, undefined);
+    if (confirmed !== undefined) return this.#save(confirmed);
+    say("The smaller schedule did not hang, so it is not saved.");
+    this.#patience = undefined;
+  }
+
+  /** Returns how many of the runs failed in the same way. */
+  async repeat(times: number): Promise<number> {
+    let reproduced = 0;
+    for (let i = 0; i < times; i++) if (await this.#reproduce(this.outcome.schedule, this.#patience)) reproduced++;
+    return reproduced;
+  }
+
+  async #reproduce(schedule: Schedule, patience: Patience | undefined): Promise<Outcome | undefined> {
+    const { workload, signal, say } = this.#options;
+    try {
+      const outcome = await runOnce(workload, schedule, signal, patience);
+      return outcome.failure?.signature === this.outcome.failure!.signature ? outcome : undefined;
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      say(`A run counts as not reproduced: ${error.message}`);
+      return undefined;
+    }
+  }
+
+  #save(outcome: Outcome): void {
+    const { timeline, page, waiting, kept } = outcome.failure!;
+    this.outcome = outcome;
+    for (const name of ["files", "run-dir"]) rmSync(this.file(name), { recursive: true, force: true });
+    writeFileSync(this.file("schedule.json"), formatSchedule(outcome.schedule));
+    writeFileSync(this.file("timeline.txt"), timeline + waiting.map((line) => `${line}\n`).join(""));
+    writeFileSync(this.file("run.html"), this.#options.renderPage(page));
+    for (const [name, output] of outcome.outputs) writeFileSync(this.file(`${name}.log`), output);
+    for (const [name, bytes] of kept.files) {
+      mkdirSync(path.dirname(this.file(name)), { recursive: true });
+      writeFileSync(this.file(name), bytes);
+    }
+  }
+}
+
+/** Twice what the command has needed so far, and time for an abandoned session to expire. */
+export function patienceFor(
+  { pace, schedule }: Pick<Outcome, "pace" | "schedule">,
+  passing: Patience | undefined,
+): Patience {
+  return {
+    silence: 2 * Math.max(pace.silence, passing?.silence ?? 0) + schedule.sessionTimeout,
+    total: 2 * (passing?.total ?? Infinity) + schedule.sessionTimeout,
+  };
+}

@@ -1,0 +1,93 @@
+/** The faults that are placed at a command's points, and their categories for `--faults` and the summary. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import type { When } from "../../sim/faults/when.ts";
+import type { Struck } from "../control/injector.ts";
+import type { ControlFault, Planned } from "../control/records.ts";
+import { HOLDER } from "../control/records.ts";
+import type { Settings } from "./schedule.ts";
+import { numbered } from "./schedule.ts";
+
+export const CATEGORIES = [
+  "lost-reply",
+  "expire",
+  "partition",
+  "latency",
+  "leader-kill",
+  "pause",
+  "outage",
+  "container-removal",
+] as const;
+export type Category = (typeof CATEGORIES)[number];
+export type FaultName = Category | "leader-partition";
+
+/** The servers' interval for removing empty containers, in a run with `container-removal`. */
+export const EAGER_CONTAINER_CHECK: Millis = 20;
+
+interface Site {
+  readonly when: When;
+  /** A client, or `holder`. */
+  readonly host: string;
+  /** With `clients` as the number of all commands. */
+  readonly settings: Settings;
+  readonly random: Prng;
+}
+
+export function faultNames(only: readonly Category[], servers: number): FaultName[] {
+  return [...only, ...(only.includes("partition") && servers > 1 ? (["leader-partition"] as const) : [])];
+}
+
+/** The first record is the one at the point. */
+export function recordsOf(name: FaultName, site: Site): Planned[] {
+  return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? lateReconnect(site) : [])];
+}
+
+function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers }, random }: Site): ControlFault {
+  // Well above or well below the session timeout, so that the outcome recurs.
+  const lasts = Math.round(sessionTimeout * (host === HOLDER || random.chance(3, 4) ? 1.5 : 0.2));
+  switch (name) {
+    case "lost-reply":
+      return { kind: "cut", from: host, to: "servers", how: "reset" };
+    case "expire":
+      return { kind: "expire", host };
+    case "pause":
+      return { kind: "pause", host, lasts };
+    case "partition":
+      return { kind: "partition", groups: [[host], ["servers"]], lasts };
+    case "outage":
+      return { kind: "crash", host: servers > 1 ? "followers" : "servers", seed: 0, down: 2 * sessionTimeout };
+    case "leader-kill":
+      return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + random.below(10)) };
+    case "leader-partition":
+      return { kind: "partition", groups: [["leader"], ["followers"]], lasts: sessionTimeout };
+    case "latency": {
+      const by = 5 + random.below(Math.floor(sessionTimeout / 20));
+      return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
+    }
+    case "container-removal": {
+      // Holds the reply back until the container is gone.
+      const by = 5 * EAGER_CONTAINER_CHECK;
+      return { kind: "slow", from: "servers", to: host, by, lasts: by };
+    }
+  }
+}
+
+/**
+ * A new leader gives the sessions from before an outage a new timeout, although their clients have given them up. A client that
+ * relies on such a session's nodes goes wrong as they vanish. So clients mostly return just before that, however brief their work.
+ */
+function lateReconnect({ settings: { sessionTimeout, servers, clients }, random }: Site): Planned[] {
+  if (random.chance(1, 4)) return [];
+  const when: When = servers > 1 ? { says: "NEWLEADER", nth: 1 } : { host: "server1", fact: "established", nth: 1 };
+  const lasts = Math.round((sessionTimeout * (70 + random.below(16))) / 100);
+  return [{ when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } }];
+}
+
+/** For a fault from a file or the control API. Those outside the categories go by their kind. */
+export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): string {
+  if (fault.kind === "slow") return "latency";
+  if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";
+  if (fault.kind !== "cut" || when === undefined) return fault.kind;
+  const receiver = "client" in when ? when.client : "says" in when ? when.to : undefined;
+  return receiver?.startsWith("client") && [fault.from, fault.to].includes(receiver) ? "lost-reply" : "cut";
+}

@@ -1,0 +1,76 @@
+/** Finds the recorded step at which a fault really struck. A retry earlier in the run moves a trigger that counts lines. */
+import type { SaidPoint } from "../../sim/faults/when.ts";
+import type { Recording } from "./points.ts";
+import { kindOf } from "./points.ts";
+import type { Step } from "./steps.ts";
+
+/** Of the table that aligns two runs. Beyond it, a trigger is trusted if it met the right kind of step. */
+const CELLS_MAX = 4_000_000;
+/** Steps, which include the reconnect. */
+const RETRY_WITHIN = 8;
+
+export interface Landing {
+  /** Of the baseline. */
+  readonly step: Step;
+  /** The client sent the same request once more than in the baseline. */
+  readonly wasRetried: boolean;
+}
+
+export class Landings {
+  readonly #baseline: Recording;
+  readonly #run: Recording;
+  /** By client: the baseline's step for each of the run's. */
+  readonly #aligned = new Map<string, ReadonlyMap<Step, Step>>();
+
+  constructor(baseline: Recording, run: Recording) {
+    this.#baseline = baseline;
+    this.#run = run;
+  }
+
+  /** Undefined if the trigger that was meant for `aim` met a step that the baseline does not have. */
+  of(aim: Step, when: SaidPoint): Landing | undefined {
+    const { client } = aim;
+    const [run, baseline] = [this.#run, this.#baseline].map(({ steps }) =>
+      steps.filter((step) => step.client === client),
+    );
+    const met = run!.filter(({ says }) => says.startsWith(when.says))[when.nth - 1];
+    if (met === undefined) return undefined;
+    if (!this.#aligned.has(client)) this.#aligned.set(client, align(run!, baseline!));
+    const aligned = this.#aligned.get(client)!;
+    const step = aligned.get(met) ?? (kindOf(met, true) === kindOf(aim, true) ? aim : undefined);
+    const next = run!.slice(run!.indexOf(met) + 1).slice(0, RETRY_WITHIN);
+    return step && { step, wasRetried: next.some((one) => one.says === met.says && !aligned.has(one)) };
+  }
+}
+
+/** What is left of a step whose path may be random. */
+export function shapeOf({ op, path }: Step): string {
+  return `${op} ${path.split("/").length}`;
+}
+
+/** A longest common subsequence. Of a step and its retry, it takes the first. */
+function align(run: readonly Step[], baseline: readonly Step[]): Map<Step, Step> {
+  const pairs = new Map<Step, Step>();
+  if (run.length * baseline.length > CELLS_MAX) return pairs;
+  const [a, b] = [tokensOf(run, baseline), tokensOf(baseline, run)];
+  const common = Array.from({ length: a.length + 1 }, () => new Uint16Array(b.length + 1));
+  for (let i = a.length - 1; i >= 0; i--) {
+    const [row, next] = [common[i]!, common[i + 1]!];
+    for (let j = b.length - 1; j >= 0; j--) row[j] = a[i] === b[j] ? next[j + 1]! + 1 : Math.max(next[j]!, row[j + 1]!);
+  }
+  for (let i = 0, j = 0; i < a.length && j < b.length;) {
+    if (a[i] === b[j]) pairs.set(run[i++]!, baseline[j++]!);
+    else if (common[i + 1]![j]! >= common[i]![j + 1]!) i++;
+    else j++;
+  }
+  return pairs;
+}
+
+/** A kind that the other run lacks may have a random path. */
+function tokensOf(steps: readonly Step[], others: readonly Step[]): string[] {
+  const known = new Set(others.map((step) => kindOf(step, true)));
+  return steps.map((step) => {
+    const kind = kindOf(step, true);
+    return known.has(kind) ? kind : shapeOf(step);
+  });
+}

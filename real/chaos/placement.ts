@@ -1,0 +1,237 @@
+/**
+ * Makes each run's schedule from the planner's proposals. A real run costs seconds, so it gets several faults, and of many proposals
+ * the least tried ones are taken. See docs/internals/search.md.
+ */
+import { Prng } from "../../core/base/prng.ts";
+import { pick } from "../../sim/faults/fault-kind.ts";
+import type { Coverage } from "../../sim/search/coverage.ts";
+import type { Placement } from "../../sim/search/planner.ts";
+import { Planner } from "../../sim/search/planner.ts";
+import type { Struck } from "../control/injector.ts";
+import type { ControlFault, Planned } from "../control/records.ts";
+import { HOLDER } from "../control/records.ts";
+import type { Category, FaultName } from "./faults.ts";
+import { EAGER_CONTAINER_CHECK, faultNames, recordsOf } from "./faults.ts";
+import { Landings, shapeOf } from "./landing.ts";
+import type { Point, Recording } from "./points.ts";
+import { pointsOf, recoveryPointsOf, triggerOf } from "./points.ts";
+import type { Outcome } from "./run.ts";
+import type { Schedule, Settings } from "./schedule.ts";
+import type { Step } from "./steps.ts";
+
+export interface Search {
+  readonly runs: number;
+  readonly faults: readonly Category[];
+  /** Infinity: the whole run. */
+  readonly span: number;
+}
+
+type Recorded = Pick<Outcome, "schedule" | "recording" | "struck">;
+type Proposal = Placement<Recorded, Point>;
+
+/** Runs take turns. Never two of these: a client that wakes from a pause inside a partition cannot know in time that it lost its lock. */
+const TURNS = ["recovery", "expire", "outage", "partition", "pause"] as const;
+const LONG = ["expire", "outage", "partition", "pause"] as const;
+const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
+const PROPOSALS = 5000;
+const LOST_REPLIES_MAX = 16;
+/** Steps between two lost replies of a client, so that one operation does not use up its retries. */
+const LOST_REPLIES_APART = 4;
+/** The share of the runs in which every write is to lose its reply once. The rest make up for triggers that missed. */
+const SWEEP = 0.6;
+
+export class Placer {
+  /** The points that `span` left out, and all others. */
+  readonly points: { readonly beyond: number; readonly within: number };
+  readonly #settings: Settings;
+  readonly #commands: number;
+  readonly #search: Search;
+  readonly #baseline: Recorded;
+  readonly #random: Prng;
+  readonly #planner: Planner<Recorded, Point>;
+  readonly #writes: readonly Point[];
+  readonly #atStep: ReadonlyMap<Step | undefined, Point>;
+  readonly #lostPerRun: number;
+  /** By fault name. A placement counts 1 at its kind and at its point, and a strike 1 more. */
+  readonly #tries = new Map<string, Map<string | Point, number>>();
+  readonly #turns = new Map<FaultName, number>();
+  readonly #hit = new Set<Point>();
+  /** By the shape of a step: whether the client repeated the request when its reply was last lost. */
+  readonly #retried = new Map<string, boolean>();
+  readonly #placed = new WeakMap<ControlFault, Proposal | "follows">();
+  #latest: Recording;
+
+  /** `baseline`: a run without faults. `commands`: the copies and the other commands. */
+  constructor(baseline: Recorded, commands: number, search: Search) {
+    const { faults: _none, ...settings } = baseline.schedule;
+    this.#settings = settings;
+    this.#commands = commands;
+    this.#search = search;
+    this.#baseline = baseline;
+    this.#latest = baseline.recording;
+    this.#random = new Prng(settings.seed).fork("chaos");
+    this.#planner = new Planner(this.#random.fork("planner"));
+    const allowed = faultNames(search.faults, settings.servers);
+    const { points, beyond } = pointsOf(baseline.recording, allowed, settings.clients, search.span);
+    this.points = { beyond, within: points.length };
+    for (const { kind, type } of points) if (type === "other") this.#planner.markCommon(kind);
+    this.#planner.record(baseline, points);
+    this.#atStep = new Map(points.filter(({ type }) => type !== "idle").map((point) => [point.step, point]));
+    this.#writes = points.filter(({ type, faults }) => type === "write" && faults.includes("lost-reply"));
+    const wanted = (this.#writes.length + Object.keys(this.coverage).length) / (SWEEP * search.runs);
+    this.#lostPerRun = Math.min(Math.ceil(wanted), LOST_REPLIES_MAX);
+  }
+
+  get coverage(): Coverage {
+    return this.#planner.coverage;
+  }
+  /** Of the run without faults, and how many of them have lost their reply. */
+  get writes(): { readonly recorded: number; readonly tried: number } {
+    return { recorded: this.#writes.length, tried: this.#writes.filter((point) => this.#hit.has(point)).length };
+  }
+
+  /** Null for a record that only completes another one; undefined for one that was not placed here. */
+  categoryOf(fault: ControlFault): Category | null | undefined {
+    const placed = this.#placed.get(fault);
+    if (placed === undefined) return undefined;
+    if (placed === "follows") return null;
+    return placed.fault === "leader-partition" ? "partition" : (placed.fault as Category);
+  }
+
+  next(seed: number): Schedule {
+    const all = Array.from({ length: PROPOSALS }, () => this.#planner.next() ?? []).flat();
+    const turn = TURNS[seed % TURNS.length]!;
+    const deeper = all.filter(({ schedule }) => schedule !== this.#baseline);
+    if (turn === "recovery" && deeper.length > 0) return this.#deepen(this.#leastTried(deeper), seed);
+
+    const of = (name: FaultName): Proposal[] =>
+      all.filter(({ fault, schedule }) => fault === name && schedule === this.#baseline);
+    const chosen: Proposal[] = [];
+    const possible = LONG.filter((name) => of(name).length > 0);
+    const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
+    if (long !== undefined) chosen.push(this.#leastTried(this.#aimed(long, of(long))));
+    const lost = this.#lostReplies(of("lost-reply"));
+    // Another election would set off the trigger that waits for the end of the outage.
+    const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
+    if (short.length > 0 && (chosen.length + lost.length === 0 || this.#random.chance(2, 3)))
+      chosen.push(this.#leastTried(of(pick(this.#random, short))));
+    const faults = [...chosen, ...lost]
+      .sort((a, b) => a.point.step.at - b.point.step.at)
+      .flatMap((proposal) => this.#place(proposal, lost));
+    const isEager = chosen.some(({ fault }) => fault === "container-removal");
+    return { ...this.#settings, ...(isEager && { containerCheck: EAGER_CONTAINER_CHECK }), seed, faults };
+  }
+
+  /** Counts the faults of a run of {@link next} that `acted`, and takes the points of its recoveries. */
+  learn(run: Recorded, acted: readonly Struck[]): void {
+    const landings = new Landings(this.#baseline.recording, run.recording);
+    for (const { fault, when } of acted) {
+      const placed = this.#placed.get(fault);
+      if (placed === undefined || placed === "follows") continue;
+      const mayMove = placed.schedule === this.#baseline && when !== undefined && "says" in when;
+      const landing = mayMove ? landings.of(placed.point.step, when) : undefined;
+      if (landing !== undefined && placed.fault === "lost-reply")
+        this.#retried.set(shapeOf(landing.step), landing.wasRetried);
+      const point = mayMove ? this.#atStep.get(landing?.step) : placed.point;
+      if (!point?.faults.includes(placed.fault as FaultName)) continue;
+      this.#planner.countTried(point, placed.fault);
+      this.#count({ ...placed, point }, point === placed.point ? 1 : 2);
+      if (placed.fault === "lost-reply") this.#hit.add(point);
+    }
+    this.#latest = run.recording;
+    if (!this.#search.faults.includes("lost-reply") || this.#search.span !== Infinity) return;
+    const names = run.struck.map(({ fault }) => {
+      const placed = this.#placed.get(fault);
+      return placed === "follows" ? "outage" : (placed?.fault as FaultName | undefined);
+    });
+    const { schedule, recording, struck } = run;
+    const points = recoveryPointsOf(recording, ({ faults }) => names[faults - 1]);
+    this.#planner.record({ schedule, recording, struck }, points);
+  }
+
+  /** Repeats the faults that led to the point. */
+  #deepen(proposal: Proposal, seed: number): Schedule {
+    const { schedule, struck } = proposal.schedule;
+    const before = new Set(struck.slice(0, proposal.point.step.faults).map(({ fault }) => fault));
+    return {
+      ...schedule,
+      seed,
+      faults: [...schedule.faults.filter(({ fault }) => before.has(fault)), ...this.#place(proposal, [])],
+    };
+  }
+
+  /** Every other time, a long fault goes to a client that has just entered a critical section. */
+  #aimed(name: FaultName, proposals: Proposal[]): Proposal[] {
+    const turns = this.#turns.get(name) ?? 0;
+    this.#turns.set(name, turns + 1);
+    const entries = proposals.filter(({ point }) => point.type === "entry");
+    // Earliest first, since nobody waits behind the last holder.
+    return turns % 2 === 0 && entries.length > 0
+      ? entries.sort((a, b) => a.point.step.at - b.point.step.at)
+      : proposals;
+  }
+
+  #lostReplies(proposals: readonly Proposal[]): Proposal[] {
+    const chosen: Proposal[] = [];
+    const counted = new Map<string, number>();
+    let left = [...new Map(proposals.map((one) => [one.point, one])).values()];
+    while (left.length > 0 && chosen.length < this.#lostPerRun) {
+      const best = this.#leastTried(left, new Set(chosen.map(({ point }) => point.kind)));
+      const { step, index } = best.point;
+      chosen.push(best);
+      left = left.filter(
+        ({ point }) => point.step.client !== step.client || Math.abs(point.index - index) >= LOST_REPLIES_APART,
+      );
+      // A retry moves the later triggers that count the same lines, so a run has no more of those than the sweep needs.
+      const { when, matches } = triggerOf(best.point, this.#baseline.recording, this.#latest);
+      if (!("says" in when)) continue;
+      const key = `${step.client} ${when.says}`;
+      counted.set(key, (counted.get(key) ?? 0) + 1);
+      if (counted.get(key)! >= matches / (SWEEP * this.#search.runs))
+        left = left.filter(({ point }) => !`${point.step.client} ${point.step.says}`.startsWith(key));
+    }
+    return chosen;
+  }
+
+  /** An untried kind comes first, then an untried point, and writes before the rest. `taken`: kinds that this run has already. */
+  #leastTried(proposals: readonly Proposal[], taken: ReadonlySet<string> = new Set()): Proposal {
+    const costOf = ({ point, fault }: Proposal): number => {
+      const tries = this.#tries.get(fault);
+      const isKindTried = taken.has(point.kind) || (tries?.get(point.kind) ?? 0) >= 2;
+      const isMinor = fault === "lost-reply" ? point.type !== "write" : point.type === "other";
+      return (isKindTried ? 10 : 0) + (tries?.get(point) ?? 0) + (isMinor ? 1.5 : 0);
+    };
+    return proposals.reduce((best, one) => (costOf(one) < costOf(best) ? one : best));
+  }
+
+  /** `lost`: the run's lost replies, whose retries the trigger has to count too. */
+  #place(proposal: Proposal, lost: readonly Proposal[]): Planned[] {
+    const { schedule, point, fault } = proposal;
+    this.#count(proposal, 1);
+    // A recovery's lines need not occur in the latest run.
+    const another = schedule === this.#baseline ? this.#latest : this.#baseline.recording;
+    const { when } = triggerOf(point, schedule.recording, another);
+    const retries = lost.filter(
+      ({ point: { step, index } }) =>
+        "says" in when &&
+        step.client === when.to &&
+        step.says.startsWith(when.says) &&
+        index < point.index &&
+        this.#retried.get(shapeOf(step)),
+    );
+    const records = recordsOf(fault as FaultName, {
+      when: "says" in when ? { ...when, nth: when.nth + retries.length } : when,
+      host: point.type === "entry" ? HOLDER : point.step.client,
+      settings: { ...this.#settings, clients: this.#commands },
+      random: this.#random,
+    });
+    for (const [i, record] of records.entries()) this.#placed.set(record.fault, i === 0 ? proposal : "follows");
+    return records;
+  }
+
+  #count({ point, fault }: Proposal, times: number): void {
+    const tries = this.#tries.get(fault) ?? new Map<string | Point, number>();
+    for (const key of [point.kind, point]) tries.set(key, (tries.get(key) ?? 0) + times);
+    this.#tries.set(fault, tries);
+  }
+}

@@ -1,0 +1,159 @@
+/** The fault points of a recorded run: their kinds, and triggers that find them again in a run that differs a little. */
+import type { Millis } from "../../core/actor.ts";
+import { printable } from "../../core/base/printable.ts";
+import type { When } from "../../sim/faults/when.ts";
+import { ENTERS } from "../../sim/faults/when.ts";
+import type { FaultPoint } from "../../sim/search/planner.ts";
+import { ANY } from "../control/records.ts";
+import type { FaultName } from "./faults.ts";
+import type { Step } from "./steps.ts";
+
+export interface Point extends FaultPoint {
+  readonly faults: readonly FaultName[];
+  readonly step: Step;
+  /** Of the step among its client's. */
+  readonly index: number;
+  readonly type: "write" | "entry" | "idle" | "other";
+  /** Of an idle point, which lies after its step. */
+  readonly at?: Millis;
+}
+
+export interface Recording {
+  readonly steps: readonly Step[];
+  /** When the commands ended, or were about to be stopped. */
+  readonly end: Millis;
+}
+
+const WRITE = /^(create|delete|setData|setACL|multi$|closeSession)/;
+const READ = /^(get|exists|multiRead)/;
+/** Sequence numbers, UUIDs, process ids and times. They differ from run to run. */
+const VARIABLE = /[\da-f]{8,}(-[\da-f]{4,})*|\d{4,}/gi;
+const IDLE_MS = 300;
+/** The steps of a recovery, from the reconnect on. */
+const RECOVERY_STEPS = 4;
+
+/**
+ * The points of a run without faults. `copies`: the first so many clients run the same command, and share their kinds.
+ * `beyond` counts the points that come after their client's first `span` writes or reads, and are left out.
+ */
+export function pointsOf(
+  { steps, end }: Recording,
+  allowed: readonly FaultName[],
+  copies: number,
+  span: number,
+): { readonly points: Point[]; readonly beyond: number } {
+  const containers = new Set(steps.filter(({ op }) => op === "createContainer").map(({ path }) => general(path)));
+  const points: Point[] = [];
+  let beyond = 0;
+  for (const [client, own] of byClient(steps)) {
+    const who = Number(client.slice("client".length)) > copies ? `${client}, ` : "";
+    let [writes, reads] = [0, 0];
+    for (const [index, step] of own.entries()) {
+      const [isWrite, isRead] = [WRITE.test(step.op), READ.test(step.op)];
+      writes += Number(isWrite);
+      reads += Number(isRead);
+      const add = (type: Point["type"], kind: string, at?: Millis): void => {
+        const faults = allowed.filter((name) => fits(name, type, step, containers));
+        if (faults.length === 0) return;
+        const isRequest = type !== "idle" && (isWrite || isRead);
+        if ((isRequest ? (isWrite ? writes : reads) : Math.max(writes, reads)) > span) beyond++;
+        else points.push({ kind: who + kind, faults, step, index, type, ...(at !== undefined && { at }) });
+      };
+      add(isWrite ? "write" : step.op === ENTERS ? "entry" : "other", kindOf(step, true));
+      // A service may do nothing but hold its session.
+      const next = own[index + 1]?.at ?? end;
+      if (next - step.at >= IDLE_MS && step.op !== "closeSession")
+        add("idle", "idle", step.at + Math.min(Math.round((next - step.at) / 2), 1000));
+    }
+  }
+  return { points, beyond };
+}
+
+/** The replies that follow a reconnect. `nameOf`: the latest fault before a step, if it was placed. */
+export function recoveryPointsOf({ steps }: Recording, nameOf: (step: Step) => FaultName | undefined): Point[] {
+  const points: Point[] = [];
+  for (const own of byClient(steps).values()) {
+    let left = 0;
+    for (const [index, step] of own.entries()) {
+      const before = own[index - 1];
+      if (before !== undefined && step.faults > before.faults)
+        left = step.op === "session" && before.op !== "closeSession" ? RECOVERY_STEPS : 0;
+      const name = left-- > 0 && step.op !== ENTERS ? nameOf(step) : undefined;
+      if (name === undefined) continue;
+      points.push({
+        kind: `after ${name}, ${kindOf(step, false)}`,
+        faults: ["lost-reply"],
+        step,
+        index,
+        type: "other",
+      });
+    }
+  }
+  return points;
+}
+
+/**
+ * Counts only the lines with the same path, so that retries and polling elsewhere do not move it. Of the path it keeps what
+ * `another` run has too. `matches`: how many of the recorded lines the trigger counts.
+ */
+export function triggerOf(
+  { step, at }: Point,
+  { steps }: Recording,
+  another: Recording,
+): { readonly when: When; readonly matches: number } {
+  if (at !== undefined) return { when: { at }, matches: 1 };
+  const stable = step.says.slice(0, step.says.search(VARIABLE) >>> 0);
+  const shared = another.steps.reduce((most, { says }) => Math.max(most, commonLength(stable, says)), 0);
+  // Random names may begin alike by chance, so only whole names are kept.
+  const kept = shared === stable.length ? shared : stable.slice(0, shared).lastIndexOf("/") + 1;
+  const says = stable.slice(0, Math.max(kept, step.op.length + 1));
+  const isEntry = step.op === ENTERS;
+  const matching = steps.filter((one) => one.says.startsWith(says) && (isEntry || one.client === step.client));
+  const nth = matching.indexOf(step) + 1;
+  const when = isEntry ? { process: ANY, nth, logs: says } : { says, to: step.client, nth };
+  return { when, matches: matching.length };
+}
+
+/** Whether two clients used the same node. */
+export function shareNodes({ steps }: Recording): boolean {
+  const users = new Map<string, string>();
+  return steps.some(({ client, op, path }) => {
+    // Curator reads the ensemble's configuration for itself.
+    if (path === "" || op === ENTERS || path.startsWith("/zookeeper/")) return false;
+    if (!users.has(path)) users.set(path, client);
+    return users.get(path) !== client;
+  });
+}
+
+function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
+  if (name === "lost-reply") return type !== "entry" && type !== "idle";
+  if (name !== "container-removal") return op !== "closeSession";
+  if (type !== "write") return false;
+  if (op === "closeSession") return containers.size > 0;
+  return op === "delete" && containers.has(general(path.slice(0, path.lastIndexOf("/"))));
+}
+
+export function kindOf({ op, path }: Step, withPath: boolean): string {
+  const what =
+    op === ENTERS ? "entry to" : op === "event" ? "watch event" : `reply to ${op === "session" ? "connect" : op}`;
+  return withPath && path !== "" ? `${what} ${printable(general(path))}` : what;
+}
+
+function general(path: string): string {
+  return path.replace(VARIABLE, "*").replace(/\d+/g, "*");
+}
+
+function byClient(steps: readonly Step[]): Map<string, Step[]> {
+  const all = new Map<string, Step[]>();
+  for (const step of steps) {
+    if (!all.has(step.client)) all.set(step.client, []);
+    all.get(step.client)!.push(step);
+  }
+  return all;
+}
+
+function commonLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length++;
+  return length;
+}

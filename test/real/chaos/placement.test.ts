@@ -1,0 +1,182 @@
+/** Where faults are placed, against models of commands: each is a list of lines, and retries one whose reply is lost. */
+import { expect, test } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import type { Category } from "../../../real/chaos/faults.ts";
+import { CATEGORIES, EAGER_CONTAINER_CHECK } from "../../../real/chaos/faults.ts";
+import { Placer } from "../../../real/chaos/placement.ts";
+import { shareNodes } from "../../../real/chaos/points.ts";
+import type { Schedule } from "../../../real/chaos/schedule.ts";
+import { DEFAULTS } from "../../../real/chaos/schedule.ts";
+import { StepLog } from "../../../real/chaos/steps.ts";
+import type { Struck } from "../../../real/control/injector.ts";
+import { plannedSchema } from "../../../real/control/records.ts";
+import { read } from "../../../sim/scenario/schema.ts";
+
+type Program = (random: Prng) => readonly string[];
+const SESSION = "session 1.0 for 2000 ms";
+const reply = (request: string) => `${request}: done, zxid 1:1`;
+
+/** `retried`: the indexes of the lines that the program had to ask for again. */
+function play(lines: readonly string[], schedule: Schedule) {
+  const log = new StepLog();
+  const struck: Struck[] = [];
+  const retried = new Set<number>();
+  const left = new Map(schedule.faults.map((planned) => [planned, "nth" in planned.when ? planned.when.nth : 0]));
+  const isLost = (line: string): boolean => {
+    log.add("client1", line, log.steps.length, struck.length);
+    const due = schedule.faults.filter((planned) => {
+      const { when } = planned;
+      const begins = "says" in when ? when.says : "logs" in when ? when.logs : undefined;
+      return (
+        begins !== undefined && line.startsWith(begins) && left.set(planned, left.get(planned)! - 1).get(planned) === 0
+      );
+    });
+    struck.push(...due.map((planned) => ({ ...planned, at: 0 })));
+    return due.some(({ fault }) => fault.kind === "cut");
+  };
+  for (const [index, line] of lines.entries()) {
+    while (isLost(line) && !line.startsWith("closeSession")) {
+      retried.add(index);
+      if (line !== SESSION) while (isLost(SESSION)) retried.add(index);
+    }
+  }
+  return { schedule, struck, retried, recording: { steps: log.steps, end: log.steps.length } };
+}
+
+function search(
+  program: Program,
+  { seed = 1, runs = 20, span = Infinity, faults = CATEGORIES as readonly Category[] } = {},
+) {
+  const random = new Prng(seed);
+  const placer = new Placer(play(program(random), { ...DEFAULTS, seed, faults: [] }), 1, { runs, span, faults });
+  const played = Array.from({ length: runs }, (_, i) => {
+    const run = play(program(random), placer.next(seed + i));
+    placer.learn(run, run.struck);
+    return run;
+  });
+  const retried = new Set(played.flatMap((run) => [...run.retried]));
+  return { placer, retried, schedules: played.map(({ schedule }) => schedule) };
+}
+
+function suite(rootOf: (test: number, random: Prng) => string): Program {
+  return (random) =>
+    Array.from({ length: 11 }, (_, i) => {
+      const root = rootOf(i, random);
+      const setUp = [`exists ${root}`, `create ${root}`, `create ${root}/jobs`, ...Array(3).fill(`setData ${root}`)];
+      return [
+        SESSION,
+        ...[...setUp, `create ${root}/jobs/job-`, `getChildren ${root}/jobs`, "closeSession"].map(reply),
+      ];
+    }).flat();
+}
+const letters = (random: Prng, from: string) =>
+  Array.from({ length: 12 }, () => from[random.below(from.length)]).join("");
+
+test.each([
+  ["numbered", suite((i) => `/test${i}`)],
+  ["shared", suite(() => "/app")],
+  ["hexadecimal", suite((_, random) => `/t-${letters(random, "0123456789abcdef")}`)],
+  ["random", suite((_, random) => `/${letters(random, "ghijklmnopqrstuvwxyz")}`)],
+])("the sequential create of each of 11 tests loses its reply within 20 runs, with %s paths", (_name, program) => {
+  const creates = program(new Prng(1)).flatMap((line, i) => (line.includes("/job-") ? [i] : []));
+  expect(creates).toHaveLength(11);
+  for (const seed of [1, 2]) {
+    const { retried } = search(program, { seed });
+    expect(
+      creates.filter((index) => !retried.has(index)),
+      `seed ${seed}`,
+    ).toEqual([]);
+  }
+});
+
+const LATE_BUG: Program = () => [
+  SESSION,
+  ...[...Array(20).fill("setData /jobs"), ...Array(20).fill("create /jobs/job-")].map(reply),
+];
+
+test("the first run reaches the last kind of write", () => {
+  expect(Math.max(...search(LATE_BUG, { runs: 1, faults: ["lost-reply"] }).retried)).toBeGreaterThan(20);
+});
+
+test("a span keeps faults among the first writes, and counts the points beyond it", () => {
+  const { placer, retried } = search(LATE_BUG, { span: 8, faults: ["lost-reply"] });
+  expect(Math.max(...retried)).toBe(8);
+  expect(placer.points).toEqual({ within: 9, beyond: 32 });
+});
+
+const LOCK: Program = () => [
+  SESSION,
+  reply("createContainer /lock"),
+  reply("create2 /lock/_c_0f8fad5b-d9cb-469f-a165-70867728950e-lock-"),
+  "enters work",
+  reply("delete /lock/_c_0f8fad5b-d9cb-469f-a165-70867728950e-lock-0000000000"),
+  reply("closeSession"),
+];
+const categoriesOf = ({ placer, schedules }: ReturnType<typeof search>) =>
+  new Set(schedules.flatMap(({ faults }) => faults.flatMap(({ fault }) => placer.categoryOf(fault) ?? [])));
+
+test("20 runs have every category, in records that a schedule file accepts", () => {
+  const result = search(LOCK);
+  expect(categoriesOf(result)).toEqual(new Set(CATEGORIES));
+  const schema = plannedSchema({
+    servers: ["server1", "server2", "server3"],
+    clients: ["client1"],
+    processes: ["client1"],
+  });
+  for (const planned of result.schedules.flatMap(({ faults }) => faults))
+    expect(read(schema, planned, (complaint) => new Error(complaint))).toEqual(planned);
+  expect(search(LOCK).schedules).toEqual(result.schedules);
+});
+
+test.each(CATEGORIES)("--faults %s places that in every run, and nothing else", (category) => {
+  const result = search(LOCK, { faults: [category], runs: 5 });
+  expect(categoriesOf(result)).toEqual(new Set([category]));
+  for (const { faults, containerCheck } of result.schedules) {
+    expect(faults).not.toEqual([]);
+    expect(containerCheck === EAGER_CONTAINER_CHECK).toBe(category === "container-removal");
+  }
+});
+
+test("an outage outlasts the session timeout, and the first one finds a holder inside", () => {
+  expect(search(LOCK).schedules[1]!.faults).toContainEqual({
+    when: { process: "any", nth: 1, logs: "enters work" },
+    fault: { kind: "crash", host: "followers", seed: 0, down: 2 * DEFAULTS.sessionTimeout },
+  });
+});
+
+test("kinds have no ids, and include the recovery from a fault", () => {
+  const { coverage } = search(LOCK).placer;
+  expect(coverage["reply to delete /lock/_c_*-lock-*"]!["lost-reply"]).toBeGreaterThan(0);
+  const recoveries = Object.entries(coverage).filter(([kind]) => kind.startsWith("after lost-reply, "));
+  expect(recoveries.some(([, faults]) => faults["lost-reply"]! > 0)).toBe(true);
+});
+
+test("a fault that did not act is not counted", () => {
+  const placer = new Placer(play(LOCK(new Prng(1)), { ...DEFAULTS, faults: [] }), 1, {
+    runs: 1,
+    span: Infinity,
+    faults: ["pause"],
+  });
+  placer.learn(play(LOCK(new Prng(1)), placer.next(1)), []);
+  expect(new Set(Object.values(placer.coverage).map((faults) => faults["pause"]))).toEqual(new Set([0]));
+});
+
+test("a service that only holds its session gets faults while it is idle", () => {
+  const baseline = play([SESSION], { ...DEFAULTS, faults: [] });
+  const placer = new Placer({ ...baseline, recording: { ...baseline.recording, end: 5000 } }, 1, {
+    runs: 1,
+    span: Infinity,
+    faults: ["expire"],
+  });
+  expect(placer.next(1).faults).toEqual([{ when: { at: 1000 }, fault: { kind: "expire", host: "client1" } }]);
+});
+
+test("clients contend only for a node that both use", () => {
+  const log = new StepLog();
+  for (const client of ["client1", "client2"])
+    for (const line of [SESSION, reply("getData /zookeeper/config"), reply(`create /${client}`)])
+      log.add(client, line, 0, 0);
+  expect(shareNodes({ steps: log.steps, end: 0 })).toBe(false);
+  log.add("client2", reply("exists /client1"), 0, 0);
+  expect(shareNodes({ steps: log.steps, end: 0 })).toBe(true);
+});

@@ -1,0 +1,63 @@
+import { expect, test } from "vitest";
+import { patienceFor } from "../../../real/chaos/failure.ts";
+import type { Outcome } from "../../../real/chaos/run.ts";
+import { DEFAULTS } from "../../../real/chaos/schedule.ts";
+import { shrink } from "../../../real/chaos/shrink.ts";
+import type { Planned } from "../../../real/control/records.ts";
+
+const faults: Planned[] = [0, 1, 2, 3, 4].map((at) => ({ when: { at }, fault: { kind: "heal" } }));
+
+function failedWith(all: readonly Planned[], struck = all, section?: string) {
+  return { schedule: { ...DEFAULTS, faults: all }, struck, failure: { section } } as unknown as Outcome;
+}
+
+async function shrunk(
+  failed: Outcome,
+  fails: (faults: readonly Planned[], run: number) => boolean,
+  runsMax = Infinity,
+) {
+  let best = failed;
+  let runs = 0;
+  const isDone = await shrink(failed, {
+    reproduce: async (schedule) => (fails(schedule.faults, runs++) ? { ...failed, schedule } : undefined),
+    times: 2,
+    found: (outcome) => void (best = outcome),
+    isOver: () => runs >= runsMax,
+  });
+  return { faults: best.schedule.faults, isDone };
+}
+
+test("shrinking keeps the faults that are needed, despite one lucky run", async () => {
+  const needed = [faults[1]!, faults[3]!];
+  const failed = failedWith(faults, faults.slice(0, 4));
+  const result = await shrunk(failed, (some, run) => run === 0 || needed.every((fault) => some.includes(fault)));
+  expect(result).toEqual({ faults: needed, isDone: true });
+});
+
+test("an overlap is tied to the first holder, whichever client that is", async () => {
+  const failed = failedWith([{ when: { at: 300 }, fault: { kind: "expire", host: "client2" } }], undefined, "s");
+  expect((await shrunk(failed, (some) => some.length > 0)).faults).toEqual([
+    { when: { process: "any", nth: 1, logs: "enters s" }, fault: { kind: "expire", host: "holder" } },
+  ]);
+});
+
+test("at the time limit, the best schedule so far stays", async () => {
+  const result = await shrunk(failedWith(faults, faults.slice(0, 4)), () => true, 0);
+  expect(result).toEqual({ faults: faults.slice(0, 4), isDone: false });
+});
+
+test("if one run uses up the time, it is the last fault that does more than delay", async () => {
+  const slow = (): Planned => ({
+    when: { at: 0 },
+    fault: { kind: "slow", from: "server1", to: "server2", by: 2, lasts: 9 },
+  });
+  const cut: Planned = { when: { at: 0 }, fault: { kind: "cut", from: "client1", to: "servers", how: "reset" } };
+  const result = await shrunk(failedWith([faults[0]!, cut, slow(), slow()]), (some) => some.includes(cut), 1);
+  expect(result.faults).toEqual([cut]);
+});
+
+test("a trial of a hang waits twice as long as any run has needed, and a session timeout", () => {
+  const hung = { schedule: { ...DEFAULTS, faults }, pace: { silence: 300, total: 60_000 } };
+  expect(patienceFor(hung, { silence: 500, total: 4000 })).toEqual({ silence: 3000, total: 10_000 });
+  expect(patienceFor(hung, undefined)).toEqual({ silence: 2600, total: Infinity });
+});
