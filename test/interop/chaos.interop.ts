@@ -81,7 +81,8 @@ test.concurrent.each([
     expect(naive.output).toContain(symptom);
     const reproduced = Number(/reproduced the failure in (\d+) of 10 runs/.exec(naive.output)?.[1]);
     expect(reproduced, naive.output).toBeGreaterThanOrEqual(9);
-    const saved = (file: string) => readFileSync(path.join(out, readdirSync(out)[0]!, file), "utf8");
+    const [failure] = JSON.parse(readFileSync(path.join(out, "report.json"), "utf8")).failures;
+    const saved = (file: string) => readFileSync(path.join(failure.directory, file), "utf8");
     const { seed, faults } = JSON.parse(saved("schedule.json"));
     expect(faults, naive.output).toHaveLength(1);
     expect(saved("timeline.txt")).toMatch(cause);
@@ -95,6 +96,14 @@ test.concurrent.each([
     console.log(`${name}: found by seed ${seed}, reproduced ${reproduced} of 10; the correct one passed ${runs} seeds`);
   },
 );
+
+test.concurrent("an outage gives Curator's LeaderLatch two leaders (CURATOR-696)", { timeout }, async () => {
+  const options = ["--clients", "2", "--faults", "outage", "--shrink-seconds", "0", "--repeat", "0"];
+  const words = [COMMAND, "chaos", ...options, "--", ...java("LatchExample")];
+  const { code, output } = await run(process.execPath, words, { env, cwd: directory, timeout });
+  expect(code, output).toBe(1);
+  expect(output).toMatch(/FAILED .*struck: 1 outage[^]*are both in "leader"/);
+});
 
 test.concurrent.each(["QueueExample", "LockExample"])(
   "%s survives losing a protected create and its retry",

@@ -1,0 +1,81 @@
+/** Which watches wait, and how a hang is explained. */
+import { expect, test } from "vitest";
+import { Writer } from "../../../core/jute/writer.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { EventType, Xids } from "../../../core/protocol/headers.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { describeWaiting } from "../../../real/chaos/hang.ts";
+import { Watches } from "../../../real/chaos/watches.ts";
+import type { Audible, TappedEnd } from "../../../sim/network/packet-log.ts";
+
+/** A connection after its handshake. A frame is given as its fields. */
+function connection() {
+  const near = { host: { name: "client1" }, to: "server1:2181", peer: undefined };
+  const far = { host: { name: "server1" }, to: "server1:2181", peer: near };
+  let tap: Parameters<Audible["overhear"]>[0];
+  const watches = new Watches({ overhear: (given) => ((tap = given), () => {}), standing: () => [near, far] });
+  const send = (side: TappedEnd, ...fields: (number | string | boolean)[]) => {
+    const w = new Writer();
+    w.int(0);
+    for (const field of fields) {
+      if (typeof field === "number") w.int(field);
+      else if (typeof field === "string") w.string(field);
+      else w.boolean(field);
+    }
+    const bytes = Buffer.from(w.bytes.subarray(0, w.length));
+    bytes.writeInt32BE(w.length - 4);
+    tap(side, "", bytes, 0, bytes.length);
+  };
+  for (const side of [near, far]) send(side, 0);
+  return {
+    ask: (op: number, err: number, ...fields: (number | string | boolean)[]) => {
+      send(near, 1, op, ...fields);
+      send(far, 1, 0, 0, err);
+    },
+    event: (type: number, path: string) => send(far, Xids.notification, 0, 0, 0, type, 3, path),
+    waiting: () => watches.of("client1").map(({ kind, path }) => `${kind} ${path}`),
+  };
+}
+
+test("a watch waits from its reply until its event or its removal", () => {
+  const { ask, event, waiting } = connection();
+  ask(OpCode.exists, Code.NONODE, "/absent", true);
+  ask(OpCode.getData, Code.NONODE, "/refused", true);
+  ask(OpCode.getData, Code.OK, "/unwatched", false);
+  ask(OpCode.getData, Code.OK, "/a", true);
+  ask(OpCode.getChildren, Code.OK, "/a", true);
+  ask(OpCode.addWatch, Code.OK, "/a", 0);
+  expect(waiting()).toEqual(["data /absent", "data /a", "children /a", "persistent /a"]);
+  event(EventType.nodeDataChanged, "/a");
+  ask(OpCode.removeWatches, Code.OK, "/absent", 2);
+  expect(waiting()).toEqual(["children /a", "persistent /a"]);
+  event(EventType.nodeDeleted, "/a");
+  expect(waiting()).toEqual(["persistent /a"]);
+});
+
+test("watches that are set again after a reconnect wait too", () => {
+  const { ask, waiting } = connection();
+  ask(OpCode.setWatches, Code.OK, 0, 0, 1, "/data", 0, 1, "/parent");
+  expect(waiting()).toEqual(["data /data", "children /parent"]);
+});
+
+test("a watch on children lists their owners, and paths stay text", () => {
+  const owners = new Map([
+    ["/q/a", "0x1"],
+    ["/q/b", "0x2"],
+    ["/quiet", "0x1"],
+  ]);
+  const watches = [
+    { kind: "children", path: "/q" },
+    { kind: "data", path: "/x\n" },
+  ] as const;
+  expect(
+    describeWaiting("client1", watches, owners, [{ id: 1n, client: "client2", server: "server1", timeout: 1 }]),
+  ).toEqual([
+    "client1 watches the children of /q",
+    "  /q/a is owned by client2 (session 0x1)",
+    "  /q/b is owned by no connected client (session 0x2)",
+    "client1 watches /x\\u000a, which no session owns",
+  ]);
+  expect(describeWaiting("client1", [], owners, [])).toEqual(["client1 has no watch"]);
+});
