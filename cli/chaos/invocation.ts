@@ -88,8 +88,8 @@ export class Invocation {
     const { invariant, what, details, faults } = describeFailure(outcome);
     console.log([`\n${invariant}: ${what}`, ...details].join("\n"));
     if (isBaseline) console.log("\nThe command is broken by itself: it fails without any fault, so none was tried.");
-    if (outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0)
-      console.log("If it is a service that runs until it is stopped, add --duration 10.");
+    const mayBeService = outcome.failure!.signature === "command did not finish" && outcome.struck.length === 0;
+    if (mayBeService) console.log("If it is a service that runs until it is stopped, add --duration 10.");
     const saved = new SavedFailure(outcome, {
       workload: this.#workload,
       out,
@@ -108,7 +108,7 @@ export class Invocation {
       this.#report();
     }
     this.#printSaved(saved, isBaseline);
-    if (repeat === 0 || isBaseline) return;
+    if (repeat === 0 || isBaseline || mayBeService) return;
     console.log(`Repeating it ${plural(repeat, "time")}; Ctrl-C keeps the files`);
     this.#reproduced = { times: await saved.repeat(repeat), of: repeat };
     const rate = `The saved schedule reproduced the failure in ${this.#reproduced.times} of ${plural(repeat, "run")}.`;

@@ -30,17 +30,35 @@ export class Landings {
   /** Undefined if the trigger that was meant for `aim` met a step that the baseline does not have. */
   of(aim: Step, when: SaidPoint): Landing | undefined {
     const { client } = aim;
-    const [run, baseline] = [this.#run, this.#baseline].map(({ steps }) =>
-      steps.filter((step) => step.client === client),
-    );
-    const met = run!.filter(({ says }) => says.startsWith(when.says))[when.nth - 1];
+    const met = counted(this.#run, when)[when.nth - 1];
     if (met === undefined) return undefined;
-    if (!this.#aligned.has(client)) this.#aligned.set(client, align(run!, baseline!));
+    if (!this.#aligned.has(client))
+      this.#aligned.set(client, align(stepsOf(this.#run, client), stepsOf(this.#baseline, client)));
     const aligned = this.#aligned.get(client)!;
     const step = aligned.get(met) ?? (kindOf(met, true) === kindOf(aim, true) ? aim : undefined);
-    const next = run!.slice(run!.indexOf(met) + 1).slice(0, RETRY_WITHIN);
-    return step && { step, wasRetried: next.some((one) => one.says === met.says && !aligned.has(one)) };
+    return step && { step, wasRetried: repetitionsOf(met, this.#run).some((one) => !aligned.has(one)) };
   }
+}
+
+/** The steps that a trigger counts. */
+export function counted({ steps }: Recording, when: SaidPoint): Step[] {
+  return steps.filter(({ client, says }) => client === when.to && says.startsWith(when.says));
+}
+
+/** The step at a trigger, if the same request follows soon. */
+export function retriedStep(run: Recording, when: SaidPoint): Step | undefined {
+  const met = counted(run, when)[when.nth - 1];
+  return met !== undefined && repetitionsOf(met, run).length > 0 ? met : undefined;
+}
+
+function repetitionsOf(step: Step, run: Recording): Step[] {
+  const own = stepsOf(run, step.client);
+  const next = own.indexOf(step) + 1;
+  return own.slice(next, next + RETRY_WITHIN).filter(({ says }) => says === step.says);
+}
+
+function stepsOf({ steps }: Recording, client: string): Step[] {
+  return steps.filter((step) => step.client === client);
 }
 
 /** What is left of a step whose path may be random. */

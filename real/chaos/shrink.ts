@@ -3,6 +3,7 @@ import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
 import { dropFaults } from "../drop-faults.ts";
+import { counted, retriedStep } from "./landing.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 
@@ -28,7 +29,7 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
     tried.add(key);
     let outcome: Outcome | undefined;
     for (let i = 0; i < trials.times; i++) {
-      outcome = await trials.reproduce({ ...failed.schedule, faults });
+      outcome = await trials.reproduce({ ...failed.schedule, faults: recounted(faults, failed) });
       if (outcome === undefined) return false;
     }
     trials.found(outcome!, true);
@@ -44,6 +45,24 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
   }
   await dropFaults(kept, stillFails, () => !isDone);
   return isDone;
+}
+
+/** A fault that is removed takes its retry along, which later triggers must no longer count. */
+function recounted(kept: readonly Planned[], { schedule, recording }: Outcome): Planned[] {
+  const retried = schedule.faults.flatMap(({ when, fault }) => {
+    const isRemoved = !kept.some((one) => one.fault === fault);
+    return isRemoved && ["cut", "expire"].includes(fault.kind) && "says" in when
+      ? (retriedStep(recording, when) ?? [])
+      : [];
+  });
+  return kept.map((planned) => {
+    const { when } = planned;
+    if (!("says" in when)) return planned;
+    const gone = counted(recording, when)
+      .slice(0, when.nth - 1)
+      .filter((step) => retried.includes(step)).length;
+    return gone === 0 ? planned : { ...planned, when: { ...when, nth: when.nth - gone } };
+  });
 }
 
 /** Which client holds a lock at its nth write depends on a race, but there is always a first holder. */

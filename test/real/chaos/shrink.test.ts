@@ -3,12 +3,18 @@ import { patienceFor } from "../../../real/chaos/failure.ts";
 import type { Outcome } from "../../../real/chaos/run.ts";
 import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { shrink } from "../../../real/chaos/shrink.ts";
+import { StepLog } from "../../../real/chaos/steps.ts";
 import type { Planned } from "../../../real/control/records.ts";
 
 const faults: Planned[] = [0, 1, 2, 3, 4].map((at) => ({ when: { at }, fault: { kind: "heal" } }));
 
 function failedWith(all: readonly Planned[], struck = all, section?: string) {
-  return { schedule: { ...DEFAULTS, faults: all }, struck, failure: { section } } as unknown as Outcome;
+  return {
+    schedule: { ...DEFAULTS, faults: all },
+    struck,
+    failure: { section },
+    recording: { steps: [] },
+  } as unknown as Outcome;
 }
 
 async function shrunk(
@@ -54,6 +60,18 @@ test("if one run uses up the time, it is the last fault that does more than dela
   const cut: Planned = { when: { at: 0 }, fault: { kind: "cut", from: "client1", to: "servers", how: "reset" } };
   const result = await shrunk(failedWith([faults[0]!, cut, slow(), slow()]), (some) => some.includes(cut), 1);
   expect(result.faults).toEqual([cut]);
+});
+
+test("a trigger no longer counts the retry of a fault that is removed", async () => {
+  const lost = (nth: number): Planned => ({
+    when: { says: "create /t-", to: "client1", nth },
+    fault: { kind: "cut", from: "client1", to: "servers", how: "reset" },
+  });
+  const log = new StepLog();
+  for (const path of ["/t-a", "/t-a", "/t-a/job-"]) log.add("client1", `create ${path}: done, zxid 1:1`, 0, 0);
+  const failed = { ...failedWith([lost(1), lost(3)]), recording: { steps: log.steps, end: 0 } };
+  const result = await shrunk(failed, (some) => JSON.stringify(some) === JSON.stringify([lost(2)]));
+  expect(result.faults).toEqual([lost(2)]);
 });
 
 test("a trial of a hang waits twice as long as any run has needed, and a session timeout", () => {
