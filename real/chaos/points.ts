@@ -28,6 +28,7 @@ const WRITE = /^(create|delete|setData|setACL|multi$|closeSession)/;
 const READ = /^(get|exists|multiRead)/;
 /** Sequence numbers, UUIDs, process ids and times. They differ from run to run. */
 const VARIABLE = /[\da-f]{8,}(-[\da-f]{4,})*|\d{4,}/gi;
+const HANDSHAKE = ["session", "sasl", "auth"];
 const IDLE_MS = 300;
 /** The steps of a recovery, from the reconnect on. */
 const RECOVERY_STEPS = 4;
@@ -127,6 +128,8 @@ export function shareNodes({ steps }: Recording): boolean {
 
 function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
   if (name === "lost-reply") return type !== "entry" && type !== "idle";
+  // Programs rightly give up if they cannot connect as they start.
+  if (type !== "idle" && HANDSHAKE.includes(op)) return name === "latency";
   if (name !== "container-removal") return op !== "closeSession";
   if (type !== "write") return false;
   if (op === "closeSession") return containers.size > 0;

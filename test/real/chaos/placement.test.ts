@@ -151,6 +151,13 @@ test("kinds have no ids, and include the recovery from a fault", () => {
   expect(recoveries.some(([, faults]) => faults["lost-reply"]! > 0)).toBe(true);
 });
 
+test("a handshake is only repeated or delayed, since a program may give up if it cannot connect", () => {
+  expect(Object.keys(search(LOCK, { runs: 1 }).placer.coverage["reply to connect"]!)).toEqual([
+    "lost-reply",
+    "latency",
+  ]);
+});
+
 test("a fault that did not act is not counted", () => {
   const placer = new Placer(play(LOCK(new Prng(1)), { ...DEFAULTS, faults: [] }), 1, {
     runs: 1,
