@@ -79,7 +79,7 @@ export function recoveryPointsOf({ steps }: Recording, nameOf: (step: Step) => F
       const before = own[index - 1];
       if (before !== undefined && step.faults > before.faults)
         left = step.op === "session" && before.op !== "closeSession" ? RECOVERY_STEPS : 0;
-      const name = left-- > 0 && step.op !== ENTERS ? nameOf(step) : undefined;
+      const name = left-- > 0 && step.op !== ENTERS && mayBeLost(step.op) ? nameOf(step) : undefined;
       if (name === undefined) continue;
       points.push({
         kind: `after ${name}, ${kindOf(step, false)}`,
@@ -126,8 +126,13 @@ export function shareNodes({ steps }: Recording): boolean {
   });
 }
 
+/** kazoo takes a reset during SASL for a wrong password and closes for good. That failure would hide every other one. */
+function mayBeLost(op: string): boolean {
+  return op !== "sasl";
+}
+
 function fits(name: FaultName, type: Point["type"], { op, path }: Step, containers: ReadonlySet<string>): boolean {
-  if (name === "lost-reply") return type !== "entry" && type !== "idle";
+  if (name === "lost-reply") return type !== "entry" && type !== "idle" && mayBeLost(op);
   // Programs rightly give up if they cannot connect as they start.
   if (type !== "idle" && HANDSHAKE.includes(op)) return name === "latency";
   if (name !== "container-removal") return op !== "closeSession";

@@ -158,6 +158,11 @@ test("a handshake is only repeated or delayed, since a program may give up if it
   ]);
 });
 
+test("no reply of a SASL exchange is lost", () => {
+  const { retried } = search(() => [SESSION, reply("sasl"), reply("create /a")], { runs: 5, faults: ["lost-reply"] });
+  expect(retried).toEqual(new Set([0, 2]));
+});
+
 test("a fault that did not act is not counted", () => {
   const placer = new Placer(play(LOCK(new Prng(1)), { ...DEFAULTS, faults: [] }), 1, {
     runs: 1,
