@@ -1,6 +1,6 @@
 /**
- * The examples of docs/chaos.md, with Debian's kazoo and Curator. A correct recipe runs every seed that its naive version ran, and
- * at least CHAOS_RUNS.
+ * The examples of docs/chaos.md, with Debian's kazoo and Curator. A correct recipe passes the schedule that its naive version
+ * failed, and CHAOS_RUNS seeds with all faults.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -8,7 +8,8 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
 
-const RUNS = Number(process.env["CHAOS_RUNS"] ?? 6);
+/** Five seeds have each long fault once. */
+const RUNS = Number(process.env["CHAOS_RUNS"] ?? 5);
 const timeout = 600_000;
 const JARS = ["zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-nop"];
 const directory = temporaryDirectory("chaos");
@@ -42,8 +43,13 @@ const java = (name: string) => [
   "-XX:-UsePerfData",
   name,
 ];
-const QUEUE = { clients: "1", symptom: "a job is duplicated", cause: /commits[^]*are reset/ };
-const LOCK = { clients: "2", symptom: 'are both in "report"', cause: /enters report[^]*expires[^]*enters report/ };
+const QUEUE = { clients: "1", fault: "lost-reply", symptom: "a job is duplicated", cause: /commits[^]*are reset/ };
+const LOCK = {
+  clients: "2",
+  fault: "expire",
+  symptom: 'are both in "report"',
+  cause: /enters report[^]*expires[^]*enters report/,
+};
 
 // Concurrent, because the runs mostly wait for timeouts. It also shows that invocations do not collide.
 test.concurrent.each([
@@ -54,7 +60,7 @@ test.concurrent.each([
 ])(
   "$name: the naive one fails reproducibly, the correct one passes",
   { timeout },
-  async ({ name, command, clients, symptom, cause }) => {
+  async ({ name, command, clients, fault, symptom, cause }) => {
     const out = path.join(directory, name);
     const chaos = (runs: number, version: string, ...options: string[]) =>
       run(
@@ -76,7 +82,8 @@ test.concurrent.each([
         { env, timeout },
       );
 
-    const naive = await chaos(20, "naive", "--shrink-seconds", "200");
+    // Other faults find these bugs too, with another timeline.
+    const naive = await chaos(20, "naive", "--faults", fault, "--shrink-seconds", "200");
     expect(naive.code, naive.output).toBe(1);
     expect(naive.output).toContain(symptom);
     const reproduced = Number(/reproduced the failure in (\d+) of 10 runs/.exec(naive.output)?.[1]);
@@ -89,11 +96,12 @@ test.concurrent.each([
     // kazoo reuses xids after a reconnect: the commit whose reply was lost must not be attributed to a later request.
     if (clients === "1") expect(saved("timeline.txt").split("are reset")[0]).not.toMatch(/closes\s+its/);
 
-    const runs = Math.max(RUNS, seed);
-    const correct = await chaos(runs, "correct", "--shrink-seconds", "0", "--repeat", "0");
+    const replayed = await chaos(1, "correct", "--schedule", path.join(failure.directory, "schedule.json"));
+    expect(replayed.code, replayed.output).toBe(0);
+    const correct = await chaos(RUNS, "correct", "--shrink-seconds", "0", "--repeat", "0");
     expect(correct.code, correct.output).toBe(0);
     expect(correct.output).toMatch(/Faults struck: (?=.*lost-reply)(?=.*expire)/);
-    console.log(`${name}: found by seed ${seed}, reproduced ${reproduced} of 10; the correct one passed ${runs} seeds`);
+    console.log(`${name}: found by seed ${seed}, reproduced ${reproduced} of 10; the correct one passed ${RUNS} seeds`);
   },
 );
 
