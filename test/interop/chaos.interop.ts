@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { COMMAND, ROOT } from "../support/project.ts";
 import { removeDirectory, run, temporaryDirectory } from "./support/processes.ts";
 
-/** Five seeds have each long fault once. */
+/** Also the repeats of a failure. Five seeds have each long fault once. */
 const RUNS = Number(process.env["CHAOS_RUNS"] ?? 5);
 const timeout = 600_000;
 const JARS = ["zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-nop"];
@@ -83,11 +83,11 @@ test.concurrent.each([
       );
 
     // Other faults find these bugs too, with another timeline.
-    const naive = await chaos(20, "naive", "--faults", fault, "--shrink-seconds", "200");
+    const naive = await chaos(20, "naive", "--faults", fault, "--shrink-seconds", "200", "--repeat", `${RUNS}`);
     expect(naive.code, naive.output).toBe(1);
     expect(naive.output).toContain(symptom);
-    const reproduced = Number(/reproduced the failure in (\d+) of 10 runs/.exec(naive.output)?.[1]);
-    expect(reproduced, naive.output).toBeGreaterThanOrEqual(9);
+    const reproduced = Number(/reproduced the failure in (\d+) of/.exec(naive.output)?.[1]);
+    expect(reproduced, naive.output).toBeGreaterThanOrEqual(Math.floor(0.9 * RUNS));
     const [failure] = JSON.parse(readFileSync(path.join(out, "report.json"), "utf8")).failures;
     const saved = (file: string) => readFileSync(path.join(failure.directory, file), "utf8");
     const { seed, faults } = JSON.parse(saved("schedule.json"));
@@ -101,12 +101,14 @@ test.concurrent.each([
     const correct = await chaos(RUNS, "correct", "--shrink-seconds", "0", "--repeat", "0");
     expect(correct.code, correct.output).toBe(0);
     expect(correct.output).toMatch(/Faults struck: (?=.*lost-reply)(?=.*expire)/);
-    console.log(`${name}: found by seed ${seed}, reproduced ${reproduced} of 10; the correct one passed ${RUNS} seeds`);
+    console.log(
+      `${name}: found by seed ${seed}, reproduced ${reproduced} of ${RUNS}; the correct one passed ${RUNS} seeds`,
+    );
   },
 );
 
 test.concurrent("an outage gives Curator's LeaderLatch two leaders (CURATOR-696)", { timeout }, async () => {
-  const options = ["--clients", "2", "--faults", "outage", "--shrink-seconds", "0", "--repeat", "0"];
+  const options = ["--servers", "1", "--clients", "2", "--faults", "outage", "--shrink-seconds", "0", "--repeat", "0"];
   const words = [COMMAND, "chaos", ...options, "--", ...java("LatchExample")];
   const { code, output } = await run(process.execPath, words, { env, cwd: directory, timeout });
   expect(code, output).toBe(1);
