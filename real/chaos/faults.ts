@@ -39,7 +39,7 @@ export function faultNames(only: readonly Category[], servers: number): FaultNam
 
 /** The first record is the one at the point. */
 export function recordsOf(name: FaultName, site: Site): Planned[] {
-  return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? lateReconnect(site) : [])];
+  return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? [lateReconnect(site)] : [])];
 }
 
 function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers }, random }: Site): ControlFault {
@@ -74,13 +74,12 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
 
 /**
  * A new leader gives the sessions from before an outage a new timeout, although their clients have given them up. A client that
- * relies on such a session's nodes goes wrong as they vanish. So clients mostly return just before that, however brief their work.
+ * relies on such a session's nodes goes wrong as they vanish. So clients return just before that, however brief their work.
  */
-function lateReconnect({ settings: { sessionTimeout, servers, clients }, random }: Site): Planned[] {
-  if (random.chance(1, 4)) return [];
+function lateReconnect({ settings: { sessionTimeout, servers, clients }, random }: Site): Planned {
   const when: When = servers > 1 ? { says: "NEWLEADER", nth: 1 } : { host: "server1", fact: "established", nth: 1 };
-  const lasts = Math.round((sessionTimeout * (70 + random.below(16))) / 100);
-  return [{ when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } }];
+  const lasts = Math.round((sessionTimeout * (65 + random.below(16))) / 100);
+  return { when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } };
 }
 
 /** For a fault from a file or the control API. Those outside the categories go by their kind. */

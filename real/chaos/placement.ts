@@ -110,11 +110,12 @@ export class Placer {
     const possible = LONG.filter((name) => of(name).length > 0);
     const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
     if (long !== undefined) chosen.push(this.#leastTried(this.#aimed(long, of(long))));
-    const lost = this.#lostReplies(of("lost-reply"));
+    // Stale holders overlap only briefly after an outage, and another reconnect would outlast that.
+    const lost = long === "outage" && chosen[0]!.point.type === "entry" ? [] : this.#lostReplies(of("lost-reply"));
     // Another election would set off the trigger that waits for the end of the outage.
     const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
     if (short.length > 0 && (chosen.length + lost.length === 0 || this.#random.chance(2, 3)))
-      chosen.push(this.#leastTried(of(pick(this.#random, short))));
+      chosen.push(this.#leastTried(of(this.#leastUsed(short))));
     const faults = [...chosen, ...lost]
       .sort((a, b) => a.point.step.at - b.point.step.at)
       .flatMap((proposal) => this.#place(proposal, lost));
@@ -160,15 +161,25 @@ export class Placer {
     };
   }
 
-  /** Every other time, a long fault goes to a client that has just entered a critical section. */
+  /** A long fault comes as a client enters a critical section: every other time, and an outage three times in four. */
   #aimed(name: FaultName, proposals: Proposal[]): Proposal[] {
     const turns = this.#turns.get(name) ?? 0;
     this.#turns.set(name, turns + 1);
     const entries = proposals.filter(({ point }) => point.type === "entry");
+    const isAimed = name === "outage" ? turns % 4 < 3 : turns % 2 === 0;
     // Earliest first, since nobody waits behind the last holder.
-    return turns % 2 === 0 && entries.length > 0
-      ? entries.sort((a, b) => a.point.step.at - b.point.step.at)
-      : proposals;
+    return isAimed && entries.length > 0 ? entries.sort((a, b) => a.point.step.at - b.point.step.at) : proposals;
+  }
+
+  #leastUsed(names: readonly FaultName[]): FaultName {
+    const turnsOf = (name: FaultName): number => this.#turns.get(name) ?? 0;
+    const least = Math.min(...names.map(turnsOf));
+    const name = pick(
+      this.#random,
+      names.filter((one) => turnsOf(one) === least),
+    );
+    this.#turns.set(name, least + 1);
+    return name;
   }
 
   #lostReplies(proposals: readonly Proposal[]): Proposal[] {

@@ -137,11 +137,22 @@ test.each(CATEGORIES)("--faults %s places that in every run, and nothing else", 
   }
 });
 
-test("an outage outlasts the session timeout, and the first one finds a holder inside", () => {
-  expect(search(LOCK).schedules[1]!.faults).toContainEqual({
-    when: { process: "any", nth: 1, logs: "enters work" },
-    fault: { kind: "crash", host: "followers", seed: 0, down: 2 * DEFAULTS.sessionTimeout },
-  });
+test("an outage outlasts the session timeout, finds a holder inside, and holds clients back until their sessions nearly expire", () => {
+  const faults = search(LOCK).schedules[1]!.faults.filter(({ fault }) => fault.kind !== "slow");
+  expect(faults).toEqual([
+    {
+      when: { process: "any", nth: 1, logs: "enters work" },
+      fault: { kind: "crash", host: "followers", seed: 0, down: 4000 },
+    },
+    {
+      when: { says: "NEWLEADER", nth: 1 },
+      fault: {
+        kind: "partition",
+        groups: [["client1"], ["servers"]],
+        lasts: expect.toSatisfy((ms) => ms >= 1300 && ms <= 1600),
+      },
+    },
+  ]);
 });
 
 test("kinds have no ids, and include the recovery from a fault", () => {
