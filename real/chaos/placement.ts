@@ -110,11 +110,12 @@ export class Placer {
     const possible = LONG.filter((name) => of(name).length > 0);
     const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
     if (long !== undefined) chosen.push(this.#leastTried(this.#aimed(long, of(long))));
-    // Stale holders overlap only briefly after an outage, and another reconnect would outlast that.
-    const lost = long === "outage" && chosen[0]!.point.type === "entry" ? [] : this.#lostReplies(of("lost-reply"));
+    // Stale holders overlap only briefly after an outage, and another reconnect or a delay would outlast that.
+    const isAlone = long === "outage" && chosen[0]!.point.type === "entry";
+    const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
     // Another election would set off the trigger that waits for the end of the outage.
     const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
-    if (short.length > 0 && (chosen.length + lost.length === 0 || this.#random.chance(2, 3)))
+    if (!isAlone && short.length > 0 && (chosen.length + lost.length === 0 || this.#random.chance(2, 3)))
       chosen.push(this.#leastTried(of(this.#leastUsed(short))));
     const faults = [...chosen, ...lost]
       .sort((a, b) => a.point.step.at - b.point.step.at)

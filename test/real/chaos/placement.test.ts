@@ -138,7 +138,7 @@ test.each(CATEGORIES)("--faults %s places that in every run, and nothing else", 
 });
 
 test("an outage outlasts the session timeout, finds a holder inside, and holds clients back until their sessions nearly expire", () => {
-  const faults = search(LOCK).schedules[1]!.faults.filter(({ fault }) => fault.kind !== "slow");
+  const faults = search(LOCK).schedules[1]!.faults;
   expect(faults).toEqual([
     {
       when: { process: "any", nth: 1, logs: "enters work" },
