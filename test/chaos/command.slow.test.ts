@@ -231,10 +231,12 @@ test.concurrent.for([
     when: { says: "create /client1", to: "client1", nth: 1 },
     fault: { kind: "expire", host: "client1" },
   };
-  const run = invoke(t, words, DAEMON, [expire]);
+  // Time under a fault does not count, so a slow login cannot use up the duration.
+  const slow = { when: { at: 0 }, fault: { kind: "slow", from: "servers", to: "client1", by: 1, lasts: 5000 } };
+  const run = invoke(t, words, DAEMON, [slow, expire]);
   const output = await run.ends(code);
   expect(output).toMatch(
-    code === 0 ? /1 run passed. Faults struck: 1 expire/ : /check failed: check exited with code 4/,
+    code === 0 ? /1 run passed. Faults struck: 1 latency, 1 expire/ : /check failed: check exited with code 4/,
   );
   // The service below the shell had its time to shut down.
   if (code === 0) expect(run.read("client2")).toMatch(/^127\.0\.0\.1:\d+$/);
