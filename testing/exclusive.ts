@@ -7,8 +7,8 @@ import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 import { running } from "./runtime/runtime.ts";
 import { TEST } from "./supervisor.ts";
-import { ENTERS } from "./log-points.ts";
-import { overlapOf } from "./overlap.ts";
+import { ENTERS } from "../sim/faults/when.ts";
+import { overlapOf } from "../sim/checkers/overlap.ts";
 import { ask } from "./violation.ts";
 import type { World } from "./world.ts";
 

@@ -8,7 +8,7 @@ import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAULT_KINDS } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { DEFAULT_SESSION } from "./coverage.ts";
-import { ENTERS } from "./log-points.ts";
+import { ENTERS } from "../sim/faults/when.ts";
 
 /** The faults that an ensemble tolerates, so that any violation is the client's. */
 export const CLIENT_FAULTS: readonly Fault["kind"][] = [

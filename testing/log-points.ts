@@ -2,9 +2,6 @@
 import type { Fault } from "../sim/faults/table.ts";
 import type { LogPoint } from "../sim/faults/when.ts";
 
-/** How the line begins that `exclusive` writes when a process comes in. */
-export const ENTERS = "enters";
-
 interface Waiting {
   readonly when: LogPoint;
   readonly fault: Fault;

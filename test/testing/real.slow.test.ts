@@ -6,7 +6,7 @@ import http from "node:http";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { always, exclusive, noOrphans, simulate, SimulationError } from "../../testing/index.ts";
-import { makeRunDirectory } from "../../testing/backend/run-directory.ts";
+import { makeRunDirectory } from "../../real/servers/run-directory.ts";
 import { misfortunes } from "../support/misfortunes.ts";
 
 afterEach(() => vi.unstubAllEnvs());

@@ -25,12 +25,12 @@ import { Runtime, outOfSimulation, running } from "../runtime/runtime.ts";
 import { Addresses } from "../runtime/addresses.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { RealServices } from "./real-services.ts";
-import { makeRunDirectory } from "./run-directory.ts";
+import { makeRunDirectory } from "../../real/servers/run-directory.ts";
 import type { RealKind } from "../settings.ts";
 import type { BackendOptions } from "./simulated.ts";
 import type { NodeSeen } from "../tree.ts";
 import { TreeUnavailable } from "../violation.ts";
-import { TrafficLog } from "../report/traffic-log.ts";
+import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 
 /** Processes take their time to start on a busy machine. */
 const START_MS = 60_000;

@@ -24,7 +24,7 @@ import { EVERYBODY_GETS_DONE } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
-import { TrafficLog } from "./traffic-log.ts";
+import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { World } from "../world.ts";
 
 /** How many client requests a timeline shows in full. */

@@ -4,7 +4,7 @@ import { kindOf } from "../../sim/faults/table.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
-import { dropFaults } from "./drop-faults.ts";
+import { dropFaults } from "../../real/drop-faults.ts";
 import { runOnce } from "../run.ts";
 
 /** Runs at most. */

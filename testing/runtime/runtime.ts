@@ -9,7 +9,7 @@ import { PendingImports } from "./pending-imports.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import type { FileHistory } from "./file-history.ts";
 import type { Passed } from "./points.ts";
-import type { TrafficListener } from "../report/traffic-log.ts";
+import type { TrafficListener } from "../../sim/timeline/traffic-log.ts";
 
 /** The process whose code is running; undefined outside of simulations. */
 const RUNNING: AsyncLocalStorage<ProcessActor | undefined> = new AsyncLocalStorage();
