@@ -6,6 +6,8 @@
  * - Snapshots that hold effects of later txns are removed. They are fuzzy, so the last txn applied when their writing
  *   ended counts as well as their name. Java loads them again (ZOOKEEPER-1549).
  * - What will remain is read first: a snapshot that loads, and logs from there to the zxid without a gap.
+ * - A gap at the end of an epoch shows only in a newer snapshot that is named after a txn which the logs lack. A crash
+ *   during SNAP leaves that, and so does Java's SNAP.
  */
 import type { DiskError, FileName } from "../actor.ts";
 import { counterOf, epochOf, formatZxid } from "../base/zxid.ts";
@@ -16,7 +18,7 @@ import type { Mutants } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { displayName, logsFrom } from "./files.ts";
-import type { LogFile, SnapshotFile } from "./files.ts";
+import type { SnapshotFile } from "./files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { listHistory } from "./listing.ts";
 import { loadSnapshot } from "./snapshot-loading.ts";
@@ -49,7 +51,7 @@ function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, mutants: Mutants): 
     if (loaded.kind !== "loaded") continue;
     // A snapshot that does not record its last txn may hold anything.
     if ((loaded.reader.writtenUntil ?? Infinity) > zxid) removed.push(snapshot);
-    else return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, logs, zxid, mutants)) };
+    else return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, { snapshots, logs }, zxid, mutants)) };
   }
   throw new StorageError(`there is no snapshot from before ${formatZxid(zxid)} to restore`, readError);
 }
@@ -58,13 +60,14 @@ function* planLogs(
   io: DiskIo,
   config: ServerConfig,
   base: SnapshotFile,
-  logs: readonly LogFile[],
+  { snapshots, logs }: HistoryFiles,
   zxid: Zxid,
   mutants: Mutants,
 ): DiskJob<Omit<RewritePlan, "snapshots">> {
   invariant(base.zxid <= zxid, "the remaining snapshot is not newer than the cut");
   const kept = logsFrom(logs, base.zxid).filter((log) => log.zxid <= zxid);
   const cuts: Cut[] = [];
+  const unlogged = new Set(snapshots.map((newer) => newer.zxid).filter((name) => name > base.zxid && name <= zxid));
   let last = base.zxid;
   let lastOffset = 0;
   let keepsNext = mutants.has("truncate-keeps-next");
@@ -88,6 +91,7 @@ function* planLogs(
       } else if (entry > last + 1 && epochOf(entry) === epochOf(last)) {
         throw new StorageError(`in the log ${formatZxid(entry)} comes after ${formatZxid(last)}`);
       } else {
+        unlogged.delete(entry);
         if (entry > last) last = entry;
         if (entry === zxid) keepsNext = false;
         lastOffset = reader.entryOffset;
@@ -98,5 +102,7 @@ function* planLogs(
   if (last !== zxid && counterOf(zxid) !== 0) {
     throw new StorageError(`there is no ${formatZxid(zxid)} here to go back to, ${formatZxid(last)} is the last`);
   }
+  const [missing] = unlogged;
+  if (missing !== undefined) throw new StorageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
   return { last, cuts, logs: logs.filter((log) => log.zxid > zxid).slice(keepsNext && cuts.length === 0 ? 1 : 0) };
 }

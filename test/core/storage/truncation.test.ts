@@ -170,6 +170,25 @@ test("a snapshot that does not say how far it goes is nothing to go back to", ()
   expect(failureOf(truncate(storage, 2))).toMatch(/untouched: .*there is no snapshot from before 0x2/);
 });
 
+test("the only copy of an epoch's last txns is not removed, even if it is a snapshot that reaches too far", () => {
+  const history = new HistoryWriter();
+  history.nextEpoch();
+  history.writeMany(3);
+  history.roll();
+  history.writeMany(2);
+  history.nextEpoch();
+  history.snapshot(() => history.writeMany(3));
+  const complete = history.files();
+  expect(truncate(new SimStorage(complete), packZxid(2, 2))).toBe("done");
+  // These txns came in a SNAP, and a crash kept the older files from being removed.
+  const files: Files = new Map([...complete].filter(([name]) => name !== "log/version-2/log.100000004"));
+  const storage = new SimStorage(files);
+  expect(failureOf(truncate(storage, packZxid(2, 2)))).toMatch(
+    /^untouched: .*may lack txns of the snapshot at 0x100000005/,
+  );
+  expect(storage.files()).toEqual(new SimStorage(files).files());
+});
+
 test("a hole before the zxid is noticed", () => {
   const history = new HistoryWriter();
   history.writeMany(3);
