@@ -17,6 +17,7 @@ import { seedUpTo } from "../options/seed.ts";
 import { UsageError } from "../options/usage.ts";
 import type { Choices } from "./invocation.ts";
 import { Invocation } from "./invocation.ts";
+import { removeReport } from "./report-files.ts";
 
 interface ChaosOptions extends Partial<Settings>, Partial<Choices>, Partial<Omit<Workload, "command">> {
   readonly schedule?: string;
@@ -97,6 +98,7 @@ async function chaos(command: readonly string[], options: ChaosOptions): Promise
   process.stdout.on("error", () => {});
   try {
     if (process.platform === "win32") throw new UsageError("chaos needs POSIX signals; on Windows, run it in WSL");
+    removeReport(options.out);
     return await invocationOf(command, options).run(interrupt.signal);
   } catch (error) {
     if (interrupt.signal.aborted) {

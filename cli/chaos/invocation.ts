@@ -31,6 +31,7 @@ export class Invocation {
   readonly #choices: Choices;
   readonly #campaign: Campaign;
   readonly #began = performance.now();
+  readonly #warned = new Set<string>();
   #finished = false;
   #saved: SavedFailure | undefined;
   #reproduced: ReportedFailure["reproduced"];
@@ -49,7 +50,7 @@ export class Invocation {
       `${plural(this.#choices.runs, "run")} with ${plural(servers, "server")} and ${plural(clients + this.#workload.with.length, "client")}; sessions time out after ${sessionTimeout} ms.`,
     );
     console.log(NOT_DETERMINISTIC);
-    warn(this.#report());
+    this.#report();
     let error: string | undefined;
     try {
       for await (const ran of this.#campaign.runs(signal)) {
@@ -140,8 +141,7 @@ export class Invocation {
     return `npx vivarium chaos ${["--schedule", saved.file("schedule.json"), ...flags, "--", ...command].map(quoted).join(" ")}`;
   }
 
-  /** Returns warnings. */
-  #report(error?: string): string[] {
+  #report(error?: string): void {
     const { faults: _faults, ...settings } = { faults: [], ...this.#given };
     const saved = this.#saved;
     const failure: ReportedFailure | undefined = saved && {
@@ -151,7 +151,7 @@ export class Invocation {
       replay: this.#replay(saved),
       ...(this.#reproduced && { reproduced: this.#reproduced }),
     };
-    return writeReport(this.#choices.out, {
+    const warnings = writeReport(this.#choices.out, {
       tool: "vivarium chaos",
       settings,
       finished: this.#finished,
@@ -160,6 +160,7 @@ export class Invocation {
       ...this.#campaign.summary,
       failures: failure ? [failure] : [],
     });
+    warn(warnings.filter((warning) => !this.#warned.has(warning) && this.#warned.add(warning)));
   }
 }
 

@@ -1,5 +1,5 @@
 /** `report.json` and `junit.xml` in `--out`. They replace those of an earlier invocation, and nobody else's. */
-import { readFileSync, statSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 import type { ChaosReport } from "../../real/chaos/report.ts";
 import { junitOf } from "../../real/chaos/report.ts";
@@ -10,12 +10,26 @@ const FORMATS: readonly (readonly [name: string, ours: RegExp, format: (report: 
   ["junit.xml", /^.*\n<testsuites>\s+<testsuite name="vivarium chaos"/, junitOf],
 ];
 
+/** Undefined if there is no such file. */
+function isReport(file: string, ours: RegExp): boolean | undefined {
+  const stat = statSync(file, { throwIfNoEntry: false });
+  return stat && stat.isFile() && ours.test(readFileSync(file, "utf8"));
+}
+
+/** An invocation that ends before its first report must not leave an earlier pass for CI to read. */
+export function removeReport(directory: string): void {
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return;
+  for (const [name, ours] of FORMATS)
+    if (isReport(path.join(directory, name), ours)) rmSync(path.join(directory, name), { force: true });
+}
+
 /** Returns warnings about the files that it left alone. */
 export function writeReport(directory: string, report: ChaosReport): string[] {
+  // The command may have removed it.
+  mkdirSync(directory, { recursive: true });
   return FORMATS.flatMap(([name, ours, format]) => {
     const file = path.join(directory, name);
-    const stat = statSync(file, { throwIfNoEntry: false });
-    if (stat !== undefined && !(stat.isFile() && ours.test(readFileSync(file, "utf8"))))
+    if (isReport(file, ours) === false)
       return `${file} was not written, because it exists and is not a report of chaos; choose another --out.`;
     // Invocations may share the directory.
     replace(file, format(report), `${file}.${process.pid}.tmp`);

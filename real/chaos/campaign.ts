@@ -11,6 +11,7 @@ import { shareNodes } from "./points.ts";
 import type { Outcome } from "./run.ts";
 import { runOnce } from "./run.ts";
 import type { Schedule, Settings } from "./schedule.ts";
+import { numbered } from "./schedule.ts";
 import { STEPS_MAX } from "./steps.ts";
 import type { Workload } from "./workload.ts";
 
@@ -66,7 +67,8 @@ export class Campaign {
     // Apache checks containers about once in a session timeout too.
     const plain: Schedule = { containerCheck: given.sessionTimeout, ...given, faults: [] };
     if (stored === undefined && this.#search.faults.length > 0) {
-      const baseline = await runOnce(this.#workload, plain, signal);
+      // A command may name its files after VIVARIUM_RUN_SEED, so this run gets the value after the last run's.
+      const baseline = await runOnce(this.#workload, plain, signal, undefined, String(given.seed + this.#search.runs));
       if (baseline.recording.steps.length >= STEPS_MAX)
         this.#warnings.add(`faults fall only on the first ${grouped(STEPS_MAX)} replies of a run.`);
       const ran = this.#count("the run without faults", baseline, true);
@@ -116,7 +118,7 @@ export class Campaign {
     this.#missed += missed.length;
     this.#entries += isBaseline ? 0 : outcome.entries;
     this.#together ||= outcome.together;
-    this.#sharedNodes ||= shareNodes(outcome.recording);
+    this.#sharedNodes ||= shareNodes(outcome.recording, numbered("client", this.#given.clients));
     for (const warning of outcome.warnings) this.#warnings.add(warning);
     const ran = { name, outcome, isBaseline, struck, missed };
     if (outcome.failure !== undefined) return (this.failed = ran);

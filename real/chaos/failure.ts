@@ -1,5 +1,5 @@
 /** A failed run on disk: saves it, shrinks its schedule, and measures how often the result reproduces. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import type { Patience } from "./phases.ts";
 import { Refusal } from "./refusal.ts";
@@ -27,6 +27,7 @@ export class SavedFailure {
   /** The run whose files are saved. */
   outcome: Outcome;
   readonly #options: FailureOptions;
+  readonly #original: Schedule;
   /** Of a hang, so that a trial need not wait for the timeout. */
   #patience: Patience | undefined;
 
@@ -34,9 +35,10 @@ export class SavedFailure {
   constructor(failed: Outcome, options: FailureOptions) {
     this.outcome = failed;
     this.#options = options;
+    mkdirSync(options.out, { recursive: true });
     this.directory = mkdtempSync(path.join(options.out, `seed-${failed.schedule.seed}-`));
     if (failed.failure!.invariant === "command hangs") this.#patience = patienceFor(failed, options.pace);
-    writeFileSync(this.file("original.json"), formatSchedule(failed.schedule));
+    this.#original = failed.schedule;
     this.#save(failed);
   }
 
@@ -85,6 +87,9 @@ export class SavedFailure {
       if (!(error instanceof Refusal)) throw error;
       say(`A run counts as not reproduced: ${error.message}`);
       return undefined;
+    } finally {
+      // The command may clean the directory that `--out` is in, as `mvn clean` does.
+      if (!existsSync(this.file("schedule.json"))) this.#save(this.outcome);
     }
   }
 
@@ -92,6 +97,8 @@ export class SavedFailure {
     const { timeline, page, waiting, kept } = outcome.failure!;
     this.outcome = outcome;
     for (const name of ["files", "run-dir"]) rmSync(this.file(name), { recursive: true, force: true });
+    mkdirSync(this.directory, { recursive: true });
+    writeFileSync(this.file("original.json"), formatSchedule(this.#original));
     writeFileSync(this.file("schedule.json"), formatSchedule(outcome.schedule));
     writeFileSync(this.file("timeline.txt"), timeline + waiting.map((line) => `${line}\n`).join(""));
     writeFileSync(this.file("run.html"), this.#options.renderPage(page));

@@ -24,28 +24,30 @@ export class KeptFiles {
   keep(name: string): void {
     const relative = path.relative(".", name);
     const as = path.join("files", relative.split(path.sep)[0] === ".." ? path.resolve(name) : relative);
-    if (this.add(name, as) === 0) this.warnings.add(`--keep ${printable(name)}: the failing run wrote no such file`);
+    const hint = /[*?[]/.test(name) ? "; patterns are not expanded, so name the directory" : "";
+    if (this.add(name, as) === 0)
+      this.warnings.add(`--keep ${printable(name)}: the failing run wrote no such file${hint}`);
   }
 
   /** Returns how many files it found. Links below `source` are not followed. */
-  add(source: string, as: string): number {
+  add(source: string, as: string, since: number = this.#since): number {
     try {
-      return this.#add(realpathSync(source), as);
+      return this.#add(realpathSync(source), as, since);
     } catch (error) {
       return this.#failed(source, error);
     }
   }
 
-  #add(source: string, as: string): number {
+  #add(source: string, as: string, since: number): number {
     if (this.#entries++ >= ENTRIES_MAX) return this.#full();
     try {
       const stat = lstatSync(source);
       if (stat.isDirectory())
         return readdirSync(source).reduce(
-          (sum, name) => sum + this.#add(path.join(source, name), path.join(as, name)),
+          (sum, name) => sum + this.#add(path.join(source, name), path.join(as, name), since),
           0,
         );
-      if (!stat.isFile() || stat.mtimeMs < this.#since) return 0;
+      if (!stat.isFile() || stat.mtimeMs < since) return 0;
       if (this.files.size >= FILES_MAX || this.#bytes + stat.size > BYTES_MAX) return this.#full();
       this.files.set(as, readFileSync(source));
       this.#bytes += stat.size;

@@ -47,9 +47,14 @@ const RECONNECT_WITHIN = 5;
 /** In session timeouts: one, and the ticks by which the leader rounds it up. */
 const EXPIRED_AFTER = 1.25;
 
+const ENDED_EARLY =
+  "in some run every copy exited before --duration was over. A service must stay in the foreground: what it leaves behind is killed.";
+
 export class Phases {
   readonly #parts: Parts;
   readonly #copies: readonly string[];
+  /** Why a pass shows less than it seems to. */
+  readonly warnings: string[] = [];
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -68,6 +73,7 @@ export class Phases {
     if (duration !== undefined && failure === undefined) {
       const end = clock.elapsed + duration * 1000;
       failure = await this.#until(() => clock.elapsed >= end || commands.unfinished.length === 0);
+      if (!this.#copies.some((name) => commands.unfinished.includes(name))) this.warnings.push(ENDED_EARLY);
     }
     this.#requireConnection(failure);
     return failure;
@@ -81,26 +87,35 @@ export class Phases {
   }
 
   async #heal(): Promise<Failure | undefined> {
-    const { injector, commands, schedule, signal } = this.#parts;
+    const { injector, commands, schedule, signal, workload } = this.#parts;
     const { ensemble, sessions } = injector;
     injector.disarm();
-    if (injector.struck.length === 0) return undefined;
-    injector.heal();
-    const isUp = (): boolean => ensemble.world.servers.every(({ running, stopping }) => running && !stopping);
-    if (!(await waitFor(() => isUp() && ensemble.events.isUnited, START_MS, signal)))
-      throw new Refusal(`not all servers follow one leader ${START_MS} ms after the faults were healed`);
     const after = (timeouts: number): (() => boolean) => {
       const end = performance.now() + timeouts * schedule.sessionTimeout;
       return () => performance.now() >= end;
     };
+    if (injector.struck.length === 0) {
+      // A command may have exited without closing its session.
+      const { open, attached } = sessions;
+      const isAbandoned =
+        open.length > attached.length || open.some(({ client }) => commands.hosts.get(client)?.finished);
+      return isAbandoned && workload.check !== undefined ? this.#until(after(EXPIRED_AFTER)) : undefined;
+    }
+    injector.heal();
+    const isUp = (): boolean => ensemble.world.servers.every(({ running, stopping }) => running && !stopping);
+    if (!(await waitFor(() => isUp() && ensemble.events.isUnited, START_MS, signal)))
+      throw new Refusal(`not all servers follow one leader ${START_MS} ms after the faults were healed`);
     const isLate = after(RECONNECT_WITHIN);
     const isBack = (name: string): boolean =>
       !sessions.connected.has(name) || sessions.attached.some(({ client }) => client === name);
-    return (
-      (await this.#until(() => commands.unfinished.every(isBack) || isLate())) ??
-      // The check must not see the nodes of abandoned sessions.
-      (await this.#until(after(EXPIRED_AFTER)))
-    );
+    const failure = await this.#until(() => commands.unfinished.every(isBack) || isLate());
+    // Not a failure: a service may connect only when it has work.
+    for (const name of commands.unfinished.filter((one) => !isBack(one)))
+      this.warnings.push(
+        `${name} did not reconnect within ${RECONNECT_WITHIN} session timeouts after the faults had healed.`,
+      );
+    // The check must not see the nodes of abandoned sessions.
+    return failure ?? this.#until(after(EXPIRED_AFTER));
   }
 
   async #check(): Promise<Failure | undefined> {

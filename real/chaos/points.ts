@@ -115,12 +115,13 @@ export function triggerOf(
   return { when, matches: matching.length };
 }
 
-/** Whether two clients used the same node. */
-export function shareNodes({ steps }: Recording): boolean {
+/** Whether two of the clients used the same node. */
+export function shareNodes({ steps }: Recording, clients: readonly string[]): boolean {
   const users = new Map<string, string>();
   return steps.some(({ client, op, path }) => {
     // Curator reads the ensemble's configuration for itself.
     if (path === "" || op === ENTERS || path.startsWith("/zookeeper/")) return false;
+    if (!clients.includes(client)) return false;
     if (!users.has(path)) users.set(path, client);
     return users.get(path) !== client;
   });

@@ -1,5 +1,5 @@
 /** One chaos run: a new ensemble, the commands, and one schedule. */
-import { mkdirSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
@@ -10,7 +10,7 @@ import { Injector } from "../control/injector.ts";
 import { RealEnsemble } from "../ensemble.ts";
 import { withDefaults } from "../pace.ts";
 import type { LocalServer } from "../servers/layout.ts";
-import { makeRunDirectory } from "../servers/run-directory.ts";
+import { makeRunDirectory, removeRunDirectory } from "../servers/run-directory.ts";
 import { ServerProcess } from "../servers/server-process.ts";
 import { RunClock } from "./clock.ts";
 import { Commands } from "./commands.ts";
@@ -26,6 +26,7 @@ import { Phases } from "./phases.ts";
 import type { Recording } from "./points.ts";
 import { Refusal } from "./refusal.ts";
 import type { Schedule } from "./schedule.ts";
+import { numbered } from "./schedule.ts";
 import { Sections } from "./sections.ts";
 import { StepLog } from "./steps.ts";
 import type { Rendered } from "./trace.ts";
@@ -55,7 +56,7 @@ export interface Outcome {
   readonly pace: Patience;
   /** How often a critical section was entered. */
   readonly entries: number;
-  /** Whether two clients were ever connected at once. */
+  /** Whether two copies were ever connected at once. */
   readonly together: boolean;
   readonly outputs: ReadonlyMap<string, string>;
   readonly failure: (Failure & Evidence) | undefined;
@@ -70,17 +71,18 @@ export async function runOnce(
   schedule: Schedule,
   signal: AbortSignal,
   patience?: Patience,
+  runSeed: string = String(schedule.seed),
 ): Promise<Outcome> {
   signal.throwIfAborted();
   const directory = makeRunDirectory();
   const run = new Run(workload, schedule, directory, signal);
   const cleanUp = (): void => {
     run.kill();
-    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+    removeRunDirectory(directory);
   };
   process.on("exit", cleanUp);
   try {
-    return await run.play(patience);
+    return await run.play(patience, runSeed);
   } finally {
     process.off("exit", cleanUp);
     cleanUp();
@@ -144,15 +146,16 @@ class Run {
     };
   }
 
-  async play(patience: Patience | undefined): Promise<Outcome> {
+  async play(patience: Patience | undefined, runSeed: string): Promise<Outcome> {
     const [workload, schedule, injector, commands] = [this.#workload, this.#schedule, this.#injector, this.#commands];
     mkdirSync(this.#shared);
     const kept = new KeptFiles(statSync(this.#shared).mtimeMs);
     let failure: Failure | undefined;
     let seen: Pick<Outcome, "lasted" | "recording" | "pace" | "together">;
     let waiting: readonly string[] = [];
+    let warnings: readonly string[];
     try {
-      const clock = await this.#start();
+      const clock = await this.#start(runSeed);
       const sections = this.#sections;
       const phases = new Phases({
         workload,
@@ -175,6 +178,7 @@ class Run {
         lasted: injector.now,
         pace: { total: clock.elapsed, silence: clock.longestSilence },
       };
+      ({ warnings } = phases);
       this.#trace.stop();
       if (failure?.invariant === "command hangs") waiting = await this.#explainHang(failure.clients);
     } finally {
@@ -182,7 +186,7 @@ class Run {
     }
     if (failure !== undefined) {
       for (const name of workload.keep) kept.keep(name);
-      kept.add(this.#shared, "run-dir");
+      kept.add(this.#shared, "run-dir", -Infinity);
     }
     const rendered =
       failure && this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: seen.lasted }, this.#directory);
@@ -193,7 +197,7 @@ class Run {
       withoutEffect: this.#effects.withoutEffect,
       removedContainer:
         schedule.containerCheck === EAGER_CONTAINER_CHECK && this.#effects.removedContainer(this.#directory),
-      warnings: [...this.#effects.warnings],
+      warnings: [...warnings, ...this.#effects.warnings],
       entries: this.#sections.entries,
       outputs: new Map([...commands.hosts].map(([name, { output }]) => [name, output])),
       failure: failure && { ...failure, ...rendered!, waiting, kept },
@@ -220,7 +224,7 @@ class Run {
     );
   }
 
-  async #start(): Promise<RunClock> {
+  async #start(runSeed: string): Promise<RunClock> {
     const [injector, commands, schedule] = [this.#injector, this.#commands, this.#schedule];
     this.#servers = await this.#ensemble.layOut(this.#directory, serverLines(this.#workload, schedule));
     checkServerConfig(this.#servers[0]!.configFile);
@@ -233,18 +237,20 @@ class Run {
       VIVARIUM_CLIENTS: String(all.length),
       VIVARIUM_CONTROL: this.#control.url,
       VIVARIUM_TOKEN: this.#control.token,
-      VIVARIUM_RUN_SEED: String(schedule.seed),
+      VIVARIUM_RUN_SEED: runSeed,
       VIVARIUM_RUN_DIR: this.#shared,
     };
     await commands.addClients(all, this.#workload.port);
     const timed = schedule.faults.filter(({ when }) => "at" in when);
     for (const planned of schedule.faults) if (!timed.includes(planned)) injector.arm(planned);
     injector.sessions.onConnected = (client) => {
+      commands.hosts.get(client)?.findDescendants();
       // Times count from the first session, since a command may take any time to start.
       for (const planned of timed.splice(0)) injector.arm(planned);
-      this.#together ||= injector.sessions.attached.some(
-        (other) => other.client !== client && commands.hosts.has(other.client),
-      );
+      const copies = numbered("client", schedule.clients);
+      this.#together ||=
+        copies.includes(client) &&
+        injector.sessions.attached.some((other) => other.client !== client && copies.includes(other.client));
     };
     this.#clock = new RunClock(schedule, performance.now());
     for (const host of commands.hosts.values()) host.start();

@@ -38,7 +38,8 @@ export function commandsOf(workload: Workload, { clients }: Settings): (readonly
 }
 
 export function inShell(text: string): string[] {
-  return ["/bin/sh", "-c", text];
+  // The shell outlives SIGTERM until its command has exited, so that the command's exit code counts.
+  return ["/bin/sh", "-c", `trap 'exit $?' TERM; ${text}`];
 }
 
 /** Throws a {@link Refusal} for a line that would break the run or have no effect. */

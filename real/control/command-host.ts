@@ -136,6 +136,10 @@ export class CommandHost implements AnyHost {
     this.#pausedUntil = 0;
     this.#tree?.signal("SIGCONT");
   }
+  /** Looks for new descendants now, because the command may exit before the next regular scan. */
+  findDescendants(): void {
+    this.#tree?.scan();
+  }
   /** Only servers have ids. */
   pose(): void {}
 

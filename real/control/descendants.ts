@@ -75,7 +75,8 @@ function readProc(): ProcessRow[] {
     // The program's name comes first, and may have spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     const [state, parent, group, session] = fields;
-    if (state === "Z" || fields.length < 20) return [];
+    // A process whose main thread has exited shows as a zombie while its other threads run.
+    if (fields.length < 20 || (state === "Z" && Number(fields[17]) <= 1)) return [];
     return { pid: +name, parent: +parent!, group: +group!, session: +session!, started: fields[19]! };
   });
 }

@@ -1,5 +1,5 @@
 /** Temporary data directories for real servers. */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, lstatSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 
@@ -10,7 +10,7 @@ export function makeRunDirectory(): string {
   const ours = `vivarium-test-${os.hostname()}-`;
   for (const name of readdirSync(all)) {
     const pid = name.startsWith(ours) ? Number.parseInt(name.slice(ours.length)) : process.pid;
-    if (!isAlive(pid)) remove(path.join(all, name));
+    if (!isAlive(pid)) removeRunDirectory(path.join(all, name));
   }
   return mkdtempSync(path.join(all, `${ours}${process.pid}-`));
 }
@@ -24,10 +24,24 @@ function isAlive(pid: number): boolean {
   }
 }
 
-function remove(directory: string): void {
+/** Never throws, since that would hide the run's verdict. */
+export function removeRunDirectory(directory: string): void {
+  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   try {
-    rmSync(directory, { recursive: true, force: true });
+    remove();
   } catch {
-    // Its servers may still be exiting. The next run tries again.
+    try {
+      makeWritable(directory);
+      remove();
+    } catch {
+      // Its servers may still be exiting. A later process tries again.
+    }
   }
+}
+
+/** A command may have left read-only directories. Links are not followed. */
+function makeWritable(directory: string): void {
+  if (!lstatSync(directory).isDirectory()) return;
+  chmodSync(directory, 0o700);
+  for (const name of readdirSync(directory)) makeWritable(path.join(directory, name));
 }

@@ -242,6 +242,33 @@ test.concurrent.for([
   if (code === 0) expect(run.read("client2")).toMatch(/^127\.0\.0\.1:\d+$/);
 });
 
+test.concurrent(
+  "the exit code of a --with service after SIGTERM counts, and copies that end early get a warning",
+  async (t) => {
+    const script = `if (client === "client2") {
+    process.on("SIGTERM", () => process.exit(3));
+    fs.writeFileSync("ready", "");
+    await sleep(100_000);
+  }
+  while (!fs.existsSync("ready")) await sleep(20);
+  ${CONNECT}`;
+    const words = ["--duration", "3", "--with", `"${process.execPath}" client.mjs; true`, ...CLIENT];
+    expect(await invoke(t, words, script, []).ends(1)).toMatch(
+      /every copy exited before[^]*client2 exited with code 3 after SIGTERM/,
+    );
+  },
+);
+
+test.concurrent("a command may remove --out, and the check does not see the session that it left open", async (t) => {
+  const script = `
+    if (client === "check") process.exit((await zk.exists("/lock")) ? 4 : 0);
+    fs.rmSync("out", { recursive: true });
+    await zk.create("/lock", null, { mode: "ephemeral" })`;
+  const run = start(t, ["--session-timeout", "8000", "--check", `"${process.execPath}" client.mjs`, ...CLIENT], script);
+  await run.ends(0);
+  expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({ finished: true, passed: 1 });
+});
+
 test.concurrent("a service on a fixed port that ignores SIGTERM hangs; a port in use is an error", async (t) => {
   const port = await freePort();
   const words = ["--port", `${port}`, "--duration", "1", "--timeout", "6", ...CLIENT];

@@ -199,7 +199,8 @@ test("clients contend only for a node that both use", () => {
   for (const client of ["client1", "client2"])
     for (const line of [SESSION, reply("getData /zookeeper/config"), reply(`create /${client}`)])
       log.add(client, line, 0, 0);
-  expect(shareNodes({ steps: log.steps, end: 0 })).toBe(false);
+  expect(shareNodes({ steps: log.steps, end: 0 }, ["client1", "client2"])).toBe(false);
   log.add("client2", reply("exists /client1"), 0, 0);
-  expect(shareNodes({ steps: log.steps, end: 0 })).toBe(true);
+  expect(shareNodes({ steps: log.steps, end: 0 }, ["client1", "client2"])).toBe(true);
+  expect(shareNodes({ steps: log.steps, end: 0 }, ["client1"])).toBe(false);
 });
