@@ -84,7 +84,9 @@ function installExitCode(): void {
   const real = node;
   Object.defineProperty(globalThis, "process", {
     get: () => (node === real && running()?.variables !== undefined ? own : node),
-    set: (value: NodeJS.Process) => void (node = value === own ? real : value),
+    set(value: NodeJS.Process) {
+      node = value === own ? real : value;
+    },
     configurable: true,
   });
 }
