@@ -59,9 +59,9 @@ export const LEARNER_BATCH_BYTES: number = 256 * 1024;
 export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
 /** Beyond this much unsent, nothing more is produced for a learner that is brought up to date until all has gone out. */
 export const CATCH_UP_QUEUE_BYTES: number = 1024 * 1024;
-/** Between elections that lead to nothing: doubled each time from the second on, up to the second. */
-export const FRUITLESS_PAUSE: number = 5;
-export const FRUITLESS_PAUSE_MAX: number = 1000;
+/** The delay before an election doubles with each role that fails, from the first of these up to the second. */
+export const ELECTION_BACKOFF_MIN: number = 5;
+export const ELECTION_BACKOFF_MAX: number = 1000;
 
 invariant(REPLY_BATCH_BYTES <= SEND_QUEUE_HIGH_BYTES, "one batch of replies fits under the high-water mark");
 invariant(SEND_QUEUE_HIGH_BYTES < SEND_QUEUE_MAX_BYTES, "a connection is held before it is closed");

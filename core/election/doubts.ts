@@ -50,7 +50,7 @@ export class Doubts {
     const { view } = this.#host;
     if (this.#refused.has(id)) return true;
     const tolerated = this.#links.isDown(id) ? 0 : this.#tolerance;
-    if (this.#host.followedInVain(id) <= tolerated) return false;
+    if (this.#host.failedAttempts(id) <= tolerated) return false;
     return view.containsQuorum(view.voters().filter((other) => other !== id && !this.#links.isDown(other)));
   }
 

@@ -46,11 +46,11 @@ export interface ElectionHost {
   /** A leader was found: the server takes its role. Comes from {@link Election.onDeadline} only. */
   onElected(cx: Context, vote: Vote): void;
   /** How often this server was to follow `id` since clients were last served here, and nothing came of it. */
-  followedInVain(id: number): number;
+  failedAttempts(id: number): number;
   /** It has looked for a leader for longer than anybody tries to follow one. */
-  looksForLong(cx: Context): boolean;
+  isElectionOverdue(cx: Context): boolean;
   /** It stands back, and the others find no leader without it. */
-  onMissed(cx: Context): void;
+  onVoteNeeded(cx: Context): void;
   /** Sees each message first. Absent: every message counts as it is. */
   screen?(cx: Context, from: number, n: Notification): Screened;
   report?(): MemberReport;
@@ -60,8 +60,8 @@ export interface ElectionHost {
   onNewerConfig(cx: Context, config: QuorumConfig): boolean;
 }
 
-/** `abstains`: the sender has lost its data, although it may not know yet. */
-export type Screened = "counts" | "abstains" | "ignored";
+/** `no-history`: the sender has lost its data, although it may not know yet. */
+export type Screened = "counts" | "no-history" | "ignored";
 
 export type SettledState = "leading" | "following" | "observing";
 
@@ -148,7 +148,7 @@ export class Election {
    * Has no vote until it looks for a leader again, or follows one whom others found without it. Who went down while it had a
    * role is found out meanwhile.
    */
-  standBack(cx: Context): void {
+  abstain(cx: Context): void {
     this.#initial = this.#ownVote();
     this.#links.seek(cx, this.#host.view.voters());
     this.#bystander.begin(cx);
@@ -239,7 +239,7 @@ export class Election {
   onDeadline(cx: Context): void {
     this.#links.onDeadline(cx);
     const word = this.#bystander.onDeadline(cx);
-    if (word === "return") return this.#host.onMissed(cx);
+    if (word === "return") return this.#host.onVoteNeeded(cx);
     if (word === "ask") this.#tellVoters(cx, NOBODY);
     for (let due = this.#timers.takeExpired(cx.now); due !== undefined; due = this.#timers.takeExpired(cx.now)) {
       if (due === "notify") this.#onSilence(cx);
@@ -351,7 +351,7 @@ export class Election {
     }
     const screened = this.#host.screen?.(cx, from, sent);
     if (screened === "ignored") return;
-    const n = screened === "abstains" ? { ...sent, zxid: -1 as Zxid } : sent;
+    const n = screened === "no-history" ? { ...sent, zxid: -1 as Zxid } : sent;
     if (this.#bystander.active) return this.#onOverheard(cx, from, n);
     const { view } = this.#host;
     const looking = this.#state === PeerState.looking;
@@ -517,7 +517,7 @@ export class Election {
     if (this.#mutants.has("votes-compared-strictly")) return false;
     const { leader, round, peerEpoch } = this.#vote;
     const isLeft = n.leader === leader && n.round === round && n.peerEpoch === peerEpoch;
-    return !isLeft || this.#host.looksForLong(cx);
+    return !isLeft || this.#host.isElectionOverdue(cx);
   }
 
   /**
@@ -526,7 +526,7 @@ export class Election {
    * Java they do). Who believed it sooner might follow one that is gone because another one tries to, in turns for ever.
    */
   #isSaidToLead(cx: Context, { leader }: Vote): boolean {
-    return leader !== this.#host.myId && this.#links.isDown(leader) && this.#host.looksForLong(cx);
+    return leader !== this.#host.myId && this.#links.isDown(leader) && this.#host.isElectionOverdue(cx);
   }
 
   /**

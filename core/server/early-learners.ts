@@ -1,15 +1,10 @@
 /**
- * Connections to the quorum port of a server that does not lead, or not yet: others may have counted the votes before it
- * did (in Java they find nobody listening, and try again). They are not read until it leads, and not kept for long: a
- * learner that waits for the wrong server takes no part in the next election.
+ * Connections to the quorum port of a server that does not lead yet: a learner may finish the election before its leader
+ * does (in Java it finds the port closed, and retries). They stay unread until the server leads, and expire soon, because
+ * a learner that waits for the wrong server misses the next election.
  */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
 import { EARLY_LEARNERS_MAX, EARLY_LEARNER_HOLD } from "../limits.ts";
-
-export interface EarlyLearner {
-  readonly conn: ConnId;
-  readonly from: Address;
-}
 
 export class EarlyLearners {
   readonly #waiting: Map<ConnId, { readonly from: Address; readonly until: Millis }> = new Map();
@@ -25,23 +20,22 @@ export class EarlyLearners {
     return this.#waiting.delete(conn);
   }
 
-  /** This server leads: they are its learners. */
-  take(cx: Context): EarlyLearner[] {
+  /** Resumes the connections, and hands them to the new leader. */
+  take(cx: Context): { conn: ConnId; from: Address }[] {
     const taken = Array.from(this.#waiting, ([conn, { from }]) => ({ conn, from }));
     this.#waiting.clear();
     for (const { conn } of taken) cx.resume(conn);
     return taken;
   }
 
-  /** It does not. */
-  turnAway(cx: Context): void {
+  closeAll(cx: Context): void {
     for (const conn of this.#waiting.keys()) cx.close(conn);
     this.#waiting.clear();
   }
 
-  /** They came in order, so the first is the oldest. */
+  /** The first entry is the oldest. */
   deadline(): Millis {
-    // Asked after every event.
+    // Called after every event: the size check saves an iterator.
     if (this.#waiting.size > 0) for (const { until } of this.#waiting.values()) return until;
     return Infinity;
   }

@@ -10,23 +10,22 @@ import type { QuorumView } from "../quorum/view.ts";
 export class LostPromises {
   /** The highest epoch that a voter has reported. */
   epoch = 0;
+  /** By then every leader that got a promise from this member has its quorum or has given up. */
+  settledAt: Millis = Infinity;
   readonly #view: QuorumView;
-  readonly #settledAt: Millis;
   readonly #heard = new Set<number>();
-  /** Voters that have their own promises, and reported them after {@link #settledAt}. */
+  /** Voters that have their own promises, and reported them after {@link settledAt}. */
   readonly #witnesses = new Set<number>();
 
-  /** `settledAt`: by then every leader that got a promise from this member has its quorum or has given up. */
-  constructor(view: QuorumView, settledAt: Millis) {
+  constructor(view: QuorumView) {
     this.#view = view;
-    this.#settledAt = settledAt;
   }
 
   onHeard(now: Millis, from: number, { report, peerEpoch }: Notification): void {
     if (!this.#view.isVoter(from)) return;
     this.epoch = Math.max(this.epoch, report?.acceptedEpoch ?? peerEpoch);
     this.#heard.add(from);
-    if (now >= this.#settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
+    if (now >= this.settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
   }
 
   /** {@link epoch} covers every promise that matters: all voters were heard, or every quorum includes a witness. */

@@ -4,24 +4,25 @@
  * its promises (lost-promises.ts).
  */
 import type { Context, Millis } from "../actor.ts";
-import type { ServerConfig } from "../config.ts";
+import type { Screened } from "../election/election.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
+import type { Mutants } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";
-import type { QuorumView } from "../quorum/view.ts";
-import type { DiskRunner } from "../storage/disk-runner.ts";
+import { PeerState } from "../protocol/election-messages.ts";
 import { StorageError } from "../storage/disk-runner.ts";
-import type { Epochs } from "../storage/epochs.ts";
 import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
 import { noteRepair } from "../storage/repair-files.ts";
+import type { RoleHost } from "../zab/role.ts";
+import { JoinedMembers } from "./joined-members.ts";
 import { LostPromises } from "./lost-promises.ts";
 import type { Repair } from "./repair.ts";
 
-interface RejoinHost {
-  readonly config: ServerConfig;
-  readonly view: QuorumView;
-  readonly epochs: Epochs;
-  readonly disk: DiskRunner;
-  readonly repair: Repair;
+type RejoinHost = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "disk"> & { readonly repair: Repair };
+
+interface Lifecycle {
+  readonly isElecting: boolean;
+  onDataLost(cx: Context): void;
+  lookForLeader(cx: Context): void;
 }
 
 /**
@@ -31,29 +32,44 @@ interface RejoinHost {
 type Phase = "unnoted" | "writing" | "asking" | "ready";
 
 export class Rejoin {
+  readonly joined: JoinedMembers;
   readonly #host: RejoinHost;
+  readonly #mutants: Mutants;
+  readonly #lifecycle: Lifecycle;
   readonly #promises: LostPromises;
-  readonly #isEmpty: boolean;
-  readonly #onReady: (cx: Context) => void;
-  #phase: Phase;
+  #isEmpty = false;
+  #phase: Phase = "ready";
 
-  /** Made after recovery. `isEmpty`: the directory holds no txn. */
-  constructor(host: RejoinHost, now: Millis, isEmpty: boolean, onReady: (cx: Context) => void) {
-    const { config, view, epochs, repair } = host;
+  constructor(host: RejoinHost, mutants: Mutants, lifecycle: Lifecycle) {
     this.#host = host;
+    this.#mutants = mutants;
+    this.#lifecycle = lifecycle;
+    this.joined = new JoinedMembers(host.view, host.disk);
+    this.#promises = new LostPromises(host.view);
+  }
+
+  /** `isEmpty`: the directory holds no txn. */
+  onRecovered(now: Millis, isEmpty: boolean): void {
+    const { config, ensemble, epochs, repair } = this.#host;
     this.#isEmpty = isEmpty;
-    this.#onReady = onReady;
     // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
-    this.#promises = new LostPromises(view, now + 2 * config.ensemble!.initLimit * config.tickTime);
-    this.#phase = repair.isNeeded && epochs.current === 0 ? "asking" : "ready";
+    this.#promises.settledAt = now + 2 * ensemble.initLimit * config.tickTime;
+    if (repair.isNeeded && epochs.current === 0) this.#phase = "asking";
   }
 
-  get mayFollow(): boolean {
-    return this.#phase === "ready";
+  /** Sees each notification before the election does, and decides how it counts there. */
+  screen(cx: Context, from: number, n: Notification): Screened {
+    this.joined.onHeard(cx, from, n.report);
+    if (this.#mutants.has("wiped-member-votes")) return "counts";
+    if (this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
+    const mayFollow = this.#phase === "ready";
+    if (this.#lifecycle.isElecting) this.#advance(cx);
+    if (n.state !== PeerState.looking) return mayFollow ? "counts" : "ignored";
+    return n.report?.currentEpoch === 0 && this.joined.has(from) ? "no-history" : "counts";
   }
 
-  /** True if the message shows that this server has lost its data. It must then leave its role, or vote again. */
-  onHeard(cx: Context, from: number, n: Notification): boolean {
+  /** True for the first notification that shows that this server has lost its data. */
+  #revealsLoss(cx: Context, from: number, n: Notification): boolean {
     const { view, epochs, repair } = this.#host;
     if (epochs.current > 0 || !view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX)
       return false;
@@ -67,8 +83,8 @@ export class Rejoin {
     return true;
   }
 
-  /** Call it while the server looks for a leader, when no role can write a note or an epoch. */
-  advance(cx: Context): void {
+  /** Only between roles, when no role can write a note or an epoch. */
+  #advance(cx: Context): void {
     const { disk, epochs } = this.#host;
     if (this.#phase === "unnoted") {
       this.#phase = "writing";
@@ -78,7 +94,7 @@ export class Rejoin {
         (then, error) => {
           if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
           this.#phase = "asking";
-          this.advance(then);
+          this.#advance(then);
         },
       );
     } else if (this.#phase === "asking") {
@@ -89,8 +105,8 @@ export class Rejoin {
       epochs.setAccepted(cx, Math.max(epochs.accepted, epoch), (then, ok) => {
         if (!ok) return then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
         this.#phase = areCovered ? "ready" : "asking";
-        if (areCovered) this.#onReady(then);
-        else this.advance(then);
+        if (areCovered) this.#lifecycle.lookForLeader(then);
+        else this.#advance(then);
       });
     }
   }

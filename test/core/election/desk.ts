@@ -93,14 +93,14 @@ export class Desk implements ElectionHost {
   onElected(_cx: Outbox, vote: Vote): void {
     this.elected.push(vote);
   }
-  followedInVain(id: number): number {
+  failedAttempts(id: number): number {
     return this.vain.has(id) ? 2 : 0;
   }
   onVoterLooks(): void {}
-  looksForLong(): boolean {
+  isElectionOverdue(): boolean {
     return this.now >= 10_000;
   }
-  onMissed(cx: Outbox): void {
+  onVoteNeeded(cx: Outbox): void {
     this.election.lookForLeader(cx);
   }
   onNewerConfig(cx: Outbox, config: QuorumConfig): boolean {

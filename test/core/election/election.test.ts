@@ -379,7 +379,7 @@ function aside(options: DeskOptions = {}): Desk {
   desk.pass(20_000);
   for (const id of options.down ?? []) desk.kill(id);
   desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.standBack(cx));
+  desk.event((cx) => desk.election.abstain(cx));
   return desk;
 }
 
@@ -410,7 +410,7 @@ test("one that stands back finds out who went down while it had a role: those wh
   desk.pass(20_000);
   desk.kill(3);
   desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.standBack(cx));
+  desk.event((cx) => desk.election.abstain(cx));
   for (const _ of [1, 2]) {
     expect(votesHeard(desk, 2)).toEqual([]);
     desk.vote(2, 2, { round: 2 });
@@ -497,7 +497,7 @@ test("one that is alone in its ensemble stands back for nobody", () => {
   const desk = new Desk({ config: configOf([1]) }).start();
   desk.pass(0);
   desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.standBack(cx));
+  desk.event((cx) => desk.election.abstain(cx));
   desk.pass(400);
   expect(desk.elected).toMatchObject([{ round: 1 }, { round: 2 }]);
 });

@@ -89,14 +89,14 @@ export class ElectionServer implements Actor, ElectionHost {
     this.#learners.clear();
     this.#role = { kind: "learning", leader: vote.leader, contact: this.#call(cx, vote.leader), retries: 0, epoch: 0 };
   }
-  followedInVain(): number {
+  failedAttempts(): number {
     return 0;
   }
   onVoterLooks(): void {}
-  looksForLong(): boolean {
+  isElectionOverdue(): boolean {
     return false;
   }
-  onMissed(): void {}
+  onVoteNeeded(): void {}
   onNewerConfig(): boolean {
     return false;
   }

@@ -1,0 +1,308 @@
+/**
+ * Moves a member through the phases of peer-phase.ts: recover, elect, take a role, serve, settle, and elect again (Java:
+ * QuorumPeer.run). No other file changes the phase.
+ */
+import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
+import type { Prng } from "../base/prng.ts";
+import { epochOf, formatZxid, packZxid } from "../base/zxid.ts";
+import type { ElectionHost } from "../election/election.ts";
+import { Election } from "../election/election.ts";
+import type { Vote } from "../election/vote.ts";
+import { EXIT_DATA_DIRECTORY, EXIT_OK, EXIT_UNEXPECTED_ERROR } from "../exit-codes.ts";
+import { invariant } from "../invariant.ts";
+import type { ServerState } from "../pipeline/state.ts";
+import { startFailure } from "../storage/damage.ts";
+import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
+import { StorageError } from "../storage/disk-runner.ts";
+import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
+import type { Recovered } from "../storage/recovery.ts";
+import { Leader } from "../zab/leader/leader.ts";
+import { Learner } from "../zab/learner/learner.ts";
+import type { RoleHost } from "../zab/role.ts";
+import { Database } from "./database.ts";
+import { deadSessions } from "./dead-sessions.ts";
+import { EarlyLearners } from "./early-learners.ts";
+import { ElectionBackoff } from "./election-backoff.ts";
+import type { Membership } from "./membership.ts";
+import { configIn } from "./membership.ts";
+import type { InRole, Next, Phase, Settling } from "./peer-phase.ts";
+import { TRANSITIONS } from "./peer-phase.ts";
+import { Rejoin } from "./rejoin.ts";
+import type { Repair } from "./repair.ts";
+import { RoleState } from "./role-state.ts";
+import type { ServerParts } from "./server-parts.ts";
+
+type Host = RoleHost & ElectionHost & { readonly repair: Repair };
+
+export class PeerLifecycle {
+  readonly election: Election;
+  readonly backoff: ElectionBackoff;
+  readonly rejoin: Rejoin;
+  readonly earlyLearners: EarlyLearners = new EarlyLearners();
+  phase: Phase = { kind: "recovering" };
+  /** {@link phase} if it has a role. Each message reads this field, which has one shape where `phase` has many. */
+  active: InRole | undefined;
+  /** Undefined while recovering. */
+  database: Database | undefined;
+  /** Of the latest role. A role reads these two before its phase begins, and may read them after it ends. */
+  state: ServerState | undefined;
+  rolePrng: Prng;
+  readonly #host: Host;
+  readonly #parts: ServerParts;
+  readonly #membership: Membership;
+  readonly #prng: Prng;
+  #roleCount = 0;
+  #unavailableSince: Millis = 0;
+  /** A snapshot after a start shortens the next replay, and one after SNAP replaces a fuzzy snapshot. */
+  #isSnapshotDue = true;
+
+  constructor(host: Host, parts: ServerParts, membership: Membership, prng: Prng) {
+    this.#host = host;
+    this.#parts = parts;
+    this.#membership = membership;
+    this.#prng = this.rolePrng = prng;
+    this.backoff = new ElectionBackoff(host.ensemble, host.config.tickTime, parts.mutants);
+    this.election = new Election(host, prng.fork("election"), parts.mutants);
+    this.rejoin = new Rejoin(host, parts.mutants, this);
+  }
+
+  get inRole(): InRole {
+    invariant(this.active !== undefined, "there is a role");
+    return this.active;
+  }
+  get recovered(): Database {
+    invariant(this.database !== undefined, "the database is recovered");
+    return this.database;
+  }
+  /** In an election, or about to begin one. No role can use the disk. */
+  get isElecting(): boolean {
+    return this.electingSince !== Infinity || this.phase.kind === "waiting";
+  }
+  get electingSince(): Millis {
+    return this.active === undefined && "since" in this.phase ? this.phase.since : Infinity;
+  }
+  get isStopping(): boolean {
+    if (this.active !== undefined) return false;
+    return this.phase.kind === "stopped" || (this.phase.kind === "settling" && this.phase.next.kind === "stop");
+  }
+  /** When {@link lookForLeader} is due. */
+  get lookAt(): Millis {
+    return this.active === undefined && "until" in this.phase ? this.phase.until : Infinity;
+  }
+  /** When {@link serveReadOnly} is due. */
+  get readOnlyAt(): Millis {
+    return this.active === undefined && this.phase.kind === "looking" ? this.phase.readOnlyAt : Infinity;
+  }
+
+  #enter(next: Phase): void {
+    invariant(TRANSITIONS[this.phase.kind].includes(next.kind), `${next.kind} may follow ${this.phase.kind}`);
+    this.phase = next;
+    this.active = "role" in next ? next : undefined;
+  }
+
+  // Recovering
+
+  recover(cx: Context): void {
+    this.#parts.disk.run(cx, this.#load.bind(this), this.#onRecovered.bind(this));
+  }
+
+  *#load(io: DiskIo): DiskJob<Recovered> {
+    const { config, epochs, repair, view } = this.#host;
+    yield* resolveLeftoverRestore(io, config);
+    const recovered = yield* epochs.load(io, repair.recover(io, view));
+    // The configuration in the tree is the one that this directory last ran with. A single server's tree has none.
+    const last = repair.isNeeded ? view.current : configIn(recovered.tree);
+    yield* this.rejoin.joined.load(io, (epochs.current > 0 && last?.voters) || []);
+    return recovered;
+  }
+
+  #onRecovered(cx: Context, result: Recovered | StorageError): void {
+    if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
+    const { config, mutants, stats } = this.#parts;
+    const { tree } = result;
+    this.database = new Database(cx, config, result, mutants);
+    this.#membership.onRecovered(cx, tree);
+    cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
+    const milliseconds = cx.now - stats.startedAt;
+    stats.recovered(result.txnsReplayed, result.snapshotLoadTime);
+    stats.observe("dbinittime", milliseconds);
+    this.#unavailableSince = cx.now;
+    if (!this.#host.repair.isNeeded) {
+      const [zxid, epoch] = [formatZxid(tree.lastProcessedZxid), this.#host.epochs.current];
+      const sessions = result.sessions.size;
+      cx.facts.log("info", "recovered", { zxid, epoch, nodes: tree.nodeCount, sessions, milliseconds });
+    }
+    this.rejoin.onRecovered(cx.now, result.lastZxid <= 0);
+    this.election.start(cx);
+    this.lookForLeader(cx);
+  }
+
+  // Looking
+
+  lookForLeader(cx: Context): void {
+    const { config, stats } = this.#parts;
+    this.#endReadOnly(cx);
+    const readOnlyAt = config.readOnlyModeEnabled ? cx.now + Math.max(2000, config.tickTime) : Infinity;
+    this.#enter({ kind: "looking", since: cx.now, readOnlyAt });
+    stats.count("looking_count");
+    this.election.lookForLeader(cx);
+  }
+
+  serveReadOnly(cx: Context): void {
+    invariant(this.phase.kind === "looking", "read-only mode begins during an election");
+    this.phase.readOnlyAt = Infinity;
+    if (this.#host.repair.isNeeded) return;
+    this.#parts.stats.begin(cx.now);
+    const { state, reads } = this.#newRoleState(cx);
+    this.#enter({ kind: "read-only", since: this.phase.since });
+    this.#parts.port.serve(cx, state, reads);
+    cx.facts.role("readonly", epochOf(this.#host.lastZxid()));
+    cx.facts.log("warn", "no leader: serving reads only", {});
+  }
+
+  #endReadOnly(cx: Context): void {
+    if (this.phase.kind !== "read-only") return;
+    this.#enter({ kind: "looking", since: this.phase.since, readOnlyAt: Infinity });
+    this.#parts.port.unserve(cx);
+  }
+
+  /** The vote that this server has cast, or the role that it has taken, is void. */
+  onDataLost(cx: Context): void {
+    if (this.isElecting) this.lookForLeader(cx);
+    else this.active?.role.abort(cx, "this server has lost its data");
+  }
+
+  // In a role
+
+  takeRole(cx: Context, vote: Vote): void {
+    const host = this.#host;
+    invariant(!host.log.syncing && !host.log.unsynced, "the log is durable between two roles");
+    this.#endReadOnly(cx);
+    this.#parts.stats.begin(cx.now);
+    this.rolePrng = this.#prng.fork(`role ${++this.#roleCount}`);
+    const { isObserver } = this.#membership;
+    const leads = vote.leader === host.myId;
+    const kind = leads ? "leading" : isObserver ? "observing" : "following";
+    this.recovered.sessions.beginRole(leads ? "leader" : "learner", cx.now);
+    const roleState = this.#newRoleState(cx);
+    cx.facts.role(kind, 0);
+    this.election.settled(kind, vote);
+    if (!leads) this.earlyLearners.closeAll(cx);
+    const role = leads ? new Leader(host, this.earlyLearners.take(cx)) : new Learner(host, vote, isObserver);
+    this.#enter({ kind: "syncing", since: cx.now, role, roleState });
+    role.start(cx);
+  }
+
+  #newRoleState(cx: Context): RoleState {
+    const roleState = new RoleState(this.#parts, this.recovered, cx.now);
+    this.state = roleState.state;
+    return roleState;
+  }
+
+  replaceDatabase(cx: Context, recovered: Recovered): void {
+    this.recovered.replace(cx, recovered);
+    this.#isSnapshotDue = !this.#parts.mutants.has("tree-kept-after-half-snap");
+    this.#membership.onRecovered(cx, this.recovered.tree);
+    this.election.viewChanged(cx);
+    this.inRole.roleState = this.#newRoleState(cx);
+  }
+
+  serve(cx: Context): void {
+    const { stats, port } = this.#parts;
+    const { role, roleState } = this.inRole;
+    const { tree, sessions } = roleState.state;
+    const { kind, epoch } = role;
+    this.#enter({ kind: "serving", since: cx.now, role, roleState });
+    const unavailable = cx.now - this.#unavailableSince;
+    stats.observe("unavailable_time", unavailable);
+    if (kind === "leading") stats.observe("leader_unavailable_time", unavailable);
+    else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
+    tree.servedSince = packZxid(epoch, 0);
+    port.serve(cx, roleState.state, roleState.reads);
+    if (kind === "leading") {
+      roleState.startExpiry(cx, role);
+      // By a txn, so that all trees stay equal. Java's leader removes their ephemerals from its own tree only.
+      for (const session of deadSessions(cx, sessions, tree)) roleState.closeSession(cx, session);
+    }
+    const leader = role.describe().leader ?? this.#host.myId;
+    cx.facts.role(kind, epoch);
+    cx.facts.log("info", kind, { epoch, leader, zxid: formatZxid(tree.lastProcessedZxid), sessions: sessions.size });
+    if (this.#isSnapshotDue) roleState.snapshots.take(cx, this.recovered.committedLog.max);
+    this.#isSnapshotDue = false;
+    this.rejoin.joined.onServing(cx, leader);
+    this.#host.restore.onServing(cx, epoch, tree);
+  }
+
+  endRole(cx: Context, reason: string, next: Next): void {
+    if (this.active === undefined) return;
+    const { role, roleState } = this.active;
+    const hasServed = this.active.kind === "serving";
+    if (next.kind === "stop") cx.facts.log("info", "stopping", {});
+    else cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
+    this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed);
+    if (hasServed) this.#unavailableSince = cx.now;
+    this.#enter({ kind: "leaving", since: cx.now, role, roleState });
+    this.#parts.port.unserve(cx);
+    const unapplied = role.stop(cx);
+    const durableAtEnd = this.recovered.log.durableZxid;
+    const settling: Settling = { kind: "settling", snapshots: roleState.snapshots, unapplied, durableAtEnd, next };
+    this.#enter(settling);
+    this.election.left();
+    this.#host.restore.onRoleEnded(cx, reason, next.kind === "handover" && next.designated === this.#host.myId);
+    cx.facts.role("looking", 0);
+    this.#settle(cx, settling);
+  }
+
+  // Settling
+
+  /** An operation belongs to a job of the disk runner, or else to the transaction log. */
+  onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void {
+    const settling = this.active === undefined && this.phase.kind === "settling" ? this.phase : undefined;
+    if (this.#parts.disk.onDiskDone(cx, op, outcome)) return settling && this.#settle(cx, settling);
+    if (settling === undefined) return void this.active?.role.onDiskDone(cx, op, outcome);
+    const { log } = this.recovered;
+    const progress = log.onDiskDone(cx, op, outcome);
+    if (progress !== "full" && progress !== "io") return this.#settle(cx, settling);
+    cx.halt(EXIT_UNEXPECTED_ERROR, `the transaction log can no longer be trusted: ${log.failure}`);
+  }
+
+  /** Does nothing until the disk work of the last role is complete. */
+  #settle(cx: Context, { snapshots, unapplied, durableAtEnd, next }: Settling): void {
+    const { log, epochs, repair, view } = this.#host;
+    const { mutants } = this.#parts;
+    if (!snapshots.abandon(cx)) return;
+    // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
+    if (epochs.isWriting || repair.isFinishing) return;
+    if (log.syncing || (log.unsynced && !log.sync(cx))) return;
+    for (const proposal of mutants.has("skip-fast-forward") ? [] : unapplied) {
+      if (proposal.request.zxid > durableAtEnd && mutants.has("log-outlives-role")) continue;
+      this.recovered.fastForward(cx, proposal);
+    }
+    if (next.kind === "stop") return this.#halt(cx);
+    if (!("designated" in next) || repair.isNeeded) return this.#backOff(cx);
+    if (next.designated === undefined || !view.current.isVoter(next.designated)) return this.lookForLeader(cx);
+    this.takeRole(cx, { ...this.election.vote, leader: next.designated });
+  }
+
+  #backOff(cx: Context): void {
+    const delay = this.backoff.delay(this.#membership.isObserver, this.rolePrng);
+    if (delay === 0) return this.lookForLeader(cx);
+    if (!this.backoff.hasFailedToLead) return this.#enter({ kind: "waiting", until: cx.now + delay });
+    this.#enter({ kind: "abstaining", since: cx.now, until: cx.now + delay });
+    this.election.abstain(cx);
+    this.earlyLearners.closeAll(cx);
+  }
+
+  // Stopping
+
+  stop(cx: Context): void {
+    if (this.active !== undefined) this.endRole(cx, "stopping", { kind: "stop" });
+    else if (this.phase.kind === "settling") this.phase.next = { kind: "stop" };
+    else this.#halt(cx);
+  }
+
+  #halt(cx: Context): void {
+    if (this.phase.kind !== "stopped") this.#enter({ kind: "stopped" });
+    cx.halt(EXIT_OK, "stopped");
+  }
+}
