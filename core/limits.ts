@@ -3,10 +3,11 @@ import { invariant } from "./invariant.ts";
 
 /** Smaller values for some bounds. Only the simulator sets them, so that short runs cross those bounds. */
 export interface Sizes {
-  /** Of a batch of replies, a catch-up step, a file read, held input and a learner's backlog. */
+  /** Of a turn, a batch of replies, a catch-up step, a file read, held input and a learner's backlog. */
   readonly batchBytes: number;
   /** Unsent bytes at which backpressure starts. It must exceed the host's high-water mark. */
   readonly queueBytes: number;
+  /** Nodes in a slice of a snapshot. Also the items in any other slice, and the children in a cached list. */
   readonly snapshotNodes: number;
   /** Committed txns kept in memory, instead of `commitLogCount` and its minimum. */
   readonly committedTxns: number;
@@ -16,10 +17,26 @@ export interface Sizes {
 export const REPLY_BATCH_BYTES: number = 64 * 1024;
 /** Beyond this much unsent on a connection, its requests are no longer read until everything has gone out. */
 export const SEND_QUEUE_HIGH_BYTES: number = 1024 * 1024;
-/** With more than this unsent, a connection that is to hear of a change is closed instead. */
-export const SEND_QUEUE_MAX_BYTES: number = 16 * 1024 * 1024;
-/** With more than this unsent, it is closed also over reads that cannot wait: a write behind them is under way. */
+/** A connection is closed when its backlog exceeds this, not counting the most that one turn has added. */
+export const BACKLOG_MAX_BYTES: number = 64 * 1024 * 1024;
+/** A connection with a backlog is closed when its client has not emptied the send queue for so long. */
+export const BACKLOG_UNREAD_MAX: number = 60_000;
+/** A connection is not read while its reads that wait behind a write are expected to return more than this. */
+export const PARKED_REPLY_BYTES: number = 256 * 1024;
+/** With more than this unsent, it is closed over reads that cannot wait: a write behind them is under way. */
 export const REPLY_QUEUE_MAX_BYTES: number = 128 * 1024 * 1024;
+/** Work in one turn for each of small requests, large requests and watch events. A unit is a byte of a reply. */
+export const TURN_WORK: number = 1024 * 1024;
+/** The work of a request and of a watch event, without their bytes. */
+export const REQUEST_WORK: number = 512;
+export const EVENT_WORK: number = 256;
+/** Sessions that expire, or idle connections that are closed, in one turn. */
+export const EXPIRIES_PER_TURN: number = 256;
+/** Watches of closed connections that are removed, or containers and TTL nodes that are examined, in one turn. */
+export const ITEMS_PER_TURN: number = 5000;
+/** The child list of a node with so many children is cached, up to a total size. */
+export const CHILD_LIST_CACHED_FROM: number = 500;
+export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;
 /** A multiRead whose results come to more than this is answered with an error instead. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
 /** Bytes of requests that may wait, unparsed, on a connection that is held; then the host is asked to pause it. */
@@ -64,4 +81,4 @@ export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;
 
 invariant(REPLY_BATCH_BYTES <= SEND_QUEUE_HIGH_BYTES, "one batch of replies fits under the high-water mark");
-invariant(SEND_QUEUE_HIGH_BYTES < SEND_QUEUE_MAX_BYTES, "a connection is held before it is closed");
+invariant(SEND_QUEUE_HIGH_BYTES < BACKLOG_MAX_BYTES, "a connection is held before it is closed");

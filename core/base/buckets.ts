@@ -17,6 +17,8 @@ export class Buckets<K> {
   /** Never holds an empty bucket. */
   readonly #buckets = new Map<Millis, Bucket<K>>();
   #earliest: Millis = Infinity;
+  /** The sum of all postponements. The times of buckets do not include it. */
+  #offset: Millis = 0;
 
   constructor(interval: Millis) {
     invariant(interval > 0, "a bucket spans some time");
@@ -38,7 +40,7 @@ export class Buckets<K> {
 
   /** Adds `key`, or moves it: also to an earlier bucket, as when a session resumes with a shorter timeout. */
   touch(key: K, deadlineAt: Millis): void {
-    const at = (Math.floor(deadlineAt / this.#interval) + 1) * this.#interval;
+    const at = (Math.floor((deadlineAt - this.#offset) / this.#interval) + 1) * this.#interval;
     const before = this.#bucketOf.get(key);
     if (before !== undefined) {
       if (before.at === at) return;
@@ -63,16 +65,23 @@ export class Buckets<K> {
 
   /** The rounded deadline of the next bucket; Infinity when there is none. */
   earliest(): Millis {
-    return this.#earliest;
+    return this.#earliest + this.#offset;
   }
 
-  /** Removes and returns every key whose rounded deadline is at or before `now`, oldest bucket first. */
-  takeExpired(now: Millis): K[] {
+  /** Moves every deadline. */
+  postpone(by: Millis): void {
+    this.#offset += by;
+  }
+
+  /** Removes and returns up to `max` keys whose rounded deadline is at or before `now`, oldest bucket first. */
+  takeExpired(now: Millis, max: number = Infinity): K[] {
     const expired: K[] = [];
-    while (this.#earliest <= now && this.#buckets.size > 0) {
+    while (this.earliest() <= now && this.#buckets.size > 0) {
       const bucket = this.#buckets.get(this.#earliest)!;
       for (const key of bucket.keys) {
+        if (expired.length === max) return expired;
         expired.push(key);
+        bucket.keys.delete(key);
         this.#bucketOf.delete(key);
       }
       this.#drop(bucket);
@@ -82,7 +91,9 @@ export class Buckets<K> {
 
   /** Every bucket with its rounded deadline, soonest first: for people (four-letter word `dump`). */
   entries(): (readonly [at: Millis, keys: ReadonlySet<K>])[] {
-    return [...this.#buckets.values()].sort((a, b) => a.at - b.at).map((bucket) => [bucket.at, bucket.keys] as const);
+    return [...this.#buckets.values()]
+      .sort((a, b) => a.at - b.at)
+      .map(({ at, keys }) => [at + this.#offset, keys] as const);
   }
 
   #leave(bucket: Bucket<K>, key: K): void {

@@ -8,7 +8,7 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
-import { MULTI_READ_REPLY_MAX_BYTES } from "../limits.ts";
+import { CHILD_LIST_CACHED_FROM, MULTI_READ_REPLY_MAX_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
 import { Xids } from "../protocol/headers.ts";
@@ -34,6 +34,7 @@ import type { NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import { catchUp } from "../watch/catch-up.ts";
 import { isWatcherType } from "../watch/watch-table.ts";
+import { ChildLists } from "./child-lists.ts";
 import type { Replies } from "./replies.ts";
 import type { Origin } from "./request.ts";
 import type { ServerState } from "./state.ts";
@@ -46,10 +47,16 @@ import { NamespaceCounter } from "./summary.ts";
 // oxlint-disable-next-line no-control-regex
 const BLANK_OR_ROOT = /^[\0-\x20]*(?:\/[\0-\x20]*)?$/;
 
+/** A typical entry of a child list. */
+const CHILD_BYTES = 32;
+/** The estimate for a reply whose size is known only once it is made. */
+const UNKNOWN_BYTES = 1024 * 1024;
+
 export class Reads {
   readonly #state: ServerState;
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
+  readonly #childLists: ChildLists;
   readonly #isSound: boolean;
 
   constructor(state: ServerState, replies: Replies) {
@@ -57,11 +64,22 @@ export class Reads {
     this.#isSound = !mutants.has("reads-without-zxid") && !mutants.has("reads-claim-more");
     this.#state = state;
     this.#replies = replies;
+    this.#childLists = new ChildLists(state.tree, state.config.sizes?.snapshotNodes ?? CHILD_LIST_CACHED_FROM);
     this.#namespaces = new NamespaceCounter(state.stats.reads, state.tree);
   }
 
-  /** `body` is what follows the request header. */
-  answer(cx: Context, origin: Origin, xid: number, type: number, body: Reader, receivedAt: Millis): void {
+  /** About how large the reply would be now. Consumes `body`. */
+  estimate(type: number, body: Reader): number {
+    if (type === OpCode.multiRead || type === OpCode.getEphemerals) return UNKNOWN_BYTES;
+    if (type !== OpCode.getData && type !== OpCode.getChildren && type !== OpCode.getChildren2) return 0;
+    const { tree } = this.#state;
+    const node = tree.find(body.string() ?? "");
+    if (node === NO_NODE) return 0;
+    return type === OpCode.getData ? tree.dataLength(node) : CHILD_BYTES * tree.childCount(node);
+  }
+
+  /** `body` is what follows the request header. Returns the size of the reply. */
+  answer(cx: Context, origin: Origin, xid: number, type: number, body: Reader, receivedAt: Millis): number {
     const zxid = this.#isSound ? this.#state.tree.shownZxid : this.#mutatedZxid();
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
     const early = type === OpCode.setWatches || type === OpCode.setWatches2 ? this.#setWatches(origin, type, body) : 0;
@@ -77,10 +95,11 @@ export class Reads {
       w.patchInt(bodyStart - 4, err);
       if (type === OpCode.multiRead && isMulti(body, from)) writeMultiEnd(w);
     }
-    this.#replies.end();
+    const size = this.#replies.end();
     const latency = cx.now - receivedAt;
     this.#state.stats.latency(latency, false);
     origin.replied(xid, type, zxid, latency);
+    return size;
   }
 
   #mutatedZxid(): Zxid {
@@ -167,7 +186,7 @@ export class Reads {
     if (!this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
     if (watch) watches.addChild(path, origin);
     const start = w.length;
-    tree.writeChildren(w, node);
+    this.#childLists.write(w, node);
     // The names, without their length prefixes.
     this.#namespaces.add(path, node, STAT_BYTES + w.length - start - 4 * (tree.childCount(node) + 1));
     if (withStat) tree.writeStat(w, node);
@@ -213,7 +232,7 @@ export class Reads {
       if (type === OpCode.getData) {
         tree.writeData(w, node);
         tree.writeStat(w, node);
-      } else tree.writeChildren(w, node);
+      } else this.#childLists.write(w, node);
     }
     writeMultiEnd(w);
     return Code.OK;

@@ -7,6 +7,7 @@ import type { Zxid } from "../base/zxid.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import { Writer } from "../jute/writer.ts";
 import { REPLY_BATCH_BYTES } from "../limits.ts";
+import type { Backlog } from "./backlog.ts";
 import type { ServerStats } from "./stats.ts";
 
 const NO_CONN = -1 as ConnId;
@@ -16,6 +17,8 @@ export class Replies {
   readonly #w = new Writer(1024);
   #conn: ConnId = NO_CONN;
   #start = 0;
+  /** Output for these connections goes behind what waits there. */
+  readonly backlogs: Map<ConnId, Backlog> = new Map();
   /** A mutant's: events for the next reply to take along. */
   readonly #held: Map<ConnId, Uint8Array[]> = new Map();
 
@@ -38,7 +41,7 @@ export class Replies {
   /** A frame without a reply header: the connect response. */
   beginBare(cx: Context, conn: ConnId): Writer {
     if (this.#held.size > 0) {
-      for (const event of this.#held.get(conn) ?? []) this.raw(cx, conn, event, event.length);
+      for (const event of this.#held.get(conn) ?? []) this.raw(cx, conn, event, 0, event.length);
       this.#held.delete(conn);
     }
     if (this.#conn !== conn || this.#w.length >= REPLY_BATCH_BYTES) this.flush(cx);
@@ -47,11 +50,13 @@ export class Replies {
     return this.#w;
   }
 
-  end(): void {
+  /** Returns the size of the reply. */
+  end(): number {
     const size = this.#w.length - this.#start - 4;
     this.#w.patchInt(this.#start, size);
     this.#stats.packetsSent++;
     this.#stats.responseSize(size);
+    return size;
   }
 
   /** Bytes gathered and not yet the host's. */
@@ -59,20 +64,23 @@ export class Replies {
     return this.#w.length;
   }
 
+  sizeFor(conn: ConnId): number {
+    return this.#conn === conn ? this.#w.length : 0;
+  }
+
   /** A four-letter word's answer. */
   text(cx: Context, conn: ConnId, text: string): void {
     this.flush(cx);
     const bytes = encodeUtf8(text);
     cx.send(conn, bytes, 0, bytes.length);
-    this.#stats.packetsSent++;
   }
 
-  /** Bytes that ready-made text, or an encoded notification, takes. */
-  raw(cx: Context, conn: ConnId, bytes: Uint8Array, length: number): void {
-    if (this.#conn === conn && this.#w.length + length < REPLY_BATCH_BYTES) this.#w.raw(bytes, 0, length);
+  /** An encoded notification. */
+  raw(cx: Context, conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
+    if (this.#conn === conn && this.#w.length + end - start < REPLY_BATCH_BYTES) this.#w.raw(bytes, start, end);
     else {
       this.flush(cx);
-      cx.send(conn, bytes, 0, length);
+      this.#send(cx, conn, bytes, start, end);
     }
   }
 
@@ -83,9 +91,15 @@ export class Replies {
   /** Everything so far is the host's. At the end of every event, and before anything else is said of a connection. */
   flush(cx: Context): void {
     const w = this.#w;
-    if (w.length > 0) cx.send(this.#conn, w.bytes, 0, w.length);
+    if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);
     this.#conn = NO_CONN;
     w.length = 0;
     if (w.bytes.length > 4 * REPLY_BATCH_BYTES) w.bytes = new Uint8Array(REPLY_BATCH_BYTES);
+  }
+
+  #send(cx: Context, conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
+    const backlog = this.backlogs.size === 0 ? undefined : this.backlogs.get(conn);
+    if (backlog === undefined) cx.send(conn, bytes, start, end);
+    else backlog.push(bytes.slice(start, end), 0, end - start);
   }
 }

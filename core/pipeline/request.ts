@@ -49,6 +49,8 @@ export class Request {
   digest = -1;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
+  /** Of a read that waits behind a write: about how large its reply will be. */
+  replyBytes = 0;
   /** Its reply has been written, or, of a read that still waits for its turn: it no longer counts as in process. */
   done = false;
   /** Not to be executed: answered with this code alone. */

@@ -3,6 +3,8 @@
  * ContainerManager). What is in use again meanwhile stays: prepare looks again.
  */
 import type { Context, Millis } from "../actor.ts";
+import { Deque } from "../base/deque.ts";
+import { EXPIRIES_PER_TURN, ITEMS_PER_TURN } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { OwnerKind, hasHadItsTime } from "../tree/owner.ts";
@@ -11,7 +13,9 @@ export class Reaper {
   readonly #state: ServerState;
   readonly #submit: (cx: Context, path: string) => void;
   #checkAt: Millis;
-  #candidates: string[] = [];
+  /** The check in progress. */
+  #scan: Iterator<NodeRef> | undefined;
+  readonly #candidates = new Deque<string>();
   #nextAt: Millis = Infinity;
   /** Not before, however often it is checked (containerMaxPerMinute). */
   #allowedAt: Millis = -Infinity;
@@ -23,18 +27,20 @@ export class Reaper {
   }
 
   deadline(): Millis {
-    return Math.min(this.#checkAt, this.#nextAt);
+    return this.#scan === undefined ? Math.min(this.#checkAt, this.#nextAt) : 0;
   }
 
   onDeadline(cx: Context): void {
-    if (cx.now >= this.#checkAt) {
+    if (cx.now >= this.#checkAt && this.#scan === undefined) {
       this.#checkAt = this.#nextCheck(cx.now);
       if (this.#state.mutants.has("reaper-rests")) this.#checkAt = Infinity;
-      this.#candidates = this.#find(cx.wall);
-      this.#nextAt = this.#candidates.length > 0 ? Math.max(cx.now, this.#allowedAt) : Infinity;
+      this.#candidates.clear();
+      this.#nextAt = Infinity;
+      this.#scan = this.#nodes();
     }
+    if (this.#scan !== undefined) this.#scanSlice(cx, this.#scan);
     const pause = Math.ceil(60_000 / this.#state.config.containerMaxPerMinute);
-    while (cx.now >= this.#nextAt) {
+    for (let i = 0; i < EXPIRIES_PER_TURN && cx.now >= this.#nextAt; i++) {
       const path = this.#candidates.shift();
       if (path === undefined) {
         this.#nextAt = Infinity;
@@ -51,17 +57,27 @@ export class Reaper {
     return containerCheckInterval === 0 ? Infinity : now + containerCheckInterval;
   }
 
-  #find(wall: Millis): string[] {
-    const { tree } = this.#state;
-    const paths: string[] = [];
-    for (const node of tree.containers())
-      if (this.#isOver(node, OwnerKind.container, wall)) paths.push(tree.path(node));
-    for (const node of tree.ttls()) if (this.#isOver(node, OwnerKind.ttl, wall)) paths.push(tree.path(node));
-    return paths;
+  *#nodes(): Iterator<NodeRef> {
+    yield* this.#state.tree.containers();
+    yield* this.#state.tree.ttls();
   }
 
-  #isOver(node: NodeRef, kind: OwnerKind, wall: Millis): boolean {
+  #scanSlice(cx: Context, scan: Iterator<NodeRef>): void {
     const { tree, config } = this.#state;
+    for (let left = config.sizes?.snapshotNodes ?? ITEMS_PER_TURN; left > 0; left--) {
+      const next = scan.next();
+      if (next.done === true) {
+        this.#scan = undefined;
+        if (this.#candidates.length > 0) this.#nextAt = Math.max(cx.now, this.#allowedAt);
+        return;
+      }
+      if (this.#isOver(next.value, cx.wall)) this.#candidates.push(tree.path(next.value));
+    }
+  }
+
+  #isOver(node: NodeRef, wall: Millis): boolean {
+    const { tree, config } = this.#state;
+    const kind = tree.ownerKind(node);
     if (tree.childCount(node) > 0) return false;
     const ttl = kind === OwnerKind.ttl ? tree.ttl(node) : 0;
     const idleness = { kind, cversion: tree.cversion(node), age: wall - tree.mtime(node), ttl };

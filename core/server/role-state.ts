@@ -9,6 +9,7 @@ import { formatSession } from "../base/ids.ts";
 import { invariant } from "../invariant.ts";
 import { Reader } from "../jute/reader.ts";
 import { Writer } from "../jute/writer.ts";
+import { EXPIRIES_PER_TURN } from "../limits.ts";
 import { ApplyStage } from "../pipeline/apply.ts";
 import { Reads } from "../pipeline/reads.ts";
 import type { Origin } from "../pipeline/request.ts";
@@ -66,9 +67,9 @@ export class RoleState {
   }
 
   expire(cx: Context): void {
-    const { sessions, stats, mutants } = this.state;
+    const { config, sessions, stats, mutants } = this.state;
     if (sessions.earliest() <= cx.now) {
-      for (const session of sessions.takeExpired(cx.now)) {
+      for (const session of sessions.takeExpired(cx.now, config.sizes?.snapshotNodes ?? EXPIRIES_PER_TURN)) {
         stats.count("stale_sessions_expired");
         cx.facts.log("info", "session expired", { session: formatSession(session) });
         if (!mutants.has("expired-not-closed")) this.closeSession(cx, session);

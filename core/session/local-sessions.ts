@@ -71,9 +71,12 @@ export class LocalSessions {
   earliest(): Millis {
     return this.#deadlines.earliest();
   }
+  postpone(by: Millis): void {
+    this.#deadlines.postpone(by);
+  }
   /** Sessions whose time is up, in the order of their deadlines; they are no more. */
-  takeExpired(now: Millis): SessionId[] {
-    return this.#deadlines.takeExpired(now).map((session) => {
+  takeExpired(now: Millis, max?: number): SessionId[] {
+    return this.#deadlines.takeExpired(now, max).map((session) => {
       session.closing = true;
       this.#sessions.delete(session.id);
       return session.id;

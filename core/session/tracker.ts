@@ -264,11 +264,17 @@ export class SessionTracker {
     return this.#deadlines.earliest();
   }
   /** Sessions whose time is up, in the order of their deadlines. They are closing now; the caller submits the rest. */
-  takeExpired(now: Millis): SessionId[] {
-    return this.#deadlines.takeExpired(now).map((session) => {
+  takeExpired(now: Millis, max?: number): SessionId[] {
+    return this.#deadlines.takeExpired(now, max).map((session) => {
       session.closing = true;
       return session.id;
     });
+  }
+
+  /** Gives every session, local ones too, so much more time. */
+  postpone(by: Millis): void {
+    this.#deadlines.postpone(by);
+    this.local.postpone(by);
   }
 
   /** All there are, created and closing ones included. */

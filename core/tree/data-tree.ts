@@ -249,19 +249,30 @@ export class DataTree implements CursorSource {
 
   /** Paths in the order of creation. */
   ephemeralsOf(session: bigint): string[] {
-    const paths: string[] = [];
+    return this.ephemeralNodesOf(session).map((n) => this.path(n));
+  }
+  /** The same, but the tree may change during the iteration. Nodes that are deleted meanwhile are left out. */
+  *listEphemerals(session: bigint): Generator<string> {
+    const zxid = this.lastProcessedZxid;
+    for (const n of this.ephemeralNodesOf(session)) {
+      const isUnchanged = zxid === this.lastProcessedZxid;
+      // A deleted node's record may have been used for a new node.
+      if (isUnchanged || (this.#state.nodes.usage(n).count > 0 && this.czxid(n) <= zxid)) yield this.path(n);
+    }
+  }
+  ephemeralNodesOf(session: bigint): NodeRef[] {
+    const nodes: NodeRef[] = [];
     const { owners } = this.#state;
-    for (let n = owners.firstOf(session); n !== NO_NODE; n = owners.next(n)) paths.push(this.path(n));
-    return paths.reverse();
+    for (let n = owners.firstOf(session); n !== NO_NODE; n = owners.next(n)) nodes.push(n);
+    return nodes.reverse();
   }
   sessionsWithEphemerals(): IterableIterator<bigint> {
     return this.#state.owners.sessions();
   }
-  /** Do not change the tree while iterating. */
+  /** The tree may change during the iteration. Only one iteration of containers or TTL nodes may be in progress. */
   containers(): IterableIterator<NodeRef> {
     return this.#state.owners.containers();
   }
-  /** Do not change the tree while iterating. */
   ttls(): IterableIterator<NodeRef> {
     return this.#state.owners.ttls();
   }

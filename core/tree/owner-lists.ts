@@ -19,6 +19,8 @@ export class OwnerLists {
   readonly #sessions = new Map<bigint, NodeRef>();
   #firstContainer: NodeRef = NO_NODE;
   #firstTtl: NodeRef = NO_NODE;
+  /** The next node of the iteration of containers or TTL nodes that is in progress. */
+  #cursor: NodeRef = NO_NODE;
   /** Nodes that belong to sessions. */
   ephemeralCount = 0;
   containerCount = 0;
@@ -50,6 +52,7 @@ export class OwnerLists {
     this.#count(kind, -1);
     const next = this.#table.ref(n, OWNER_NEXT);
     const previous = this.#table.ref(n, OWNER_PREVIOUS);
+    if (this.#cursor === n) this.#cursor = next;
     if (next !== NO_NODE) this.#table.setInt(next, OWNER_PREVIOUS, previous);
     if (previous !== NO_NODE) this.#table.setInt(previous, OWNER_NEXT, next);
     else this.#setFirst(n, kind, next);
@@ -69,11 +72,18 @@ export class OwnerLists {
   }
 
   *containers(): IterableIterator<NodeRef> {
-    for (let n = this.#firstContainer; n !== NO_NODE; n = this.next(n)) yield n;
+    yield* this.#from(this.#firstContainer);
   }
 
   *ttls(): IterableIterator<NodeRef> {
-    for (let n = this.#firstTtl; n !== NO_NODE; n = this.next(n)) yield n;
+    yield* this.#from(this.#firstTtl);
+  }
+
+  *#from(first: NodeRef): IterableIterator<NodeRef> {
+    for (let n = first; n !== NO_NODE; n = this.#cursor) {
+      this.#cursor = this.next(n);
+      yield n;
+    }
   }
 
   #owner(n: NodeRef): bigint {

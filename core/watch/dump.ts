@@ -14,7 +14,7 @@ export function wchs(watches: WatchTable): string {
 }
 
 /** Per session its paths. */
-export function* wchc(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Iterable<string> {
+export function* wchc(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Generator<string> {
   for (const [watcher, paths] of watches.dataByWatcher()) {
     yield `${formatSession(sessionOf(watcher))}\n`;
     for (const path of paths) yield `\t${path}\n`;
@@ -23,7 +23,7 @@ export function* wchc(watches: WatchTable, sessionOf: (watcher: Watcher) => Sess
 }
 
 /** Per path its sessions. */
-export function* wchp(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Iterable<string> {
+export function* wchp(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Generator<string> {
   for (const [path, watchers] of watches.dataByPath()) {
     yield `${path}\n`;
     for (const watcher of watchers) yield `\t${formatSession(sessionOf(watcher))}\n`;

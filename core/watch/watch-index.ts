@@ -133,17 +133,14 @@ export class WatchIndex {
     return true;
   }
 
-  removeWatcher(record: WatcherRecord): void {
-    const own = this.ofWatcher(record);
-    if (own === undefined) return;
-    for (const watch of own.values()) {
+  /** Removes the watches of `record`, one for each step. The table may change between steps. */
+  *removeWatcher(record: WatcherRecord): Generator<void> {
+    for (const watch of this.ofWatcher(record)?.values() ?? []) {
       if ((watch.modes & WatchMode.recursive) !== 0) this.#recursive--;
       this.#unlink(watch);
-      this.#size--;
+      this.#forget(watch);
+      yield;
     }
-    if (own.size > 0) this.#watchers--;
-    if (this.#kind === "data") record.data = undefined;
-    else record.child = undefined;
   }
 
   /**

@@ -6,6 +6,7 @@
  *
  * With nobody watching, an event costs two comparisons.
  */
+import { Deque } from "../base/deque.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import type { Mutants } from "../mutants.ts";
@@ -45,6 +46,8 @@ export class WatchTable {
   readonly #tellsTooMuch: boolean;
   readonly #records = new Map<Watcher, WatcherRecord>();
   readonly #delivery: Delivery;
+  /** Unfinished removals of the watches of closed connections. */
+  readonly #leftovers = new Deque<Iterator<void>>();
 
   constructor(check: ReadCheck, mutants: Mutants = NO_MUTANTS) {
     const consumed = mutants.has("one-shot-stays")
@@ -126,8 +129,9 @@ export class WatchTable {
   /**
    * The connection is gone, and every watch with it. Must be called for everyone who ever watched. Called from within
    * `watchFired`, it takes effect when the event at hand has been delivered; the leaver hears no more.
+   * Watches beyond the first `atOnce` are left to {@link removeLeftovers}, and are counted until then.
    */
-  removeWatcher(watcher: Watcher): void {
+  removeWatcher(watcher: Watcher, atOnce: number = Infinity): void {
     const record = this.#records.get(watcher);
     if (record === undefined) return;
     record.left = true;
@@ -135,7 +139,15 @@ export class WatchTable {
       this.#delivery.leavers.push(record);
       return;
     }
-    this.#forget(record);
+    this.#forget(record, atOnce);
+  }
+
+  get hasLeftovers(): boolean {
+    return this.#leftovers.length > 0;
+  }
+
+  removeLeftovers(max: number): void {
+    for (let i = 0; i < max && this.hasLeftovers; i++) if (this.#leftovers.peek()!.next().done) this.#leftovers.shift();
   }
 
   /** `acl` and `parentAcl`: the lists of the new node and of its parent. */
@@ -173,16 +185,19 @@ export class WatchTable {
     return this.#data.watchers;
   }
 
-  /** Data watches by path, for wchp: in the order in which paths came to be watched, watchers likewise. */
+  /**
+   * Data watches by path, for wchp: in the order in which paths came to be watched, watchers likewise. The table may
+   * change during this iteration and that of {@link dataByWatcher}. Every watch that stays throughout is listed.
+   */
   *dataByPath(): Iterable<readonly [path: string, watchers: readonly Watcher[]]> {
-    for (const head of this.#data.heads()) {
+    for (const head of first(this.#data.paths, this.#data.heads())) {
       const watchers: Watcher[] = [];
       let watch: Watch = head;
       do {
-        watchers.push(watch.record.watcher);
+        if (!watch.record.left) watchers.push(watch.record.watcher);
         watch = watch.next;
       } while (watch !== head);
-      yield [head.path, watchers];
+      if (watchers.length > 0) yield [head.path, watchers];
     }
   }
   /** Every watch, for the testing kit. */
@@ -194,9 +209,9 @@ export class WatchTable {
   }
   /** Data watches by watcher, for wchc. */
   *dataByWatcher(): Iterable<readonly [watcher: Watcher, paths: Iterable<string>]> {
-    for (const record of this.#records.values()) {
+    for (const record of first(this.#records.size, this.#records.values())) {
       const own = this.#data.ofWatcher(record);
-      if (own !== undefined && own.size > 0) yield [record.watcher, own.keys()];
+      if (own !== undefined && own.size > 0) yield [record.watcher, first(own.size, own.keys())];
     }
   }
 
@@ -210,10 +225,14 @@ export class WatchTable {
     return record;
   }
 
-  #forget(record: WatcherRecord): void {
-    this.#data.removeWatcher(record);
-    this.#child.removeWatcher(record);
+  #forget(record: WatcherRecord, atOnce = Infinity): void {
     this.#records.delete(record.watcher);
+    for (const index of [this.#data, this.#child]) {
+      const removal = index.removeWatcher(record);
+      let removed = 0;
+      while (removed < atOnce && !removal.next().done) removed++;
+      if (removed === atOnce) this.#leftovers.push(removal);
+    }
   }
 
   #fireData(type: number, path: string, zxid: Zxid, acl: number): void {
@@ -257,6 +276,15 @@ export class WatchTable {
     if (leavers.length === 0) return;
     for (const record of leavers) this.#forget(record);
     leavers.length = 0;
+  }
+}
+
+/** A map's iterator also visits new entries, so without a limit it might never end. */
+function* first<T>(count: number, items: Iterable<T>): Generator<T> {
+  let left = count;
+  for (const item of items) {
+    if (left-- === 0) return;
+    yield item;
   }
 }
 

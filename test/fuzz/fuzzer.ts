@@ -7,7 +7,7 @@
  * which says how to come back to it.
  */
 import type { ServerConfig } from "../../core/config.ts";
-import { SEND_QUEUE_MAX_BYTES } from "../../core/limits.ts";
+import { MULTI_READ_REPLY_MAX_BYTES } from "../../core/limits.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { FOUR_LETTER_WORDS } from "../../core/protocol/words.ts";
@@ -274,7 +274,8 @@ class Episode {
   }
 
   #listen({ peer, oracle }: Hostile): void {
-    if (peer.unreadBytes > SEND_QUEUE_MAX_BYTES + MARGIN) this.#blame(`${peer.unreadBytes} bytes wait to be read`);
+    if (peer.unreadBytes > MULTI_READ_REPLY_MAX_BYTES + MARGIN)
+      this.#blame(`${peer.unreadBytes} bytes wait to be read`);
     if (oracle.closeDue === "a four-letter word") return void peer.takeBytes();
     for (const frame of peer.takeFrames()) {
       this.#report.replies++;

@@ -9,7 +9,6 @@ import {
   HELD_INPUT_BYTES,
   REPLY_QUEUE_MAX_BYTES,
   SEND_QUEUE_HIGH_BYTES,
-  SEND_QUEUE_MAX_BYTES,
 } from "../../core/limits.ts";
 import { OPEN_ACL_UNSAFE } from "../../core/protocol/data.ts";
 import { writeMultiReadRequest } from "../../core/protocol/multi.ts";
@@ -50,7 +49,7 @@ test("who is turned away by either is named, and one of many", () => {
   const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void (level === "warn" && lines.push(fields)) };
   const bench = new ServerBench({ maxClientCnxns: 1, maxCnxns: 2 }, { facts });
   for (const from of ["10.0.0.1:1", "10.0.0.1:2", "10.0.0.1:3"]) bench.accept(from);
-  bench.advance(10_000);
+  bench.pass(10_000);
   for (const from of ["10.0.0.2:1", "10.0.0.3:1"]) bench.accept(from);
   expect(lines).toEqual([
     { remote: "10.0.0.1:2", maxClientCnxns: 1 },
@@ -139,27 +138,6 @@ test("writes that are answered while their client does not read are held likewis
     bench.settle();
   }
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
-});
-
-test("a client that does not read its notifications is closed; others hear of every change", () => {
-  const bench = new ServerBench();
-  const writer = new RawClient(bench, { timeout: 60_000 });
-  const deaf = new RawClient(bench, { timeout: 60_000 });
-  const good = new RawClient(bench, { timeout: 60_000 });
-  const path = `/${"p".repeat(10_000)}`;
-  writer.created(path);
-  for (const watcher of [deaf, good]) watcher.addWatch(path, 0);
-  deaf.peer.stopReading();
-  let changes = 0;
-  let heard = 0;
-  while (!deaf.closed && changes < 5000) {
-    writer.setData(path, `${changes++}`);
-    expect(deaf.peer.unreadBytes).toBeLessThan(SEND_QUEUE_MAX_BYTES + 128 * 1024);
-    heard += good.takeEvents().length;
-  }
-  expect(deaf.closed).toBe(true);
-  expect(heard).toBe(changes);
-  expect(deaf.resume({ timeout: 60_000 }).welcome!.timeOut).toBe(60_000);
 });
 
 test("a multiRead that asks for a megabyte ten thousand times is refused, and costs little", () => {
@@ -274,7 +252,7 @@ test("a client that does not read what a later write of its own must wait for is
   }
   const bench = new CrowdedBench();
   const client = new RawClient(bench, { timeout: 60_000 });
-  client.created("/big", "x".repeat(100_000));
+  client.created("/big", "x".repeat(40_000));
   bench.diskHeld = true;
   client.send(OpCode.create, createBody("/first", "", 0, OPEN_ACL_UNSAFE));
   for (let i = 0; i < 5; i++) client.send(OpCode.getData, getData("/big"));
@@ -282,7 +260,7 @@ test("a client that does not read what a later write of its own must wait for is
   bench.isCrowded = true;
   bench.diskHeld = false;
   bench.settle();
-  expect([client.take().length, client.closed]).toEqual([2, true]);
+  expect([client.take().length, client.closed]).toEqual([3, true]);
 });
 
 test("request_throttle_max_requests: who does not read is not in the pipeline, and holds up nobody else", () => {

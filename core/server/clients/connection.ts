@@ -7,6 +7,7 @@ import type { SessionId } from "../../base/ids.ts";
 import { SESSION_NONE } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { FrameBuffer } from "../../jute/frames.ts";
+import type { Backlog } from "../../pipeline/backlog.ts";
 import type { Origin, Request } from "../../pipeline/request.ts";
 import type { Id } from "../../protocol/data.ts";
 import type { SaslDriver } from "../../protocol/sasl.ts";
@@ -18,14 +19,16 @@ const ZXID_NONE = -1 as Zxid;
 export const Hold = {
   /** Its session is being made, or a leader asked about it: a client may pipeline, but must wait. */
   connecting: 1,
-  /** Too many requests in process (globalOutstandingLimit). */
+  /** Too many requests in process (globalOutstandingLimit), or too large reads behind a write of its own. */
   outstanding: 2,
-  /** It does not read its replies. */
+  /** Its output has not been sent yet. */
   drain: 4,
-  /** The answer to its four-letter word is being looked up. */
+  /** The answer to its four-letter word is being looked up or sent. */
   word: 8,
   /** A step of its SASL login is pending. */
   login: 16,
+  /** The turn's budget is spent. */
+  turn: 32,
 } as const;
 
 export type LinkPhase =
@@ -75,6 +78,11 @@ export class ClientLink implements Origin {
   readonly parked: Deque<Request> = new Deque<Request>();
   /** Writes and barriers among them that have no answer yet. */
   inFlight = 0;
+  /** The sum of {@link Request.replyBytes} among them. */
+  parkedBytes = 0;
+  /** The largest write among them: a read behind it may return as much. */
+  largestWrite = 0;
+  backlog: Backlog | undefined = undefined;
   /** Its connect request came without the readOnly byte: so must the answer go. */
   hasReadOnly = true;
 

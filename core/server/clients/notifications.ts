@@ -1,15 +1,14 @@
 /** Watch events on their way to clients (Java: NIOServerCnxn.process). */
 import type { Context, Millis } from "../../actor.ts";
-import { formatSession } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
-import { SEND_QUEUE_MAX_BYTES } from "../../limits.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import { Code } from "../../protocol/codes.ts";
 import { KeeperState, Xids } from "../../protocol/headers.ts";
-import type { ClientLink, ConnectionControl } from "./connection.ts";
+import type { ClientLink } from "./connection.ts";
+import type { ClientOutput } from "./output.ts";
 
 interface LateEvent {
   readonly link: ClientLink;
@@ -19,25 +18,28 @@ interface LateEvent {
   readonly at: Millis;
 }
 const LATENESS: Millis = 5;
+const CHUNK_BYTES = 16 * 1024;
 
 export class ClientNotifications {
   readonly #stats: ServerStats;
   readonly #replies: Replies;
-  readonly #connections: ConnectionControl;
+  readonly #output: ClientOutput;
   /** The event at hand, for those whom the watch table calls. */
   cx: Context | undefined;
   /** Mutants'. */
   late: LateEvent[] | undefined;
   waitsForReply = false;
-  readonly #event = new Writer(256);
+  /** The latest events, one after another. Backlogs refer to these bytes, so a full chunk is replaced, not reused. */
+  #events = new Writer(256);
+  #start = 0;
   #type = 0;
   #path = "";
   #zxid: Zxid = ZXID_ZERO;
 
-  constructor(stats: ServerStats, replies: Replies, connections: ConnectionControl) {
+  constructor(stats: ServerStats, replies: Replies, output: ClientOutput) {
     this.#stats = stats;
     this.#replies = replies;
-    this.#connections = connections;
+    this.#output = output;
   }
 
   readonly notify = (link: ClientLink, type: number, path: string, zxid: Zxid): void => {
@@ -48,24 +50,17 @@ export class ClientNotifications {
   };
 
   #notify(cx: Context, link: ClientLink, type: number, path: string, zxid: Zxid): void {
-    const w = this.#event;
     // One change may concern thousands of connections: it is encoded once.
-    if (zxid !== this.#zxid || type !== this.#type || path !== this.#path || w.length === 0) {
+    if (zxid !== this.#zxid || type !== this.#type || path !== this.#path || this.#events.length === 0) {
       this.#encode(type, path, zxid);
     }
-    if (this.waitsForReply) return this.#replies.hold(link.conn, w.bytes.slice(0, w.length));
-    this.#replies.raw(cx, link.conn, w.bytes, w.length);
+    const { bytes, length: end } = this.#events;
+    if (this.waitsForReply) return this.#replies.hold(link.conn, bytes.slice(this.#start, end));
+    this.#output.event(cx, link, bytes, this.#start, end);
     this.#stats.packetsSent++;
-    this.#stats.totals.watchBytes += w.length - 4;
+    this.#stats.totals.watchBytes += end - this.#start - 4;
     this.#stats.watchEvents[type]!++;
     link.packetsSent++;
-    if (cx.queued(link.conn) > SEND_QUEUE_MAX_BYTES) {
-      cx.facts.log("warn", "closed a connection: it does not read its notifications", {
-        remote: link.remote,
-        session: formatSession(link.session),
-      });
-      this.#connections.close(cx, link);
-    }
   }
 
   /** Events wait until a client has had time to look. */
@@ -81,7 +76,9 @@ export class ClientNotifications {
     this.#type = type;
     this.#path = path;
     this.#zxid = zxid;
-    const w = this.#event.clear();
+    if (this.#events.length > CHUNK_BYTES - 256) this.#events = new Writer(CHUNK_BYTES);
+    const w = this.#events;
+    this.#start = w.length;
     w.int(0);
     w.int(Xids.notification);
     w.long(zxid);
@@ -89,6 +86,6 @@ export class ClientNotifications {
     w.int(type);
     w.int(KeeperState.syncConnected);
     w.string(path);
-    w.patchInt(0, w.length - 4);
+    w.patchInt(this.#start, w.length - this.#start - 4);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * The client port: every connection from its first byte to its last (Java: NIOServerCnxn). Owns admission, framing,
  * four-letter words and flow control; sessions are sessions.ts, requests requests.ts, watch events
- * notifications.ts.
+ * notifications.ts. turns.ts and output.ts bound the work of a turn.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";
@@ -11,7 +11,8 @@ import type { SessionId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { HELD_INPUT_BYTES, REPLY_BATCH_BYTES, SEND_QUEUE_HIGH_BYTES } from "../../limits.ts";
+import { EXPIRIES_PER_TURN, HELD_INPUT_BYTES, ITEMS_PER_TURN, REPLY_BATCH_BYTES, REQUEST_WORK } from "../../limits.ts";
+import { TEXT_WORK } from "../../pipeline/backlog.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { Request } from "../../pipeline/request.ts";
@@ -24,14 +25,17 @@ import { ClientAuth } from "./auth.ts";
 import type { ConnectionControl } from "./connection.ts";
 import { ClientLink, Hold } from "./connection.ts";
 import { ClientNotifications } from "./notifications.ts";
+import { ClientOutput } from "./output.ts";
 import { ClientRequests, isRead } from "./requests.ts";
 import { ClientSessions } from "./sessions.ts";
+import { StallDetector } from "./stalls.ts";
+import { Turns } from "./turns.ts";
 import { isWhitelisted } from "../monitoring/four-letter-words.ts";
 
 /** The answer to a four-letter word is still being looked up: {@link ClientPort.answerWordLater} brings it. */
 export const LATER: unique symbol = Symbol("later");
-/** Undefined closes the connection without a byte. */
-export type WordAnswer = string | typeof LATER | undefined;
+/** Undefined closes the connection without a byte. A generator is run in slices, over several turns. */
+export type WordAnswer = string | Generator<string> | typeof LATER | undefined;
 
 /** What a server is to its clients. */
 export type ServerMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
@@ -60,6 +64,9 @@ export interface PortServer {
 
 /** What a request begins with, before its type. */
 const XID_BYTES = 4;
+const LENGTH_BYTES = 4;
+/** A connection with more watches leaves the rest to later turns. Many connections may close in one turn. */
+const WATCHES_REMOVED_AT_ONCE = 100;
 /** Refused clients come again at once: one line in this time is enough. */
 const REFUSAL_LOG_INTERVAL: Millis = 10_000;
 
@@ -73,6 +80,12 @@ export class ClientPort implements ConnectionControl {
   readonly #sessions: ClientSessions;
   readonly #requests: ClientRequests;
   readonly #notifications: ClientNotifications;
+  readonly #output: ClientOutput;
+  readonly #turns: Turns;
+  readonly #stalls: StallDetector;
+  /** Sessions' connections that the host does not read, and when those that the server holds are renewed next. */
+  readonly #paused = new Set<ClientLink>();
+  #renewPausedAt: Millis = Infinity;
   readonly #links = new Map<ConnId, ClientLink>();
   readonly #byHost = new Map<string, number>();
   #refusalLoggedAt: Millis = -Infinity;
@@ -99,8 +112,20 @@ export class ClientPort implements ConnectionControl {
     this.#replies = replies;
     this.#sessions = new ClientSessions(config, server, stats, replies, prng, this);
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
-    this.#requests = new ClientRequests(config, this.#clientAuth, server, stats, replies, this.#sessions, this);
-    this.#notifications = new ClientNotifications(stats, replies, this);
+    this.#turns = new Turns(config);
+    this.#stalls = new StallDetector(config.tickTime);
+    this.#output = new ClientOutput(config, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
+    this.#requests = new ClientRequests(
+      config,
+      this.#clientAuth,
+      server,
+      stats,
+      replies,
+      this.#sessions,
+      this,
+      this.#turns,
+    );
+    this.#notifications = new ClientNotifications(stats, replies, this.#output);
     const lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
     this.#reader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
   }
@@ -122,6 +147,8 @@ export class ClientPort implements ConnectionControl {
     this.#requests.unserve();
     for (const link of this.#links.values()) {
       if (link.phase === "greeting") continue;
+      // The tree that it describes may be replaced.
+      if (link.backlog?.text !== undefined) this.#output.abort(cx, link);
       this.close(cx, link);
       link.parked.clear();
     }
@@ -148,7 +175,23 @@ export class ClientPort implements ConnectionControl {
   /** Makes `cx` the event at hand; the server calls it first in every handler. */
   begin(cx: Context): void {
     this.#notifications.cx = cx;
+    const expectedEvent = this.#hasTimeouts;
+    const stall = this.#stalls.onEvent(cx.now);
+    if (stall > 0 && expectedEvent) this.#onStalled(cx, stall);
     if (this.#notifications.late !== undefined) this.#notifications.deliverLate(cx);
+  }
+
+  get #hasTimeouts(): boolean {
+    const sessions = this.#state?.sessions;
+    if (sessions === undefined || !this.#server.serving) return false;
+    return this.#links.size > 0 || sessions.size > 0 || sessions.local.size > 0;
+  }
+
+  #onStalled(cx: Context, milliseconds: Millis): void {
+    this.#state!.sessions.postpone(milliseconds);
+    this.#idle.postpone(milliseconds);
+    this.#output.postpone(milliseconds);
+    cx.facts.log("warn", "this server did not run for a while; session timeouts are extended", { milliseconds });
   }
 
   onAccepted(cx: Context, conn: ConnId, from: Address, subject: string | undefined, secure = false): void {
@@ -180,21 +223,41 @@ export class ClientPort implements ConnectionControl {
     this.#parse(cx, link);
     link.frames.keep();
     this.applyBackpressure(cx, link);
-    if (
-      link.holds !== 0 &&
-      !link.paused &&
-      link.frames.buffered > (this.#config.sizes?.batchBytes ?? HELD_INPUT_BYTES)
-    ) {
-      link.paused = true;
-      cx.pause(conn);
+    if (link.holds !== 0 && link.frames.buffered > (this.#config.sizes?.batchBytes ?? HELD_INPUT_BYTES)) {
+      this.#pause(cx, link);
     }
+  }
+
+  #pause(cx: Context, link: ClientLink): void {
+    if (link.paused) return;
+    link.paused = true;
+    cx.pause(link.conn);
+    if (link.phase !== "open") return;
+    this.#paused.add(link);
+    if (this.#renewPausedAt === Infinity) this.#renewPausedAt = cx.now + Math.ceil(this.#config.tickTime / 2);
+  }
+
+  /** The pings of a client are not read while the server holds its connection. That is not the client's silence. */
+  #renewPaused(cx: Context): void {
+    for (const link of this.#paused) if (link.phase === "open" && !this.#output.isFull(cx, link)) this.touch(cx, link);
+    this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + Math.ceil(this.#config.tickTime / 2);
   }
 
   onDrained(cx: Context, conn: ConnId): void {
     const link = this.#links.get(conn);
-    if (link === undefined || link.phase === "closing") return;
-    link.holds &= ~Hold.drain;
-    this.#requests.answerParked(cx, link);
+    if (link === undefined) return;
+    // A client that reads is alive, although its pings wait.
+    if (link.paused && link.phase === "open") this.touch(cx, link);
+    if (link.backlog === undefined) this.#resume(cx, link, Hold.drain);
+    else this.#output.onDrained(cx, link);
+  }
+
+  /** Ends a hold under which replies waited too. */
+  #resume(cx: Context, link: ClientLink, hold: number): void {
+    if (link.phase === "closing") return;
+    link.holds &= ~hold;
+    this.applyBackpressure(cx, link);
+    this.#requests.resume(cx, link);
     this.release(cx, link, 0);
   }
 
@@ -215,13 +278,20 @@ export class ClientPort implements ConnectionControl {
     if (left > 0) this.#byHost.set(host, left);
     else this.#byHost.delete(host);
     this.#idle.remove(link);
-    this.#state?.watches.removeWatcher(link);
+    this.#paused.delete(link);
+    this.#turns.forget(link);
+    this.#output.forget(link);
+    this.#state?.watches.removeWatcher(link, this.#config.sizes?.snapshotNodes ?? WATCHES_REMOVED_AT_ONCE);
     this.#requests.forget(link);
   }
 
   deadline(): Millis {
+    if (this.#turns.hasWaiting || this.#state?.watches.hasLeftovers) return 0;
     return Math.min(
       this.#idle.earliest(),
+      this.#output.deadline(),
+      this.#hasTimeouts ? this.#stalls.deadline() : Infinity,
+      this.#renewPausedAt,
       this.#sessions.deadline(),
       this.#requests.deadline(),
       this.#clientAuth.deadline(),
@@ -229,13 +299,18 @@ export class ClientPort implements ConnectionControl {
   }
 
   onDeadline(cx: Context): void {
-    for (const link of this.#idle.takeExpired(cx.now)) {
+    const slice = this.#config.sizes?.snapshotNodes;
+    if (cx.now >= this.#renewPausedAt) this.#renewPaused(cx);
+    for (const link of this.#idle.takeExpired(cx.now, slice ?? EXPIRIES_PER_TURN)) {
       this.#stats.count("sessionless_connections_expired");
       this.close(cx, link);
     }
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
     this.#clientAuth.onDeadline(cx);
+    this.#state?.watches.removeLeftovers(slice ?? ITEMS_PER_TURN);
+    this.#output.onDeadline(cx);
+    this.#turns.nextTurn((link) => this.#resume(cx, link, Hold.turn));
   }
 
   /** What was written for `link` goes out, then nothing more happens on it. */
@@ -243,8 +318,7 @@ export class ClientPort implements ConnectionControl {
     if (link.phase === "closing") return;
     link.phase = "closing";
     link.frames.clear();
-    this.#replies.flush(cx);
-    cx.close(link.conn);
+    this.#output.close(cx, link);
   }
 
   #refuse(cx: Context, conn: ConnId, why: Readonly<Record<string, unknown>>): void {
@@ -271,9 +345,14 @@ export class ClientPort implements ConnectionControl {
         });
         return this.close(cx, link);
       }
+      const { bytes, start, end } = link.frames;
+      const mayWait = !this.#turns.hasRoom && link.phase === "open";
+      if (mayWait && !this.#requests.hasTurn(link, this.#reader.reset(bytes, start, end), end - start)) {
+        link.frames.at = start - LENGTH_BYTES;
+        break;
+      }
       this.#stats.packetsReceived++;
       link.packetsReceived++;
-      const { bytes, start, end } = link.frames;
       this.#reader.reset(bytes, start, end);
       if (link.phase === "greeting") this.#sessions.onConnectRequest(cx, link, this.#reader);
       else this.#requests.onRequest(cx, link, this.#reader, end - start);
@@ -305,8 +384,7 @@ export class ClientPort implements ConnectionControl {
 
   /** Replies too small to fill a batch add up as well. */
   applyBackpressure(cx: Context, link: ClientLink): void {
-    if (cx.queued(link.conn) + this.#replies.size > (this.#config.sizes?.queueBytes ?? SEND_QUEUE_HIGH_BYTES))
-      link.holds |= Hold.drain;
+    if (this.#output.isFull(cx, link)) link.holds |= Hold.drain;
   }
 
   /** True when the connection began with a four-letter word, or may yet turn out to. */
@@ -317,27 +395,34 @@ export class ClientPort implements ConnectionControl {
     if (word === undefined) return false;
     const rest = link.frames.unread().subarray(4);
     if (word === "stmk" && rest.length < 8 && isWhitelisted(word, this.#config)) return true;
-    this.#stats.packetsReceived++;
-    link.packetsReceived++;
-    const text = this.#server.answerWord(cx, link, word, rest);
-    if (text !== LATER) this.#sendWord(cx, link, text);
-    else {
-      link.holds |= Hold.word;
-      // Many who ask, `nc -N` and Apache's own client among them, close their end at once: heard now, it would end the link.
-      link.paused = true;
-      cx.pause(link.conn);
+    if (this.#turns.admit(link, REQUEST_WORK)) {
+      this.#stats.packetsReceived++;
+      link.packetsReceived++;
+      const answer = this.#server.answerWord(cx, link, word, rest);
+      if (answer === LATER) link.holds |= Hold.word;
+      else this.#sendWord(cx, link, answer);
     }
+    // `nc -N` and Apache's own client close their end at once. Read now, that would end the connection before the answer.
+    if (link.holds !== 0) this.#pause(cx, link);
     return true;
   }
 
-  #sendWord(cx: Context, link: ClientLink, text: string | undefined): void {
-    if (text !== undefined) this.#replies.text(cx, link.conn, text);
-    this.close(cx, link);
+  #sendWord(cx: Context, link: ClientLink, answer: Exclude<WordAnswer, typeof LATER>): void {
+    if (answer === undefined) return this.close(cx, link);
+    this.#stats.packetsSent++;
+    if (typeof answer === "string") {
+      this.#turns.spend(REQUEST_WORK + answer.length * TEXT_WORK);
+      this.#replies.text(cx, link.conn, answer);
+      return this.close(cx, link);
+    }
+    link.phase = "closing";
+    link.frames.clear();
+    this.#output.stream(cx, link, answer);
   }
 
   /** The answer to a word that first had to ask the disk. */
-  answerWordLater(cx: Context, link: ClientLink, text: string): void {
-    if (!link.closed) this.#sendWord(cx, link, text);
+  answerWordLater(cx: Context, link: ClientLink, answer: string | Generator<string>): void {
+    if (!link.closed) this.#sendWord(cx, link, answer);
   }
 
   touch(cx: Context, link: ClientLink): void {
@@ -354,6 +439,7 @@ export class ClientPort implements ConnectionControl {
     link.frames.keep();
     if (link.holds === 0 && link.paused) {
       link.paused = false;
+      this.#paused.delete(link);
       cx.resume(link.conn);
     }
   }

@@ -8,7 +8,7 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { REPLY_BATCH_BYTES, REPLY_QUEUE_MAX_BYTES } from "../../limits.ts";
+import { PARKED_REPLY_BYTES, REPLY_BATCH_BYTES, REPLY_QUEUE_MAX_BYTES, REQUEST_WORK } from "../../limits.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -24,6 +24,7 @@ import type { ClientLink, ConnectionControl } from "./connection.ts";
 import { Hold } from "./connection.ts";
 import type { PortServer } from "./port.ts";
 import type { ClientSessions } from "./sessions.ts";
+import type { Turns } from "./turns.ts";
 
 /** Types that become transactions. */
 const WRITES: ReadonlySet<number> = new Set([
@@ -55,6 +56,8 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.getAllChildrenNumber,
   OpCode.whoAmI,
 ]);
+/** A connection with one of these holds gets no reply that can wait. */
+const NO_REPLIES = Hold.drain | Hold.turn;
 /** The zxid of a reply to an unknown opcode (Java: UnimplementedRequestProcessor). */
 const ZXID_UNKNOWN = -1 as Zxid;
 
@@ -66,6 +69,7 @@ export class ClientRequests implements ThrottleSink {
   readonly #auth: ClientAuth;
   readonly #sessions: ClientSessions;
   readonly #connections: ConnectionControl;
+  readonly #turns: Turns;
   readonly #heldBack = new Set<ClientLink>();
   /** Once the server serves; nothing that needs them happens on a connection before. */
   #state!: ServerState;
@@ -90,6 +94,7 @@ export class ClientRequests implements ThrottleSink {
     replies: Replies,
     sessions: ClientSessions,
     connections: ConnectionControl,
+    turns: Turns,
   ) {
     this.#config = config;
     this.#auth = auth;
@@ -98,6 +103,7 @@ export class ClientRequests implements ThrottleSink {
     this.#replies = replies;
     this.#sessions = sessions;
     this.#connections = connections;
+    this.#turns = turns;
     const lengthMax = Math.min(config.juteMaxBuffer + config.juteMaxBufferExtra, 0x7fff_ffff);
     this.#waitingReader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
   }
@@ -141,6 +147,13 @@ export class ClientRequests implements ThrottleSink {
 
   // From the first look at a frame to where it goes
 
+  /** Whether the turn has room for the request. If not, `link` is held. Consumes `reader`, which stands at the header. */
+  hasTurn(link: ClientLink, reader: Reader, size: number): boolean {
+    reader.int();
+    const type = reader.int();
+    return this.#turns.admit(link, workOf(type, size) + this.#reads.estimate(type, reader));
+  }
+
   /** `reader` stands at the request's header; `size` is the frame's. */
   onRequest(cx: Context, link: ClientLink, reader: Reader, size: number): void {
     const xid = reader.int();
@@ -148,6 +161,7 @@ export class ClientRequests implements ThrottleSink {
     if (reader.failed) return this.#connections.close(cx, link);
     // A session that is closing has no more say: what comes after closeSession is dropped.
     if (link.tracked!.closing) return;
+    if (!READS.has(type)) this.#turns.spend(workOf(type, size));
     if (type === OpCode.auth) return this.#auth.onAuth(cx, link, xid, reader);
     if (type === OpCode.sasl) return this.#auth.onSasl(cx, link, xid, reader);
     // Not before: kazoo repeats a login that leads nowhere until its session is over.
@@ -168,7 +182,7 @@ export class ClientRequests implements ThrottleSink {
       this.#noteLarge(request, size);
       this.#throttle.push(cx, request);
     } else if (READS.has(type) && (link.parked.length === 0 || this.#overtakes)) {
-      this.#reads.answer(cx, link, xid, type, reader, cx.now);
+      this.#turns.spend(workOf(type, size) + this.#reads.answer(cx, link, xid, type, reader, cx.now));
     } else this.#submit(cx, link, xid, type, reader, size);
     this.#limitOutstanding(link);
   }
@@ -228,10 +242,20 @@ export class ClientRequests implements ThrottleSink {
   #park(cx: Context, link: ClientLink, request: Request, size: number): void {
     this.#stats.inProcess++;
     link.parked.push(request);
-    if (!isAnsweredHere(request)) link.inFlight++;
+    if (!isAnsweredHere(request)) {
+      link.inFlight++;
+      if (size > link.largestWrite) link.largestWrite = size;
+    } else if (request.body !== undefined) {
+      request.replyBytes = Math.max(this.#estimate(request), request.type === OpCode.getData ? link.largestWrite : 0);
+      link.parkedBytes += request.replyBytes;
+    }
     this.#noteLarge(request, size);
     // What comes out of the throttle may be of a client that has stopped reading since.
-    if ((link.holds & Hold.drain) !== 0) this.answerParked(cx, link);
+    if ((link.holds & NO_REPLIES) !== 0) this.answerParked(cx, link);
+  }
+
+  #estimate({ type, body }: Request): number {
+    return body === undefined ? 0 : this.#reads.estimate(type, this.#waitingReader.reset(body, 0, body.length));
   }
 
   /** Counts towards largeRequestMaxBytes until it is forgotten: in the throttle, and then in process. */
@@ -288,11 +312,13 @@ export class ClientRequests implements ThrottleSink {
     for (let next = link.parked.peek(); next !== undefined; next = link.parked.peek()) {
       if (link.phase === "closing") return;
       if (isAnsweredHere(next)) {
-        if ((link.holds & Hold.drain) !== 0) {
-          if (link.inFlight === 0) return this.#releaseParked(link);
-          // The write behind it must neither be answered first, nor be seen by it.
-          if (cx.queued(link.conn) > REPLY_QUEUE_MAX_BYTES) return this.#closeUnread(cx, link);
+        // With a write behind it, it cannot wait: the write must neither be answered first, nor be seen by it.
+        if (link.inFlight === 0) {
+          if (!this.#mayReply(link, next)) return this.#releaseParked(link);
+        } else if ((link.holds & Hold.drain) !== 0 && unsent(cx, link) > REPLY_QUEUE_MAX_BYTES) {
+          return this.#closeUnread(cx, link);
         }
+        link.parkedBytes -= next.replyBytes;
         if (!next.done) this.#leave(next);
         this.#answerHere(cx, link, next);
       } else if (!next.done) break;
@@ -300,6 +326,22 @@ export class ClientRequests implements ThrottleSink {
       if (this.#replies.size >= (this.#config.sizes?.batchBytes ?? REPLY_BATCH_BYTES))
         this.#connections.flush(cx, link);
     }
+    if (link.parked.length === 0) link.largestWrite = 0;
+  }
+
+  /** Whether the connection and the turn have room for the reply to a read. If the turn has none, `link` is held. */
+  #mayReply(link: ClientLink, read: Request): boolean {
+    if ((link.holds & NO_REPLIES) !== 0) return false;
+    if (this.#turns.hasRoom) return true;
+    return this.#turns.admit(link, workOf(read.type, read.body?.length ?? 0) + this.#estimate(read));
+  }
+
+  /** The connection has drained, or has its turn. */
+  resume(cx: Context, link: ClientLink): void {
+    this.answerParked(cx, link);
+    if ((link.holds & Hold.outstanding) === 0 || this.#isOverLimit(link)) return;
+    this.#heldBack.delete(link);
+    link.holds &= ~Hold.outstanding;
   }
 
   #closeUnread(cx: Context, link: ClientLink): void {
@@ -329,7 +371,8 @@ export class ClientRequests implements ThrottleSink {
     // An auth packet is handled on arrival, but must not count for a read that was sent before it.
     const { ids } = link;
     link.ids = request.ids;
-    this.#reads.answer(cx, link, xid, type, this.#waitingReader, request.receivedAt);
+    const size = this.#reads.answer(cx, link, xid, type, this.#waitingReader, request.receivedAt);
+    this.#turns.spend(workOf(type, body!.length) + size);
     link.ids = ids;
   }
 
@@ -345,16 +388,22 @@ export class ClientRequests implements ThrottleSink {
 
   /** Nothing is in front of what `link` asks now, and it reads what it is told. */
   #mayAnswer(link: ClientLink): boolean {
-    return link.parked.length === 0 && (link.holds & Hold.drain) === 0;
+    return link.parked.length === 0 && (link.holds & NO_REPLIES) === 0;
   }
 
   // Flow control
 
   /** globalOutstandingLimit: stop reading a connection that has requests in process. */
   #limitOutstanding(link: ClientLink): void {
-    if (link.outstanding === 0 || this.#inside <= this.#config.globalOutstandingLimit) return;
+    if (!this.#isOverLimit(link)) return;
     link.holds |= Hold.outstanding;
     this.#heldBack.add(link);
+  }
+
+  /** Large reads hold their connection so that no write follows them, and they can wait for a turn. */
+  #isOverLimit(link: ClientLink): boolean {
+    if (link.parkedBytes > (this.#config.sizes?.queueBytes ?? PARKED_REPLY_BYTES)) return true;
+    return link.outstanding > 0 && this.#inside > this.#config.globalOutstandingLimit;
   }
 
   get #inside(): number {
@@ -368,7 +417,7 @@ export class ClientRequests implements ThrottleSink {
     // Who is released may be held back again at once.
     const held = [...this.#heldBack];
     for (const link of held) {
-      if (link.outstanding > 0 && this.#inside > this.#config.globalOutstandingLimit) continue;
+      if (this.#isOverLimit(link)) continue;
       this.#heldBack.delete(link);
       this.#connections.release(cx, link, Hold.outstanding);
     }
@@ -385,7 +434,7 @@ export class ClientRequests implements ThrottleSink {
     if (!link.closed) this.#connections.touch(cx, link);
     const body = request.body!;
     if (READS.has(request.type)) {
-      if (this.#mayAnswer(link)) {
+      if (link.parked.length === 0 && this.#mayReply(link, request)) {
         this.#answerHere(cx, link, request);
         this.#connections.applyBackpressure(cx, link);
       } else this.#park(cx, link, request, body.length + 8);
@@ -406,6 +455,17 @@ export class ClientRequests implements ThrottleSink {
   sessionTimeoutOf(request: Request): Millis {
     return (request.origin as ClientLink).timeout;
   }
+}
+
+/** The work of a request without its reply. Each entry of a list costs far more than copying its bytes. */
+function workOf(type: number, size: number): number {
+  const isList =
+    type === OpCode.multi || type === OpCode.multiRead || type === OpCode.setWatches || type === OpCode.setWatches2;
+  return REQUEST_WORK + size * (isList ? 8 : 1);
+}
+
+function unsent(cx: Context, link: ClientLink): number {
+  return cx.queued(link.conn) + (link.backlog?.size ?? 0);
 }
 
 /** Nothing but its answer comes of it. */

@@ -35,14 +35,17 @@ export function isWhitelisted(word: Word, { fourLetterWords, readOnlyModeEnabled
   return word === "isro" && readOnlyModeEnabled;
 }
 
-/** The answer's text; undefined closes the connection without a byte. `rest` is what followed the word. */
+/**
+ * The answer's text; undefined closes the connection without a byte. `rest` is what followed the word. An answer that
+ * grows with the server's load is a generator, and the server may change between its pieces.
+ */
 export function answerWord(
   cx: Context,
   source: WordSource,
   asking: ClientLink,
   word: Word,
   rest: Uint8Array,
-): string | undefined {
+): string | Generator<string> | undefined {
   if (source.state === undefined && !ALWAYS.has(word)) return NOT_SERVING;
   const state = source.state!;
   switch (word) {
@@ -60,9 +63,9 @@ export function answerWord(
     case "srvr":
       return `${version(source, state)}${summary(source, state)}`;
     case "stat":
-      return `${version(source, state)}Clients:\n${lines(source, asking, "brief")}\n${summary(source, state)}`;
+      return connections(`${version(source, state)}Clients:\n`, source, asking, "brief", summary(source, state));
     case "cons":
-      return `${lines(source, asking, "full")}\n`;
+      return connections("", source, asking, "full", "");
     case "crst":
       for (const link of source.port.links()) link.resetStats();
       return "Connection stats reset.\n";
@@ -74,13 +77,13 @@ export function answerWord(
     case "dirs":
       return `datadir_size: ${source.directorySizes[0]}\nlogdir_size: ${source.directorySizes[1]}\n`;
     case "dump":
-      return dump(cx, source, state);
+      return dump(cx.wall - cx.now, source, state);
     case "wchs":
       return wchs(state.watches);
     case "wchc":
-      return [...wchc(state.watches, sessionOf)].join("");
+      return wchc(state.watches, sessionOf);
     case "wchp":
-      return [...wchp(state.watches, sessionOf)].join("");
+      return wchp(state.watches, sessionOf);
     case "mntr":
       return metricLines(source, cx.now);
     case "hash":
@@ -119,10 +122,16 @@ function proposalSizes({ stats }: ServerState): string {
   return `${stats.proposalSizeLast}/${stats.proposalSizeMin}/${stats.proposalSizeMax}`;
 }
 
-function lines(source: WordSource, asking: ClientLink, form: "brief" | "full"): string {
-  let text = "";
-  for (const link of source.port.links()) text += `${connectionLine(link, form, link === asking)}\n`;
-  return text;
+function* connections(
+  head: string,
+  { port }: WordSource,
+  asking: ClientLink,
+  form: "brief" | "full",
+  tail: string,
+): Generator<string> {
+  yield head;
+  for (const link of Array.from(port.links())) yield `${connectionLine(link, form, link === asking)}\n`;
+  yield `\n${tail}`;
 }
 
 function environment(source: WordSource): string {
@@ -165,29 +174,31 @@ function ensembleConfiguration(view: QuorumView, { ensemble }: ServerState["conf
   return `${entries.map(([key, value]) => `${key}=${value}\n`).join("")}membership: \n${view.current.text()}`;
 }
 
-function dump(cx: Context, source: WordSource, { config, sessions, tree }: ServerState): string {
-  const wallOf = (at: Millis): Millis => cx.wall + (at - cx.now);
+/** `wallOffset` turns a monotonic time into one of the wall clock. */
+function* dump(wallOffset: Millis, source: WordSource, { config, sessions, tree }: ServerState): Generator<string> {
+  const wallOf = (at: Millis): Millis => at + wallOffset;
   const learns = source.mode === "follower" || source.mode === "observer" || source.mode === "read-only";
   const hasLocal = config.ensemble?.localSessionsEnabled === true;
-  const tracked = [
-    ...(hasLocal ? ["Local ", ...dumpSessions(sessions.local, wallOf)] : []),
-    ...(learns ? dumpGlobalSessions(sessions) : [hasLocal ? "Global " : "", ...dumpSessions(sessions, wallOf)]),
-  ];
-  let text = `SessionTracker dump:\n${tracked.join("")}ephemeral nodes dump:\n`;
+  yield "SessionTracker dump:\n";
+  if (hasLocal) {
+    yield "Local ";
+    yield* dumpSessions(sessions.local, wallOf);
+    if (!learns) yield "Global ";
+  }
+  yield* learns ? dumpGlobalSessions(sessions) : dumpSessions(sessions, wallOf);
   const owners = [...tree.sessionsWithEphemerals()];
-  text += `Sessions with Ephemerals (${owners.length}):\n`;
+  yield `ephemeral nodes dump:\nSessions with Ephemerals (${owners.length}):\n`;
   for (const owner of owners) {
-    text += `${formatSession(owner as SessionId)}:\n`;
-    for (const path of tree.ephemeralsOf(owner)) text += `\t${path}\n`;
+    yield `${formatSession(owner as SessionId)}:\n`;
+    for (const path of tree.listEphemerals(owner)) yield `\t${path}\n`;
   }
   const buckets = [...source.port.deadlines()];
   const count = buckets.reduce((sum, [, links]) => sum + links.length, 0);
-  text += `Connections dump:\nConnections Sets (${buckets.length})/(${count}):\n`;
+  yield `Connections dump:\nConnections Sets (${buckets.length})/(${count}):\n`;
   for (const [at, links] of buckets) {
-    text += `${links.length} expire at ${formatJavaDate(wallOf(at))}:\n`;
-    for (const link of links) text += `\tip: /${link.remote} sessionId: ${formatSession(link.session)}\n`;
+    yield `${links.length} expire at ${formatJavaDate(wallOf(at))}:\n`;
+    for (const link of links) yield `\tip: /${link.remote} sessionId: ${formatSession(link.session)}\n`;
   }
-  return text;
 }
 
 export function sessionOf(watcher: Watcher): ClientLink["session"] {

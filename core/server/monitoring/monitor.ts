@@ -74,7 +74,7 @@ export class Monitor {
     word: Word,
     rest: Uint8Array,
     sizes: readonly [number, number],
-  ): string | undefined {
+  ): string | Generator<string> | undefined {
     return answerWord(cx, { ...this.status(), directorySizes: sizes }, link, word, rest);
   }
 }

@@ -1,5 +1,6 @@
 /** Each configurable limit, from both sides: the last request that passes, and the first that does not. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { SEND_QUEUE_HIGH_BYTES, TURN_WORK } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import type { Request } from "../../workload/steps.ts";
@@ -51,7 +52,9 @@ function requestSizes(bed: Testbed): void {
 }
 
 function throttle(bed: Testbed): void {
-  bed.restart({ requestThrottleLimit: 1, throttledOpWaitTime: 20, flushDelay: 50 });
+  // In a small turn the impatient client's read might wait, and be dropped before it reaches the throttle.
+  const sizes = { batchBytes: TURN_WORK, queueBytes: SEND_QUEUE_HIGH_BYTES, snapshotNodes: 9, committedTxns: 500 };
+  bed.restart({ requestThrottleLimit: 1, throttledOpWaitTime: 20, flushDelay: 50, sizes });
   const [client, impatient] = [bed.session(), bed.session()];
   client.send(writeOf(30)).send(READ).send({ op: "closeSession" });
   bed.host.wait(DELIVERY);

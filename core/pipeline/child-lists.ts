@@ -1,0 +1,60 @@
+/** The encoded child lists of large nodes, so that many clients can list one cheaply (Java: ResponseCache). */
+import type { Zxid } from "../base/zxid.ts";
+import type { Writer } from "../jute/writer.ts";
+import { CHILD_LISTS_BYTES } from "../limits.ts";
+import type { DataTree, NodeRef } from "../tree/data-tree.ts";
+
+/** A list is current while these three are. The count is needed once cversion has wrapped, when creates leave pzxid alone. */
+interface ChildList {
+  readonly czxid: Zxid;
+  readonly pzxid: Zxid;
+  readonly count: number;
+  readonly bytes: Uint8Array;
+}
+
+export class ChildLists {
+  readonly #tree: DataTree;
+  readonly #childrenMin: number;
+  /** The least recently used first. */
+  readonly #lists = new Map<NodeRef, ChildList>();
+  #bytes = 0;
+
+  constructor(tree: DataTree, childrenMin: number) {
+    this.#tree = tree;
+    this.#childrenMin = childrenMin;
+  }
+
+  /** As {@link DataTree.writeChildren}. */
+  write(w: Writer, node: NodeRef): void {
+    const tree = this.#tree;
+    const count = tree.childCount(node);
+    if (count < this.#childrenMin) return tree.writeChildren(w, node);
+    const czxid = tree.czxid(node);
+    const pzxid = tree.pzxid(node);
+    const kept = this.#take(node);
+    if (kept?.czxid === czxid && kept.pzxid === pzxid && kept.count === count) {
+      w.raw(kept.bytes);
+      return this.#keep(node, kept);
+    }
+    const start = w.length;
+    tree.writeChildren(w, node);
+    if (w.length - start > CHILD_LISTS_BYTES) return;
+    this.#keep(node, { czxid, pzxid, count, bytes: w.bytes.slice(start, w.length) });
+  }
+
+  #take(node: NodeRef): ChildList | undefined {
+    const list = this.#lists.get(node);
+    this.#lists.delete(node);
+    this.#bytes -= list?.bytes.length ?? 0;
+    return list;
+  }
+
+  #keep(node: NodeRef, list: ChildList): void {
+    this.#lists.set(node, list);
+    this.#bytes += list.bytes.length;
+    for (const oldest of this.#lists.keys()) {
+      if (this.#bytes <= CHILD_LISTS_BYTES) return;
+      this.#take(oldest);
+    }
+  }
+}

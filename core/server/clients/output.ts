@@ -1,0 +1,147 @@
+/**
+ * Output that a client did not ask for piece by piece: watch events and long answers to four-letter words. It goes to
+ * the host at once while the turn and the connection have room. The rest waits in the connection's backlog, which is
+ * sent in later turns as fast as the client reads.
+ */
+import type { Context, Millis } from "../../actor.ts";
+import { Buckets } from "../../base/buckets.ts";
+import { formatSession } from "../../base/ids.ts";
+import { RoundRobin } from "../../base/round-robin.ts";
+import type { ServerConfig } from "../../config.ts";
+import {
+  BACKLOG_MAX_BYTES,
+  BACKLOG_UNREAD_MAX,
+  EVENT_WORK,
+  REPLY_BATCH_BYTES,
+  SEND_QUEUE_HIGH_BYTES,
+  TURN_WORK,
+} from "../../limits.ts";
+import { Backlog } from "../../pipeline/backlog.ts";
+import type { Replies } from "../../pipeline/replies.ts";
+import type { ClientLink } from "./connection.ts";
+import { Hold } from "./connection.ts";
+
+export class ClientOutput {
+  readonly #replies: Replies;
+  readonly #turns: RoundRobin<ClientLink>;
+  readonly #queueBytes: number;
+  readonly #batchBytes: number;
+  readonly #backlogMax: number;
+  /** Connections with a backlog that wait for their client to read, and when they are given up. */
+  readonly #unread = new Buckets<ClientLink>(1000);
+  /** Connections whose backlog has grown in this turn. */
+  readonly #grown = new Set<ClientLink>();
+  readonly #onSent: (cx: Context, link: ClientLink) => void;
+
+  /** `onSent` is told when the host has all of an open connection's backlog. */
+  constructor({ sizes }: ServerConfig, replies: Replies, onSent: (cx: Context, link: ClientLink) => void) {
+    this.#replies = replies;
+    this.#turns = new RoundRobin(sizes?.batchBytes ?? TURN_WORK);
+    this.#queueBytes = sizes?.queueBytes ?? SEND_QUEUE_HIGH_BYTES;
+    this.#batchBytes = sizes?.batchBytes ?? REPLY_BATCH_BYTES;
+    this.#backlogMax = (this.#queueBytes * BACKLOG_MAX_BYTES) / SEND_QUEUE_HIGH_BYTES;
+    this.#onSent = onSent;
+  }
+
+  /** Whether the host holds so much for `link` that more has to wait until it has drained. */
+  isFull(cx: Context, link: ClientLink): boolean {
+    return cx.queued(link.conn) + this.#replies.sizeFor(link.conn) > this.#queueBytes;
+  }
+
+  /** Sends a watch event, `bytes[start..end)`. The bytes must never change. */
+  event(cx: Context, link: ClientLink, bytes: Uint8Array, start: number, end: number): void {
+    if (link.backlog === undefined && !this.#turns.isSpent && !this.isFull(cx, link)) {
+      this.#turns.spend(EVENT_WORK + end - start);
+      return this.#replies.raw(cx, link.conn, bytes, start, end);
+    }
+    this.#replies.flush(cx);
+    (link.backlog ?? this.#begin(cx, link)).push(bytes, start, end);
+    this.#grown.add(link);
+  }
+
+  /** Sends `text` as it is produced, and then closes the connection. */
+  stream(cx: Context, link: ClientLink, text: Iterable<string>): void {
+    const backlog = this.#begin(cx, link);
+    backlog.text = text[Symbol.iterator]();
+    backlog.sealed = true;
+    this.#send(cx, link);
+  }
+
+  /** Closes the connection after what was written for it. */
+  close(cx: Context, link: ClientLink): void {
+    this.#replies.flush(cx);
+    if (link.backlog === undefined) cx.close(link.conn);
+    else link.backlog.sealed = true;
+  }
+
+  /** Closes the connection without its backlog. */
+  abort(cx: Context, link: ClientLink): void {
+    this.#replies.flush(cx);
+    this.forget(link);
+    link.phase = "closing";
+    cx.close(link.conn);
+  }
+
+  forget(link: ClientLink): void {
+    if (link.backlog === undefined) return;
+    link.backlog = undefined;
+    this.#replies.backlogs.delete(link.conn);
+    this.#turns.remove(link);
+    this.#unread.remove(link);
+    this.#grown.delete(link);
+  }
+
+  /** For a connection that has a backlog. */
+  onDrained(cx: Context, link: ClientLink): void {
+    this.#unread.remove(link);
+    this.#send(cx, link);
+  }
+
+  postpone(by: Millis): void {
+    this.#unread.postpone(by);
+  }
+
+  deadline(): Millis {
+    return this.#turns.hasWaiting || this.#grown.size > 0 ? 0 : this.#unread.earliest();
+  }
+
+  onDeadline(cx: Context): void {
+    for (const link of this.#grown) {
+      link.backlog!.endBurst();
+      if (link.backlog!.arrears > this.#backlogMax) this.#giveUp(cx, link, "it reads too slowly");
+    }
+    this.#grown.clear();
+    for (const link of this.#unread.takeExpired(cx.now)) this.#giveUp(cx, link, "it does not read");
+    this.#turns.nextTurn((link) => this.#send(cx, link));
+  }
+
+  #begin(cx: Context, link: ClientLink): Backlog {
+    const backlog = (link.backlog = new Backlog());
+    this.#replies.backlogs.set(link.conn, backlog);
+    link.holds |= Hold.drain;
+    this.#wait(cx, link);
+    return backlog;
+  }
+
+  #wait(cx: Context, link: ClientLink): void {
+    if (!this.isFull(cx, link)) this.#turns.wait(link);
+    else if (!this.#unread.has(link)) this.#unread.touch(link, cx.now + BACKLOG_UNREAD_MAX);
+  }
+
+  #send(cx: Context, link: ClientLink): void {
+    const backlog = link.backlog!;
+    this.#replies.flush(cx);
+    while (!backlog.isEmpty) {
+      if (this.#turns.isSpent || this.isFull(cx, link)) return this.#wait(cx, link);
+      this.#turns.spend(backlog.sendSome(cx, link.conn, this.#batchBytes));
+    }
+    this.forget(link);
+    if (backlog.sealed) cx.close(link.conn);
+    else this.#onSent(cx, link);
+  }
+
+  #giveUp(cx: Context, link: ClientLink, why: string): void {
+    cx.facts.log("warn", `closed a connection: ${why}`, { remote: link.remote, session: formatSession(link.session) });
+    this.abort(cx, link);
+  }
+}

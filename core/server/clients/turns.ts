@@ -1,0 +1,58 @@
+/**
+ * Shares each turn among the clients' requests. Small and large requests have separate budgets and queues, so a ping
+ * never waits for the listings of a thousand other clients. Work is counted in bytes: see docs/internals/limits.md.
+ */
+import { RoundRobin } from "../../base/round-robin.ts";
+import type { ServerConfig } from "../../config.ts";
+import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import type { ClientLink } from "./connection.ts";
+import { Hold } from "./connection.ts";
+
+export class Turns {
+  readonly #small: RoundRobin<ClientLink>;
+  readonly #large: RoundRobin<ClientLink>;
+  readonly #smallMax: number;
+
+  constructor({ sizes }: ServerConfig) {
+    const budget = sizes?.batchBytes ?? TURN_WORK;
+    this.#small = new RoundRobin(budget);
+    this.#large = new RoundRobin(budget);
+    this.#smallMax = REQUEST_WORK + Math.max(100, budget / 32);
+  }
+
+  /** Any request may run now, so its work need not be estimated. */
+  get hasRoom(): boolean {
+    return !this.#small.isSpent && !this.#large.isSpent;
+  }
+  get hasWaiting(): boolean {
+    return this.#small.hasWaiting || this.#large.hasWaiting;
+  }
+
+  /** Whether a request of about so much work may run now. If not, its connection is held until a later turn. */
+  admit(link: ClientLink, work: number): boolean {
+    const queue = this.#queueFor(work);
+    if (!queue.isSpent) return true;
+    link.holds |= Hold.turn;
+    queue.wait(link);
+    return false;
+  }
+
+  /** Work that is done while the large budget is spent was admitted as small, whatever it came to. */
+  spend(work: number): void {
+    (this.#large.isSpent ? this.#small : this.#queueFor(work)).spend(work);
+  }
+
+  forget(link: ClientLink): void {
+    this.#small.remove(link);
+    this.#large.remove(link);
+  }
+
+  nextTurn(resume: (link: ClientLink) => void): void {
+    this.#small.nextTurn(resume);
+    this.#large.nextTurn(resume);
+  }
+
+  #queueFor(work: number): RoundRobin<ClientLink> {
+    return work > this.#smallMax ? this.#large : this.#small;
+  }
+}
