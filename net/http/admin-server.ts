@@ -5,10 +5,11 @@ import type { Instance } from "../instance.ts";
 import { auditCommand } from "./audit.ts";
 import { backupCommands } from "./backup-commands.ts";
 import { identifyCaller } from "./caller.ts";
-import { CommandError, toJson } from "./command.ts";
+import { CommandError } from "./command.ts";
 import type { Fields } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
 import { crossOriginCheck } from "./cross-origin.ts";
+import { sendJson } from "./json.ts";
 import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
 import { STATUS_COMMAND, statusPage } from "./status-page.ts";
@@ -38,7 +39,8 @@ export function adminHandler(instance: Instance, settings: AdminSettings, addres
       return reply(response, 200, await statusPage(commandUrl), "text/html; charset=utf-8");
     if (name === undefined) return reply(response, 404, `Not found; see ${commandUrl}\n`);
     if (name === "") return reply(response, 200, index, "text/html; charset=utf-8");
-    const send = (code: number, fields: Fields): void => reply(response, code, toJson(fields), "application/json");
+    const send = (code: number, fields: Fields): Promise<void> =>
+      sendJson(response, code, fields, () => instance.monitor.status().state === status.state);
     if (command === undefined) return send(200, { command: name, error: `Unknown command: ${name}` });
     const call = { ...status, instance, caller: identifyCaller(instance, auth, request), request, response, query };
     let result: "success" | "failure" = "failure";
@@ -51,10 +53,11 @@ export function adminHandler(instance: Instance, settings: AdminSettings, addres
       }
       const fields = await command.run(call);
       result = "success";
-      if (!response.headersSent) send(200, { ...fields, command: command.names[0], error: fields["error"] ?? null });
+      if (!response.headersSent)
+        await send(200, { ...fields, command: command.names[0], error: fields["error"] ?? null });
     } catch (error) {
       if (!(error instanceof CommandError) || response.headersSent) throw error;
-      send(error.status, { command: name, error: error.message });
+      await send(error.status, { command: name, error: error.message });
     } finally {
       if (command.audited) auditCommand(call, command.names[0]!, result);
     }

@@ -56,18 +56,3 @@ export function serving(names: string, run: (call: ServingCall) => Fields | Prom
 export function privileged(command: Command): Command {
   return { ...command, privileged: true };
 }
-
-/** JSON in Jackson's layout, because probes grep for `"error" : null`. Session ids keep all 64 bits. */
-export function toJson(value: unknown, indent = ""): string {
-  if (typeof value === "bigint") return String(BigInt.asIntN(64, value));
-  if (typeof value !== "object" || value === null) return JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map((item) => ` ${toJson(item, indent)}`).join(",")} ]`;
-  const entries = value instanceof Map ? [...(value as Map<unknown, unknown>)] : Object.entries(value);
-  const lines = entries
-    .filter(([, item]) => item !== undefined)
-    .map(([key, item]) => {
-      const name = JSON.stringify(typeof key === "string" ? key : toJson(key));
-      return `${indent}  ${name} : ${toJson(item, `${indent}  `)}`;
-    });
-  return lines.length === 0 ? "{ }" : `{\n${lines.join(",\n")}\n${indent}}`;
-}

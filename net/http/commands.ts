@@ -13,6 +13,7 @@ import { monotonicNow } from "../host/host.ts";
 import { joinAddress, splitAddress } from "../host/tcp.ts";
 import { always, privileged, serving } from "./command.ts";
 import type { Call, Command, Fields, ServingCall } from "./command.ts";
+import { Entries, mapLazily } from "./json.ts";
 
 export const COMMANDS: readonly Command[] = [
   serving("configuration conf config", ({ config, instance }) => ({
@@ -39,8 +40,8 @@ export const COMMANDS: readonly Command[] = [
   })),
   serving("dump", ({ state: { sessions, tree } }) => ({
     expiry_time_to_session_ids: new Map(sessions.deadlines()),
-    session_id_to_ephemeral_paths: new Map(
-      Array.from(tree.sessionsWithEphemerals(), (id) => [id, tree.ephemeralsOf(id)]),
+    session_id_to_ephemeral_paths: new Entries(
+      mapLazily([...tree.sessionsWithEphemerals()], (id) => [id, tree.listEphemerals(id)]),
     ),
   })),
   always("environment env envi", ({ config }) => Object.fromEntries(config.description.environment)),
@@ -116,13 +117,13 @@ export const COMMANDS: readonly Command[] = [
     num_total_watches: watches.dataWatches,
   })),
   serving("watches wchc", ({ state: { watches } }) => ({
-    session_id_to_watched_paths: new Map(
-      Array.from(watches.dataByWatcher(), ([watcher, paths]) => [sessionOf(watcher), [...paths]]),
+    session_id_to_watched_paths: new Entries(
+      mapLazily(watches.dataByWatcher(), ([watcher, paths]) => [sessionOf(watcher), paths]),
     ),
   })),
   serving("watches_by_path wchp", ({ state: { watches } }) => ({
-    path_to_session_ids: new Map(
-      Array.from(watches.dataByPath(), ([node, watchers]) => [node, Array.from(watchers, sessionOf)]),
+    path_to_session_ids: new Entries(
+      mapLazily(watches.dataByPath(), ([node, watchers]) => [node, watchers.map(sessionOf)]),
     ),
   })),
   always("zabstate", zabState),
@@ -199,8 +200,14 @@ function addresses(all: readonly Address[] = []): Fields {
 function connections({ port }: Call, describe: (link: ClientLink) => Fields): Fields {
   const links = [...port.links()];
   return {
-    connections: links.filter(({ secure }) => !secure).map(describe),
-    secure_connections: links.filter(({ secure }) => secure).map(describe),
+    connections: mapLazily(
+      links.filter(({ secure }) => !secure),
+      describe,
+    ),
+    secure_connections: mapLazily(
+      links.filter(({ secure }) => secure),
+      describe,
+    ),
   };
 }
 

@@ -1,0 +1,95 @@
+/**
+ * Replies in Jackson's layout, because probes grep for `"error" : null`. Session ids keep all 64 bits. A long reply is
+ * produced in slices, as fast as the caller reads it. Java: JsonOutputter.
+ */
+import type { ServerResponse } from "node:http";
+import { pipeline } from "node:stream/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { reply } from "./listener.ts";
+
+const SLICE_LENGTH = 64 * 1024;
+const TYPE = "application/json";
+
+type Entry = readonly [key: unknown, value: unknown];
+
+/** A JSON object whose entries are produced as they are written. Any other iterable but a Map is an array. */
+export class Entries {
+  readonly entries: Iterable<Entry>;
+  constructor(entries: Iterable<Entry>) {
+    this.entries = entries;
+  }
+}
+
+export function* mapLazily<T, U>(items: Iterable<T>, map: (item: T) => U): Generator<U> {
+  for (const item of items) yield map(item);
+}
+
+/** All long replies of the process share one slice per turn. */
+let lastTurn: Promise<void> = Promise.resolve();
+
+/** The connection is cut once `isCurrent` is false: the data that `value` refers to has been replaced. */
+export async function sendJson(
+  response: ServerResponse,
+  status: number,
+  value: object,
+  isCurrent: () => boolean,
+): Promise<void> {
+  const pieces = jsonPieces(value, "");
+  let isDone = false;
+  const slice = (): string => {
+    let text = "";
+    while (!isDone && text.length < SLICE_LENGTH) {
+      const next = pieces.next();
+      if (next.done === true) isDone = true;
+      else text += next.value;
+    }
+    return text;
+  };
+  const first = slice();
+  if (isDone) return reply(response, status, first, TYPE);
+  async function* slices(): AsyncIterable<string> {
+    yield first;
+    // oxlint-disable-next-line no-unmodified-loop-condition
+    while (!isDone) {
+      await (lastTurn = lastTurn.then(() => nextTurn()));
+      if (!isCurrent()) throw new Error("the server stopped serving during the reply");
+      yield slice();
+    }
+  }
+  await pipeline(slices(), response.writeHead(status, { "Content-Type": TYPE }));
+}
+
+function scalar(value: unknown): string | undefined {
+  if (typeof value === "bigint") return String(BigInt.asIntN(64, value));
+  return typeof value === "object" && value !== null ? undefined : (JSON.stringify(value) ?? "null");
+}
+
+function jsonPieces(value: object, indent: string): Generator<string> {
+  if (value instanceof Entries) return objectPieces(value.entries, indent);
+  if (value instanceof Map) return objectPieces(value as Map<unknown, unknown>, indent);
+  if (Symbol.iterator in value) return arrayPieces(value as Iterable<unknown>, indent);
+  return objectPieces(Object.entries(value), indent);
+}
+
+function* arrayPieces(items: Iterable<unknown>, indent: string): Generator<string> {
+  let before = "[ ";
+  for (const item of items) {
+    const text = scalar(item);
+    yield before + (text ?? "");
+    if (text === undefined) yield* jsonPieces(item as object, indent);
+    before = ", ";
+  }
+  yield before === "[ " ? "[ ]" : " ]";
+}
+
+function* objectPieces(entries: Iterable<Entry>, indent: string): Generator<string> {
+  let before = "{\n";
+  for (const [key, item] of entries) {
+    if (item === undefined) continue;
+    const text = scalar(item);
+    yield `${before}${indent}  ${JSON.stringify(typeof key === "string" ? key : scalar(key))} : ${text ?? ""}`;
+    if (text === undefined) yield* jsonPieces(item as object, `${indent}  `);
+    before = ",\n";
+  }
+  yield before === "{\n" ? "{ }" : `\n${indent}}`;
+}
