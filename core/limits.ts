@@ -55,10 +55,10 @@ export const DISK_RETRY_INTERVAL: number = 1000;
 /** What that look writes, and so the least room it wants to find. */
 export const DISK_PROBE_BYTES: number = 1024 * 1024;
 /**
- * Connections to the election port that have not said who they are: the oldest makes room. And servers that no
- * configuration names, which may come to join: further ones are refused.
+ * Connections to the election port without a greeting: beyond it the oldest is closed. Also servers that no configuration
+ * names, which may be joining: beyond it they are refused.
  */
-export const ELECTION_STRANGERS_MAX: number = 64;
+export const ELECTION_UNKNOWN_MAX: number = 64;
 /** Connections to the quorum port that are kept for a server that may be about to lead. */
 export const EARLY_LEARNERS_MAX: number = 64;
 /** For so many milliseconds each. */

@@ -1,139 +1,74 @@
-/** What links.ts keeps: one record per connection, one per server that it connects to; and the times it goes by. */
-import type { Address, ConnId, Context, Millis } from "../actor.ts";
+/** The records of links.ts, one for each connection and one for each other server, and its timeouts. */
+import type { Address, ConnId, Millis } from "../actor.ts";
 import { FrameBuffer } from "../jute/frames.ts";
-import type { MemberReport } from "../protocol/election-messages.ts";
-import type { QuorumView } from "../quorum/view.ts";
 import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 
-/** Who connected and has not said who it is is closed after this long. Java waits `tickTime * syncLimit`, in its listener. */
+/** For the greeting on an accepted connection. Java waits `tickTime * syncLimit`, and blocks its listener meanwhile. */
 export const GREETING_TIMEOUT: Millis = 3000;
-/** A peer with a larger id that was greeted gets this long to call back. A link this young is not replaced by a greeting. */
+/** A greeted peer with a larger id gets this long to connect back. A greeting does not replace a younger link. */
 export const CALLBACK_WAIT: Millis = 1000;
-/** Between attempts to reach one peer: doubling from the one to the other. */
+/** The delay between attempts to connect to one peer doubles from the first of these up to the second. */
 export const RETRY_MIN: Millis = 100;
 export const RETRY_MAX: Millis = 2000;
-/** A link that has brought nothing for this long may be dead without anybody knowing. */
+/** A link that has been silent for this long may be half-open. */
 export const SILENCE_MAX: Millis = 5000;
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export interface LinksHost {
-  readonly myId: number;
-  readonly view: QuorumView;
-  /** Added to each notification as it leaves. */
-  report?(): MemberReport;
-}
-
-export interface LinksListener {
-  /** A frame, lent, from `id`: negative for observers without one. */
-  onFrame(cx: Context, id: number, bytes: Uint8Array, start: number, end: number): void;
-  /** A link came up or broke, or an attempt failed. */
-  onReachChanged(cx: Context, id: number): void;
-}
-
-export interface Link {
+export class Link {
   readonly conn: ConnId;
-  /** Closing: this side has closed it, and its last event is still to come. */
-  state: "dialing" | "greeting" | "open" | "closing";
-  /** Whose it is; undefined before its greeting. */
-  peer: RemotePeer | undefined;
-  /** What it is waiting for must have come by then; Infinity once open. */
-  until: Millis;
   readonly since: Millis;
-  /** Dialing: where to, if this fails. */
-  places: readonly Address[];
-  /** Its greeting so far. */
-  head: Uint8Array;
-  readonly frames: FrameBuffer;
-  /** Something came on it after the greeting. */
-  wasHeard: boolean;
+  readonly frames: FrameBuffer = new FrameBuffer(ELECTION_FRAME_MAX);
+  /** `closing`: this side has closed it, and its last event is still to come. */
+  state: "dialing" | "greeting" | "open" | "closing";
+  /** Undefined until an accepted connection has sent its greeting. */
+  peer: RemotePeer | undefined;
+  /** The timeout of dialing or greeting. */
+  until: Millis;
+  /** Dialing: the addresses to try if this one fails. */
+  fallbacks: readonly Address[] = [];
+  /** Greeting: its bytes so far. */
+  head: Uint8Array = NO_BYTES;
+  /** Bytes have arrived after the greeting. */
+  wasHeard = false;
+
+  /** With a `peer` the connection is outgoing. */
+  constructor(conn: ConnId, now: Millis, timeout: Millis, peer?: RemotePeer) {
+    this.conn = conn;
+    this.since = now;
+    this.until = now + timeout;
+    this.state = peer === undefined ? "greeting" : "dialing";
+    this.peer = peer;
+  }
 }
 
 /** Another server, for as long as it belongs to the view or has a connection. */
-export interface RemotePeer {
+export class RemotePeer {
   readonly id: number;
   link: Link | undefined;
-  /** At most one at a time. */
+  /** The one connection that is being dialed. */
   attempt: Link | undefined;
-  /** Where it says it can be called back. */
-  advertised: readonly Address[];
-  /** The last message for it, with its frame's length: sent again when a link comes up, for nobody confirms anything. */
+  /** The addresses in its greeting. */
+  advertised: readonly Address[] = [];
+  /** The last frame for it. Notifications are not acknowledged, so it is sent again on every new link. */
   last: Uint8Array | undefined;
-  /** It has not left yet. */
-  waiting: boolean;
-  /** A link to it is wanted: tried again at `retryAt` until there is one. */
-  wanted: boolean;
-  retryAt: Millis;
-  /** Grows with each attempt that comes to nothing; 0 once a link has brought something. */
-  retryPause: Millis;
-  triedAt: Millis;
-  /** All its places turned the last attempt down, and it has not been heard of since. */
-  down: boolean;
-  heardAt: Millis;
-}
+  /** {@link last} has not been sent yet. */
+  waiting = false;
+  /** It is dialed at `retryAt` until there is a link. */
+  wanted = false;
+  retryAt: Millis = -Infinity;
+  /** Grows with each failed attempt; 0 once a link has brought bytes. */
+  retryPause: Millis = 0;
+  triedAt: Millis = -Infinity;
+  /** The last attempt failed at all its addresses, and it has not connected since. */
+  down = false;
+  heardAt: Millis = -Infinity;
 
-export function newLink(
-  cx: Context,
-  conn: ConnId,
-  state: Link["state"],
-  peer: RemotePeer | undefined,
-  wait: Millis,
-): Link {
-  const frames = new FrameBuffer(ELECTION_FRAME_MAX);
-  return {
-    conn,
-    state,
-    peer,
-    until: cx.now + wait,
-    since: cx.now,
-    places: [],
-    head: NO_BYTES,
-    frames,
-    wasHeard: false,
-  };
-}
-
-export function newRemotePeer(id: number): RemotePeer {
-  return {
-    id,
-    link: undefined,
-    attempt: undefined,
-    advertised: [],
-    last: undefined,
-    waiting: false,
-    wanted: false,
-    retryAt: -Infinity,
-    retryPause: 0,
-    triedAt: -Infinity,
-    down: false,
-    heardAt: -Infinity,
-  };
-}
-
-/** The earliest instant at which one of them waits no longer. */
-export function nextDue(links: Iterable<Link>, peers: Iterable<RemotePeer>): Millis {
-  let due = Infinity;
-  for (const link of links) if (link.until < due) due = link.until;
-  for (const peer of peers) {
-    if (peer.wanted && peer.link === undefined && peer.attempt === undefined && peer.retryAt < due) due = peer.retryAt;
+  constructor(id: number) {
+    this.id = id;
   }
-  return due;
-}
 
-/** Who has waited longest among those that have not said who they are, and how many they are. */
-export function ungreeted(links: Iterable<Link>): [oldest: Link | undefined, count: number] {
-  let count = 0;
-  let oldest: Link | undefined;
-  for (const link of links) {
-    if (link.state !== "greeting") continue;
-    count++;
-    oldest ??= link;
+  /** Infinity if there is no need to dial. */
+  get dialAt(): Millis {
+    return this.wanted && this.link === undefined && this.attempt === undefined ? this.retryAt : Infinity;
   }
-  return [oldest, count];
-}
-
-export function joined(one: Uint8Array, other: Uint8Array): Uint8Array {
-  const both = new Uint8Array(one.length + other.length);
-  both.set(one);
-  both.set(other, one.length);
-  return both;
 }

@@ -1,94 +1,76 @@
 /**
- * The connections of the election port: one per pair of servers, made by the one with the larger id, used both ways
- * (Java: QuorumCnxManager). Here is who connects to whom and when, what survives when two connections meet, and one
- * message per peer that waits. What messages say is election.ts's business.
- *
- * Beyond Java: who has a smaller id than a peer that stays silent calls it again; a refused connection is tried again
- * after a tenth of a second, then less often, for as long as this server looks for a leader, not when a notification is
- * due; nobody who connects may stay without a greeting.
+ * The connections of the election port (Java: QuorumCnxManager). Each pair of servers has one, opened by the larger id and
+ * used both ways, with at most one queued message. docs/internals/election.md lists the differences from Java.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
-import { ELECTION_STRANGERS_MAX } from "../limits.ts";
+import { ELECTION_UNKNOWN_MAX } from "../limits.ts";
 import { QUEUED_HIGH_WATER } from "../outbox.ts";
 import { readGreeting, writeGreeting, writeWithReport } from "../protocol/election-messages.ts";
 import type { Greeting } from "../protocol/election-messages.ts";
 import { Writer } from "../jute/writer.ts";
-import {
-  CALLBACK_WAIT,
-  GREETING_TIMEOUT,
-  newLink,
-  newRemotePeer,
-  nextDue,
-  joined,
-  ungreeted,
-  NO_BYTES,
-  RETRY_MAX,
-  RETRY_MIN,
-  SILENCE_MAX,
-} from "./link.ts";
-import type { Link, LinksHost, LinksListener, RemotePeer } from "./link.ts";
-import { placesOf, usablePlaces } from "./places.ts";
+import { addressesOf, usableAddresses } from "./addresses.ts";
+import type { ElectionHost } from "./election.ts";
+import { CALLBACK_WAIT, GREETING_TIMEOUT, NO_BYTES, RETRY_MAX, RETRY_MIN, SILENCE_MAX } from "./link.ts";
+import { Link, RemotePeer } from "./link.ts";
 
+interface LinksListener {
+  /** `bytes` are lent. `id` is negative for an observer without one. */
+  onFrame(cx: Context, id: number, bytes: Uint8Array, start: number, end: number): void;
+  /** A link came up or broke, or an attempt failed. */
+  onReachabilityChanged(cx: Context): void;
+}
+
+/** The event handlers that return a boolean return false for a connection of another owner. */
 export class Links {
-  readonly #host: LinksHost;
+  readonly #host: ElectionHost;
   readonly #listener: LinksListener;
   readonly #prng: Prng;
-  readonly #connectTimeout: Millis;
   readonly #conns: Map<ConnId, Link> = new Map();
   readonly #peers: Map<number, RemotePeer> = new Map();
   readonly #writer = new Writer();
   #running = false;
-  /** Links that break are made again. */
-  #seeking = false;
+  /** Broken links are dialed again. */
+  #reconnects = false;
   #lastAnonymous = 0;
-  /** Where this server can be called back, kept when it is no longer a member. */
-  #ownPlace: Address = "0.0.0.0:0" as Address;
-  /** The next instant at which something here is due; {@link Links.#look} finds it. */
-  #due: Millis = Infinity;
+  /** For the greeting. Kept after this server is removed from the configuration. */
+  #ownAddress: Address = "0.0.0.0:0" as Address;
+  #deadline: Millis = Infinity;
 
-  constructor(host: LinksHost, listener: LinksListener, connectTimeout: Millis, prng: Prng) {
+  constructor(host: ElectionHost, prng: Prng, listener: LinksListener) {
     this.#host = host;
     this.#listener = listener;
-    this.#connectTimeout = connectTimeout;
     this.#prng = prng;
   }
 
   start(): void {
     this.#running = true;
-    this.#notePlace();
+    this.#updateOwnAddress();
   }
 
-  stop(cx: Context): void {
-    this.#running = false;
-    for (const link of this.#conns.values()) this.#drop(cx, link);
-    this.#peers.clear();
-    this.#due = Infinity;
-  }
-
-  /** Those `ids` are to be reached, now and until {@link rest}: what was learned of who is down is forgotten. */
-  seek(cx: Context, ids: readonly number[]): void {
-    this.#seeking = true;
-    for (const id of ids) {
+  /** Keeps a link to every voter until {@link stopReconnecting}, and forgets which of them were down. */
+  connectAll(cx: Context): void {
+    this.#reconnects = true;
+    for (const id of this.#host.view.voters()) {
       if (id === this.#host.myId) continue;
       const peer = this.#peerOf(id);
       peer.wanted = true;
       peer.retryPause = 0;
       if (peer.down) peer.retryAt = cx.now;
       peer.down = false;
-      this.#reach(cx, peer);
+      this.#dialIfDue(cx, peer);
     }
-    this.#look();
+    this.#updateDeadline();
   }
 
-  /** Broken links need not be made again, until somebody connects or there is something to say. */
-  rest(): void {
-    this.#seeking = false;
+  /** From now on a peer is dialed only to answer its greeting, or to send it a message. */
+  stopReconnecting(): void {
+    this.#reconnects = false;
     for (const peer of this.#peers.values()) peer.wanted = false;
-    this.#look();
+    this.#updateDeadline();
   }
 
-  /** `message` is kept, not copied. It takes the place of one that has not left yet. Strangers need a link. */
+  /** `message` is kept, not copied. It replaces one that is still queued. A non-member needs an open link. */
   send(cx: Context, id: number, message: Uint8Array): void {
     const peer = this.#host.view.has(id) ? this.#peerOf(id) : this.#peers.get(id);
     if (peer === undefined) return;
@@ -96,17 +78,17 @@ export class Links {
     peer.waiting = true;
     if (peer.link !== undefined) return this.#flush(cx, peer, peer.link);
     peer.wanted = true;
-    this.#reach(cx, peer);
-    this.#look();
+    this.#dialIfDue(cx, peer);
+    this.#updateDeadline();
   }
 
-  /** What `id` gets when it connects anew, in place of what was sent to it before. */
+  /** Replaces the message that `id` gets again when it reconnects. */
   replaceLast(id: number, message: Uint8Array): void {
     const peer = this.#peers.get(id);
     if (peer?.last !== undefined) peer.last = message;
   }
 
-  /** Who connects from here on is told nothing before there is something new to say. */
+  /** A peer that reconnects gets no earlier message. */
   forgetLast(): void {
     for (const peer of this.#peers.values()) {
       peer.last = undefined;
@@ -114,45 +96,47 @@ export class Links {
     }
   }
 
-  /** Has links that may be dead made anew; whoever is alive answers on the new one. */
+  /** Replaces the links that may be half-open. */
   renewSilent(cx: Context): void {
     for (const peer of this.#peers.values()) {
       const { link } = peer;
       if (link === undefined || peer.id < 0 || !this.#host.view.has(peer.id)) continue;
       if (cx.now - Math.max(link.since, peer.heardAt, peer.triedAt) >= SILENCE_MAX) this.#dial(cx, peer);
     }
-    this.#look();
+    this.#updateDeadline();
   }
 
-  /** There is no link to `id`, and since the last {@link seek} every place it could be at has turned an attempt down. */
+  /** There is no link to `id`, and an attempt since {@link connectAll} has failed at all its addresses. */
   isDown(id: number): boolean {
     const peer = this.#peers.get(id);
     return peer !== undefined && peer.link === undefined && peer.down;
   }
 
-  /** From the first configuration on: who was called by all others has called nobody when it is removed. */
-  #notePlace(): void {
-    this.#ownPlace = this.#host.view.electionAddressOf(this.#host.myId) ?? this.#ownPlace;
+  /** Called for every configuration, because a server may first have to dial after it is removed. */
+  #updateOwnAddress(): void {
+    this.#ownAddress = this.#host.view.electionAddressOf(this.#host.myId) ?? this.#ownAddress;
   }
 
   /** Links to servers that no configuration names any more are closed. */
   viewChanged(cx: Context): void {
-    this.#notePlace();
+    this.#updateOwnAddress();
     for (const peer of this.#peers.values()) {
       if (peer.id < 0 || this.#host.view.has(peer.id)) continue;
       this.#peers.delete(peer.id);
       if (peer.link !== undefined) this.#drop(cx, peer.link);
       if (peer.attempt !== undefined) this.#drop(cx, peer.attempt);
     }
-    this.#look();
+    this.#updateDeadline();
   }
 
   onAccepted(cx: Context, conn: ConnId, _from: Address): void {
-    const link = this.#newLink(cx, conn, "greeting", undefined, GREETING_TIMEOUT);
+    const link = new Link(conn, cx.now, GREETING_TIMEOUT);
+    this.#conns.set(conn, link);
     if (!this.#running) return this.#drop(cx, link);
-    const [oldest, count] = ungreeted(this.#conns.values());
-    if (count > ELECTION_STRANGERS_MAX) this.#refuse(cx, oldest!, "too many connections without a handshake");
-    this.#look();
+    const ungreeted = [...this.#conns.values()].filter(({ state }) => state === "greeting");
+    if (ungreeted.length > ELECTION_UNKNOWN_MAX)
+      this.#refuse(cx, ungreeted[0]!, "too many connections without a handshake");
+    this.#updateDeadline();
   }
 
   onConnected(cx: Context, conn: ConnId): boolean {
@@ -163,14 +147,14 @@ export class Links {
     peer.attempt = undefined;
     peer.down = false;
     // In one piece, and at once: Java reads it with one call, in the thread that accepts.
-    writeGreeting(this.#writer.clear(), this.#host.myId, this.#ownPlace);
+    writeGreeting(this.#writer.clear(), this.#host.myId, this.#ownAddress);
     cx.send(conn, this.#writer.bytes, 0, this.#writer.length);
     if (peer.id > this.#host.myId) {
-      // The larger id connects: it knows now that this server is there.
+      // The greeting asks the larger id to connect back.
       this.#drop(cx, link);
       peer.retryAt = cx.now + CALLBACK_WAIT;
     } else this.#open(cx, link, peer);
-    this.#look();
+    this.#updateDeadline();
     return true;
   }
 
@@ -179,7 +163,7 @@ export class Links {
     if (link === undefined) return false;
     if (link.state === "greeting") this.#onGreetingBytes(cx, link, bytes);
     else if (link.state === "open") this.#onFrameBytes(cx, link, bytes);
-    this.#look();
+    this.#updateDeadline();
     return true;
   }
 
@@ -196,16 +180,16 @@ export class Links {
     this.#conns.delete(conn);
     if (link.state === "dialing") this.#onAttemptFailed(cx, link, cause);
     else if (link.state === "open") this.#onBroken(cx, link, cause);
-    this.#look();
+    this.#updateDeadline();
     return true;
   }
 
   deadline(): Millis {
-    return this.#due;
+    return this.#deadline;
   }
 
   onDeadline(cx: Context): void {
-    if (cx.now < this.#due) return;
+    if (cx.now < this.#deadline) return;
     for (const link of this.#conns.values()) {
       if (link.until > cx.now) continue;
       if (link.state === "dialing") {
@@ -213,34 +197,33 @@ export class Links {
         this.#onAttemptFailed(cx, link, "unreachable");
       } else this.#refuse(cx, link, "the handshake timed out");
     }
-    for (const peer of this.#peers.values()) this.#reach(cx, peer);
-    this.#look();
+    for (const peer of this.#peers.values()) this.#dialIfDue(cx, peer);
+    this.#updateDeadline();
   }
 
   // Connecting
 
-  /** Dials if a link is wanted, there is none, and it is time. */
-  #reach(cx: Context, peer: RemotePeer): void {
-    if (!this.#running || !peer.wanted || peer.link !== undefined || peer.attempt !== undefined) return;
-    if (peer.retryAt <= cx.now) this.#dial(cx, peer);
+  #dialIfDue(cx: Context, peer: RemotePeer): void {
+    if (this.#running && peer.dialAt <= cx.now) this.#dial(cx, peer);
   }
 
   #dial(cx: Context, peer: RemotePeer): void {
     const { attempt } = peer;
     if (attempt !== undefined) {
-      // Packets to a server that was down may still be repeated in vain, seconds apart, when it is up again.
+      // An old attempt is replaced: TCP repeats its SYN seconds apart, and would be slow to find a restarted server.
       if (cx.now - attempt.since < CALLBACK_WAIT) return;
       this.#drop(cx, attempt);
     }
-    const places = placesOf(this.#host.view, peer.id, peer.advertised);
+    const addresses = addressesOf(this.#host.view, peer.id, peer.advertised);
     peer.triedAt = cx.now;
-    if (places.length === 0) return this.#giveUp(cx, peer, "it has no address");
-    this.#dialNext(cx, peer, places);
+    if (addresses.length === 0) return this.#markDown(cx, peer, "it has no address");
+    this.#dialNext(cx, peer, addresses);
   }
 
-  #dialNext(cx: Context, peer: RemotePeer, places: readonly Address[]): void {
-    const link = this.#newLink(cx, cx.connect(places[0]!), "dialing", peer, this.#connectTimeout);
-    link.places = places.slice(1);
+  #dialNext(cx: Context, peer: RemotePeer, addresses: readonly Address[]): void {
+    const link = new Link(cx.connect(addresses[0]!), cx.now, this.#host.ensemble.electionConnectTimeout, peer);
+    this.#conns.set(link.conn, link);
+    link.fallbacks = addresses.slice(1);
     peer.attempt = link;
   }
 
@@ -248,25 +231,25 @@ export class Links {
     const peer = link.peer!;
     if (peer.attempt !== link) return;
     peer.attempt = undefined;
-    if (link.places.length > 0) this.#dialNext(cx, peer, link.places);
-    else this.#giveUp(cx, peer, cause);
+    if (link.fallbacks.length > 0) this.#dialNext(cx, peer, link.fallbacks);
+    else this.#markDown(cx, peer, cause);
   }
 
-  #giveUp(cx: Context, peer: RemotePeer, cause: string): void {
+  #markDown(cx: Context, peer: RemotePeer, cause: string): void {
     const isNews = this.#lengthenPause(peer);
-    const [place] = placesOf(this.#host.view, peer.id, peer.advertised);
+    const [place] = addressesOf(this.#host.view, peer.id, peer.advertised);
     cx.facts.log(isNews ? "warn" : "debug", "cannot connect for elections", { server: peer.id, place, cause });
     peer.down = true;
-    // It was silent for long, or there would have been no attempt.
+    // Only a silent link is dialed again.
     if (peer.link !== undefined) this.#drop(cx, peer.link);
     peer.link = undefined;
-    peer.wanted &&= this.#seeking;
+    peer.wanted &&= this.#reconnects;
     peer.retryAt = cx.now + peer.retryPause + this.#prng.below(RETRY_MIN / 4);
-    this.#forgetStranger(peer);
-    this.#listener.onReachChanged(cx, peer.id);
+    this.#forgetNonMember(peer);
+    this.#listener.onReachabilityChanged(cx);
   }
 
-  /** Servers that start together miss each other at first. Of who stays away it is said once: when this is true. */
+  /** True once, at the longest pause. A warning before that would come whenever servers start together. */
   #lengthenPause(peer: RemotePeer): boolean {
     const before = peer.retryPause;
     peer.retryPause = Math.min(Math.max(before * 2, RETRY_MIN), RETRY_MAX);
@@ -275,26 +258,27 @@ export class Links {
 
   #onBroken(cx: Context, link: Link, cause: CloseCause): void {
     const peer = link.peer!;
-    // One that brought nothing counts as an attempt that failed: with TLS 1.3 whoever dials is connected before the other
-    // side has looked at its certificate.
+    // A link without bytes counts as a failed attempt: in TLS 1.3 the dialer is connected before its certificate is checked.
     const isNews = !link.wasHeard && this.#lengthenPause(peer);
     const message = `an election link broke${link.wasHeard ? "" : " before anything came"}`;
     cx.facts.log(isNews ? "warn" : "debug", message, { server: peer.id, cause });
     peer.link = undefined;
-    // At once, for whether the other side is still there decides how long an election waits for it. But not again and
-    // again: two servers with one id, or a larger one that is about to call back, would keep us busy.
+    // Dial at once, because the election does not wait for a peer that is down. The pause prevents a busy loop with two
+    // servers of one id, or with a larger id that is about to connect back.
     const pause = peer.id > this.#host.myId ? CALLBACK_WAIT : RETRY_MIN;
     peer.retryAt = Math.max(cx.now, peer.triedAt + Math.max(pause, peer.retryPause));
-    peer.wanted &&= this.#seeking;
-    this.#forgetStranger(peer);
-    this.#reach(cx, peer);
-    this.#listener.onReachChanged(cx, peer.id);
+    peer.wanted &&= this.#reconnects;
+    this.#forgetNonMember(peer);
+    this.#dialIfDue(cx, peer);
+    this.#listener.onReachabilityChanged(cx);
   }
 
   // Greetings
 
   #onGreetingBytes(cx: Context, link: Link, bytes: Uint8Array): void {
-    const head = joined(link.head, bytes);
+    const head = new Uint8Array(link.head.length + bytes.length);
+    head.set(link.head);
+    head.set(bytes, link.head.length);
     const greeting = readGreeting(head);
     if (greeting === "malformed") return this.#refuse(cx, link, "malformed handshake");
     if (greeting === "partial") return void (link.head = head);
@@ -307,20 +291,20 @@ export class Links {
     }
   }
 
-  /** Whose link this becomes; undefined when it has been closed. */
+  /** Returns the peer of this link, or undefined after closing it. */
   #onGreeting(cx: Context, link: Link, greeting: Greeting): RemotePeer | undefined {
     const { myId, view } = this.#host;
     if (greeting.id === myId) return this.#refuse(cx, link, `it says it is ${myId}, as this server is`);
     const known = greeting.id !== "anonymous" && view.has(greeting.id);
-    if (!known && this.#strangers() >= ELECTION_STRANGERS_MAX)
+    if (!known && [...this.#peers.keys()].filter((id) => !view.has(id)).length >= ELECTION_UNKNOWN_MAX)
       return this.#refuse(cx, link, "too many unknown servers");
     if (greeting.id === "anonymous") return this.#peerOf(--this.#lastAnonymous);
     const peer = this.#peerOf(greeting.id);
-    peer.advertised = usablePlaces(greeting.addresses);
+    peer.advertised = usableAddresses(greeting.addresses);
     peer.down = false;
     if (peer.id > myId) return peer;
     this.#drop(cx, link);
-    // It may have called before it heard from us. A link that is older is one that it has lost.
+    // A young link may have crossed this greeting. An older one is broken on the side of the peer.
     if (peer.link !== undefined) {
       if (cx.now - peer.link.since < CALLBACK_WAIT) return undefined;
       this.#drop(cx, peer.link);
@@ -345,13 +329,13 @@ export class Links {
     }
     cx.facts.log("debug", "an election link is up", { server: peer.id });
     if (peer.last !== undefined) this.#flush(cx, peer, link);
-    this.#listener.onReachChanged(cx, peer.id);
+    this.#listener.onReachabilityChanged(cx);
   }
 
   // Messages
 
   #flush(cx: Context, peer: RemotePeer, link: Link): void {
-    // Who does not read gets the newest when it reads again, not all that it missed.
+    // A peer that does not read gets only the newest message when it resumes.
     peer.waiting = cx.queued(link.conn) > QUEUED_HIGH_WATER;
     if (peer.waiting) return;
     const report = this.#host.report?.();
@@ -373,12 +357,12 @@ export class Links {
         this.#refuse(cx, link, "malformed frame");
         peer.link = undefined;
         peer.retryAt = cx.now + CALLBACK_WAIT;
-        this.#forgetStranger(peer);
-        return this.#listener.onReachChanged(cx, peer.id);
+        this.#forgetNonMember(peer);
+        return this.#listener.onReachabilityChanged(cx);
       }
       if (status === "partial") break;
       this.#listener.onFrame(cx, peer.id, frames.bytes, frames.start, frames.end);
-      // What it said may have ended it.
+      // The listener may have closed the link.
       if (link.state !== "open") return;
     }
     frames.keep();
@@ -386,25 +370,13 @@ export class Links {
 
   // Bookkeeping
 
-  #newLink(cx: Context, conn: ConnId, state: Link["state"], peer: RemotePeer | undefined, wait: Millis): Link {
-    const link = newLink(cx, conn, state, peer, wait);
-    this.#conns.set(conn, link);
-    return link;
-  }
-
   #peerOf(id: number): RemotePeer {
-    const peer = this.#peers.get(id) ?? newRemotePeer(id);
+    const peer = this.#peers.get(id) ?? new RemotePeer(id);
     this.#peers.set(id, peer);
     return peer;
   }
 
-  #strangers(): number {
-    let count = 0;
-    for (const id of this.#peers.keys()) if (!this.#host.view.has(id)) count++;
-    return count;
-  }
-
-  #forgetStranger(peer: RemotePeer): void {
+  #forgetNonMember(peer: RemotePeer): void {
     if (peer.link === undefined && peer.attempt === undefined && !this.#host.view.has(peer.id)) {
       this.#peers.delete(peer.id);
     }
@@ -424,8 +396,11 @@ export class Links {
     cx.close(link.conn);
   }
 
-  /** Finds out when something is due next. Few links, and nothing of this runs while all is well. */
-  #look(): void {
-    this.#due = this.#running ? nextDue(this.#conns.values(), this.#peers.values()) : Infinity;
+  /** Linear in the links, which are few and idle outside elections. */
+  #updateDeadline(): void {
+    this.#deadline = Infinity;
+    if (!this.#running) return;
+    for (const { until } of this.#conns.values()) this.#deadline = Math.min(this.#deadline, until);
+    for (const { dialAt } of this.#peers.values()) this.#deadline = Math.min(this.#deadline, dialAt);
   }
 }

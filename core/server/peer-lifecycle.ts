@@ -133,7 +133,7 @@ export class PeerLifecycle {
       cx.facts.log("info", "recovered", { zxid, epoch, nodes: tree.nodeCount, sessions, milliseconds });
     }
     this.rejoin.onRecovered(cx.now, result.lastZxid <= 0);
-    this.election.start(cx);
+    this.election.start();
     this.lookForLeader(cx);
   }
 

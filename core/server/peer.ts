@@ -103,7 +103,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#port.begin(cx);
     if (port === "election") {
       this.#owners.set(conn, "election");
-      this.#life.election.onAccepted(cx, conn, from);
+      this.#life.election.links.onAccepted(cx, conn, from);
     } else if (port === "quorum") {
       this.#owners.set(conn, "role");
       this.#onLearner(cx, conn, from);
@@ -120,7 +120,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   onConnected(cx: Context, conn: ConnId): void {
     this.#port.begin(cx);
-    const owner = this.#life.election.onConnected(cx, conn) ? "election" : "role";
+    const owner = this.#life.election.links.onConnected(cx, conn) ? "election" : "role";
     this.#owners.set(conn, owner);
     if (owner === "role") this.role?.onConnected(cx, conn);
     this.#endEvent(cx);
@@ -144,7 +144,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   #ownerOf(conn: ConnId): Pick<Actor, "onReceived" | "onDrained"> | undefined {
     const owner = this.#owners.get(conn);
     if (owner === undefined) return this.#port;
-    return owner === "role" ? this.role : this.#life.election;
+    return owner === "role" ? this.role : this.#life.election.links;
   }
 
   /** A failed attempt to connect has no recorded owner, so each part is asked. */
@@ -152,7 +152,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#port.begin(cx);
     this.#owners.delete(conn);
     if (!this.#life.earlyLearners.onClosed(conn) && !(this.role?.onClosed(cx, conn, cause) ?? false)) {
-      if (!this.#life.election.onClosed(cx, conn, cause)) this.#port.onClosed(cx, conn, cause);
+      if (!this.#life.election.links.onClosed(cx, conn, cause)) this.#port.onClosed(cx, conn, cause);
     }
     this.#endEvent(cx);
   }

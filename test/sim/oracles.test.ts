@@ -1,7 +1,7 @@
 /** Each oracle fails on a server with a bug of its kind. The bugs replace one method or setting, and are not in core. */
 import { afterEach, expect, test, vi } from "vitest";
 import { AuthProviders } from "../../core/auth/providers.ts";
-import { Doubts } from "../../core/election/doubts.ts";
+import { Demotion } from "../../core/election/additions/demotion.ts";
 import { QuotaLog } from "../../core/pipeline/quota-log.ts";
 import { ServerStats } from "../../core/pipeline/stats.ts";
 import { Code } from "../../core/protocol/codes.ts";
@@ -63,7 +63,7 @@ const PROBE_BUGS: Record<ConformanceName, () => unknown> = {
   damage: neverRepairs,
   isolation: misconfigured({ tickTime: 400 }),
   reconfig: returning(DynamicConfigFiles, "activate"),
-  voter: around(Doubts, "isBetter", (_, __, vote, than) => vote.leader > than.leader),
+  voter: around(Demotion, "isBetter", (_, __, vote, than) => vote.leader > than.leader),
   leader: around(LeaderLink, "onClosed", (onClosed, _, ...args) => onClosed(...args) ?? "no retry"),
   learner: returning(CommittedLog, "has", false),
 };

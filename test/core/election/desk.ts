@@ -113,7 +113,7 @@ export class Desk implements ElectionHost {
 
   start(): this {
     this.event((cx) => {
-      this.election.start(cx);
+      this.election.start();
       this.election.lookForLeader(cx);
     });
     return this;
@@ -136,8 +136,8 @@ export class Desk implements ElectionHost {
     const happened = this.#undelivered;
     this.#undelivered = [];
     for (const { conn, what } of happened) {
-      if (what === "connected") this.event((cx) => void this.election.onConnected(cx, conn));
-      else this.event((cx) => void this.election.onClosed(cx, conn, what));
+      if (what === "connected") this.event((cx) => void this.election.links.onConnected(cx, conn));
+      else this.event((cx) => void this.election.links.onClosed(cx, conn, what));
     }
   }
 
@@ -146,19 +146,19 @@ export class Desk implements ElectionHost {
     const conn = this.#outbox.nextConn();
     const wire: Wire = { conn, to: undefined, sent: new Uint8Array(0), open: true, closed: false };
     this.wires.set(conn, wire);
-    this.event((cx) => this.election.onAccepted(cx, conn, "10.0.0.9:5000" as Address));
+    this.event((cx) => this.election.links.onAccepted(cx, conn, "10.0.0.9:5000" as Address));
     return wire;
   }
   give(wire: Wire, bytes: Uint8Array): void {
     // A view of its own, overwritten afterwards: bytes are lent.
     const lent = bytes.slice();
-    this.event((cx) => void this.election.onReceived(cx, wire.conn, lent));
+    this.event((cx) => void this.election.links.onReceived(cx, wire.conn, lent));
     lent.fill(0xa5);
   }
   lose(wire: Wire, cause: CloseCause = "reset"): void {
     if (!wire.open) return;
     wire.open = false;
-    this.event((cx) => void this.election.onClosed(cx, wire.conn, cause));
+    this.event((cx) => void this.election.links.onClosed(cx, wire.conn, cause));
   }
 
   /** Server `id` connects and says who it is. */

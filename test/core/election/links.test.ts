@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { CALLBACK_WAIT, GREETING_TIMEOUT, RETRY_MAX, RETRY_MIN } from "../../../core/election/link.ts";
-import { ELECTION_STRANGERS_MAX } from "../../../core/limits.ts";
-import { placesOf, usablePlaces } from "../../../core/election/places.ts";
+import { ELECTION_UNKNOWN_MAX } from "../../../core/limits.ts";
+import { addressesOf, usableAddresses } from "../../../core/election/addresses.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import { Desk, frameOf, greetingOf, notificationsIn } from "./desk.ts";
@@ -155,7 +155,7 @@ test.each([
 
 test("who connects and says nothing is closed, in time and when there are too many", () => {
   const desk = settledDesk(1);
-  const wires = Array.from({ length: ELECTION_STRANGERS_MAX + 1 }, () => desk.accept());
+  const wires = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, () => desk.accept());
   expect(wires.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
   expect(wires[0]!.closed).toBe(true);
   desk.pass(GREETING_TIMEOUT - 1);
@@ -166,7 +166,7 @@ test("who connects and says nothing is closed, in time and when there are too ma
 
 test("servers of no configuration are bounded, members are not", () => {
   const desk = settledDesk(1);
-  const strangers = Array.from({ length: ELECTION_STRANGERS_MAX + 1 }, (_, i) => desk.connect(100 + i));
+  const strangers = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, (_, i) => desk.connect(100 + i));
   expect(strangers.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
   expect(desk.connect(3).closed).toBe(false);
 });
@@ -194,7 +194,7 @@ test("who does not read gets the newest message when it reads again", () => {
   desk.vote(2, 3);
   expect(desk.heard(3)).toEqual([]);
   desk.queued = 0;
-  desk.event((cx) => void desk.election.onDrained(cx, desk.wireOf(3).conn));
+  desk.event((cx) => void desk.election.links.onDrained(cx, desk.wireOf(3).conn));
   expect(desk.heard(3)).toMatchObject([{ leader: 3 }]);
 });
 
@@ -265,11 +265,14 @@ test("of several addresses the next one is called when one refuses", () => {
 
 test("ZOOKEEPER-3756: a wildcard is not called back; the configured address is, and before what a greeting says", () => {
   const view = new QuorumView(3, configOf([1, 2, 3]));
-  expect(placesOf(view, 1, usablePlaces(["0.0.0.0:3888" as Address]))).toEqual(["server1:3888"]);
-  expect(placesOf(view, 1, usablePlaces(["10.0.0.1:3888" as Address]))).toEqual(["server1:3888", "10.0.0.1:3888"]);
-  expect(placesOf(view, 7, usablePlaces(["[::]:3888", "[::1]:3888"] as Address[]))).toEqual(["[::1]:3888"]);
+  expect(addressesOf(view, 1, usableAddresses(["0.0.0.0:3888" as Address]))).toEqual(["server1:3888"]);
+  expect(addressesOf(view, 1, usableAddresses(["10.0.0.1:3888" as Address]))).toEqual([
+    "server1:3888",
+    "10.0.0.1:3888",
+  ]);
+  expect(addressesOf(view, 7, usableAddresses(["[::]:3888", "[::1]:3888"] as Address[]))).toEqual(["[::1]:3888"]);
   for (const wrong of ["nowhere", "a:0", "a:65536", "a b:1", ":3888", "[::1]", "[0:0:0:0:0:0:0:0]:3888"]) {
-    expect(usablePlaces([wrong as Address])).toEqual([]);
+    expect(usableAddresses([wrong as Address])).toEqual([]);
   }
 });
 
@@ -290,10 +293,6 @@ test("links to those who are no members any more are closed, and nothing is hear
   desk.view.current = desk.view.lastSeen = configOf([1, 3]);
   desk.event((cx) => desk.election.viewChanged(cx));
   expect([two.closed, three.closed]).toEqual([true, false]);
-  desk.event((cx) => desk.election.stop(cx));
-  expect(three.closed).toBe(true);
-  expect(desk.accept().closed).toBe(true);
-  expect(desk.election.deadline()).toBe(Infinity);
   expect(new Desk().accept().closed).toBe(true);
 });
 
@@ -301,10 +300,10 @@ test("connections that are somebody else's are not taken for its own", () => {
   const desk = settledDesk(1);
   const conn = 999 as never;
   desk.event((cx) => {
-    expect(desk.election.onConnected(cx, conn)).toBe(false);
-    expect(desk.election.onReceived(cx, conn, new Uint8Array(1))).toBe(false);
-    expect(desk.election.onClosed(cx, conn, "peer")).toBe(false);
-    expect(desk.election.onDrained(cx, conn)).toBe(false);
+    expect(desk.election.links.onConnected(cx, conn)).toBe(false);
+    expect(desk.election.links.onReceived(cx, conn, new Uint8Array(1))).toBe(false);
+    expect(desk.election.links.onClosed(cx, conn, "peer")).toBe(false);
+    expect(desk.election.links.onDrained(cx, conn)).toBe(false);
   });
 });
 

@@ -102,23 +102,23 @@ export class ElectionServer implements Actor, ElectionHost {
   }
 
   onStarted(cx: Context): void {
-    this.election.start(cx);
+    this.election.start();
     this.election.lookForLeader(cx);
   }
 
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address): void {
-    if (port === "election") return this.election.onAccepted(cx, conn, from);
+    if (port === "election") return this.election.links.onAccepted(cx, conn, from);
     if (this.#role?.kind === "learning") return cx.close(conn);
     this.#learners.set(conn, newContact(conn, cx.now));
   }
 
   onConnected(cx: Context, conn: ConnId): void {
-    if (this.election.onConnected(cx, conn)) return;
+    if (this.election.links.onConnected(cx, conn)) return;
     if (this.#role?.kind === "learning" && this.#role.contact.conn === conn) this.#say(cx, conn, this.#disk.epoch);
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    if (this.election.onReceived(cx, conn, bytes)) return;
+    if (this.election.links.onReceived(cx, conn, bytes)) return;
     const role = this.#role;
     const contact = role?.kind === "learning" ? role.contact : this.#learners.get(conn);
     if (contact?.conn !== conn) return;
@@ -134,7 +134,7 @@ export class ElectionServer implements Actor, ElectionHost {
   }
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
-    if (this.election.onClosed(cx, conn, cause)) return;
+    if (this.election.links.onClosed(cx, conn, cause)) return;
     this.#learners.delete(conn);
     const role = this.#role;
     if (role?.kind === "learning" && role.contact.conn === conn) {
@@ -144,7 +144,7 @@ export class ElectionServer implements Actor, ElectionHost {
   }
 
   onDrained(cx: Context, conn: ConnId): void {
-    this.election.onDrained(cx, conn);
+    this.election.links.onDrained(cx, conn);
   }
   onDiskDone(_cx: Context, _op: DiskOp): void {}
   onStopRequested(cx: Context): void {

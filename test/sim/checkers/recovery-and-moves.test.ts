@@ -1,6 +1,6 @@
 /** Bugs that leave the history intact, so that only these checks see them. */
 import { afterEach, expect, test, vi } from "vitest";
-import { Election } from "../../../core/election/election.ts";
+import { Links } from "../../../core/election/links.ts";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
@@ -71,8 +71,8 @@ test("an election that ends only when the last voter returns is noticed in the q
   expect(whatFails(given)).toBeUndefined();
   let isBack = () => false;
   const attach: RunOptions["attach"] = (world) => void (isBack = () => world.host("server3").running);
-  const onReceived = Reflect.get(Election.prototype, "onReceived");
-  vi.spyOn(Election.prototype, "onReceived").mockImplementation(function (this: Election, cx, conn, bytes) {
+  const onReceived = Reflect.get(Links.prototype, "onReceived");
+  vi.spyOn(Links.prototype, "onReceived").mockImplementation(function (this: Links, cx, conn, bytes) {
     if (isBack()) onReceived.call(this, cx, conn, bytes);
     else onReceived.call(this, cx, conn, bytes.subarray(0, 0));
   });

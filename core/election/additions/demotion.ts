@@ -1,0 +1,42 @@
+/** Ranks a candidate last after failed attempts to follow it. In Java the best vote wins even if no server can follow it. */
+import { epochOf } from "../../base/zxid.ts";
+import type { Election } from "../election.ts";
+import type { Vote } from "../vote.ts";
+import { outranks } from "./reconfig-rounds.ts";
+
+export class Demotion {
+  /** A reachable candidate is demoted after more failed attempts than this. split-vote.ts raises it. */
+  attemptsMax = 1;
+  /** Candidates that no quorum would follow. split-vote.ts finds them. */
+  rejected: ReadonlySet<number> = new Set();
+  readonly #election: Election;
+
+  constructor(election: Election) {
+    this.#election = election;
+  }
+
+  /** A demoted candidate loses only to one that this server could follow, given its `own` history. */
+  isBetter(vote: Vote, than: Vote, own: Vote): boolean {
+    const { view } = this.#election.host;
+    const isDemoted = this.isDemoted(vote.leader);
+    if (isDemoted === this.isDemoted(than.leader)) return outranks(view, vote, than);
+    return !isDemoted && view.weightOf(vote.leader) > 0 && coversHistory(vote, own);
+  }
+
+  /** One failure demotes an unreachable candidate. Failures count only if the other reachable voters are a quorum. */
+  isDemoted(id: number): boolean {
+    const { host, links } = this.#election;
+    if (this.rejected.has(id)) return true;
+    if (host.failedAttempts(id) <= (links.isDown(id) ? 0 : this.attemptsMax)) return false;
+    return host.view.containsQuorum(host.view.voters().filter((other) => other !== id && !links.isDown(other)));
+  }
+}
+
+/**
+ * The candidate's history is at least as recent as `own`. An established leader reports its new epoch with the zxid that it
+ * was elected with, so it also has every txn of that epoch.
+ */
+export function coversHistory({ zxid, peerEpoch }: Vote, own: Vote): boolean {
+  if (peerEpoch !== own.peerEpoch) return peerEpoch > own.peerEpoch;
+  return zxid >= own.zxid || (epochOf(zxid) < peerEpoch && epochOf(own.zxid) === peerEpoch);
+}

@@ -1,0 +1,14 @@
+/** Java ignores a notification with the zxid -1. Here it also withdraws the sender's earlier vote, and is logged once. */
+import type { Context } from "../../actor.ts";
+import type { FastLeaderElection } from "../fast-leader-election.ts";
+
+export class MissingHistory {
+  readonly #logged: Set<number> = new Set();
+
+  onNotification(cx: Context, algorithm: FastLeaderElection, server: number): void {
+    if (algorithm.received.delete(server)) algorithm.checkQuorum(cx);
+    if (this.#logged.has(server)) return;
+    this.#logged.add(server);
+    cx.facts.log("warn", "a server does not vote, because its data is damaged or missing", { server });
+  }
+}

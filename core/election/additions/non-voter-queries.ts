@@ -1,0 +1,27 @@
+/**
+ * A non-voter that asks during an election gets the proposal, and the result as soon as there is one. Java answers with the
+ * previous leader, which may be dead and which vote-relay.ts would spread, and leaves the non-voter to ask again.
+ */
+import type { Millis } from "../../actor.ts";
+
+/** A server without a vote hears only answers, so it asks at least this often. */
+export const QUERY_INTERVAL_MAX: Millis = 2000;
+/** A non-voter whose round is ahead replies to every answer, so the answers are limited. */
+const ANSWER_INTERVAL_MIN: Millis = 100;
+
+export class NonVoterQueries {
+  readonly #answeredAt: Map<number, Millis> = new Map();
+
+  /** True if `id` is to be answered now. */
+  admit(now: Millis, id: number): boolean {
+    if (now - (this.#answeredAt.get(id) ?? -Infinity) < ANSWER_INTERVAL_MIN) return false;
+    this.#answeredAt.set(id, now);
+    return true;
+  }
+
+  takeWaiting(): number[] {
+    const ids = [...this.#answeredAt.keys()];
+    this.#answeredAt.clear();
+    return ids;
+  }
+}

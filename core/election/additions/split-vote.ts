@@ -1,0 +1,49 @@
+/** Voters that have demoted different candidates may never agree. At each timeout, a voter revises its proposal. */
+import type { Millis } from "../../actor.ts";
+import type { Prng } from "../../base/prng.ts";
+import { PeerState } from "../../protocol/election-messages.ts";
+import type { QuorumView } from "../../quorum/view.ts";
+import type { Election } from "../election.ts";
+import type { FastLeaderElection } from "../fast-leader-election.ts";
+import type { Vote } from "../vote.ts";
+import { outranks } from "./reconfig-rounds.ts";
+
+export class SplitVote {
+  #revisions = 0;
+
+  /** Returns the next proposal. While that stays the same, ever more failures are tolerated, until none demotes. */
+  resolve({ host, links }: Election, { received, outOfElection, own, proposal, demotion }: FastLeaderElection): Vote {
+    const votes = new Map([...received].filter(([, { state }]) => state === PeerState.looking));
+    if (!host.view.containsQuorum([...votes.keys()])) return proposal;
+    const isHeard = (id: number): boolean => id === host.myId || votes.has(id) || outOfElection.has(id);
+    const reachable = host.view.voters().filter((id) => isHeard(id) && !links.isDown(id));
+    demotion.rejected = rejectedCandidates(host.view, reachable, votes);
+    let best = own;
+    for (const vote of votes.values()) if (demotion.isBetter(vote, best, own)) best = vote;
+    if (best.leader === proposal.leader) demotion.attemptsMax *= 2;
+    return best;
+  }
+
+  /** Shortens the timeout after a revision. Two voters whose timers run in step would swap their votes forever. */
+  jitter(prng: Prng, timeout: Millis): Millis {
+    return ++this.#revisions > 1 ? prng.below(1 + (timeout >> 1)) : 0;
+  }
+}
+
+/**
+ * The candidates that no quorum of `voters` would follow; none, if that were all of them. A voter rejects a candidate if it
+ * votes for a worse one. A rejected candidate that still votes for itself does not hear the others, and follows none.
+ */
+function rejectedCandidates(view: QuorumView, voters: number[], votes: ReadonlyMap<number, Vote>): Set<number> {
+  const rejected = new Set<number>();
+  const bestFirst = [...votes.values()].sort((a, b) => Number(outranks(view, b, a)) - Number(outranks(view, a, b)));
+  for (const vote of bestFirst) {
+    const mayFollow = (id: number): boolean => {
+      const cast = votes.get(id);
+      if (cast === undefined || id === view.myId || cast.leader === vote.leader) return true;
+      return !outranks(view, vote, cast) && !(cast.leader === id && rejected.has(id));
+    };
+    if (!view.containsQuorum(voters.filter(mayFollow))) rejected.add(vote.leader);
+  }
+  return bestFirst.every(({ leader }) => rejected.has(leader)) ? new Set() : rejected;
+}
