@@ -78,11 +78,11 @@ function worldOf(seed: number): World {
   return world;
 }
 
-test("whatever happened to them, servers agree within seconds, and stay agreed", { timeout: 3_600_000 }, () => {
+test("after any faults, servers agree on a leader within seconds, and keep it", { timeout: 3_600_000 }, () => {
   const times: number[] = [];
   for (let seed = FROM; seed < FROM + SEEDS; seed++) {
     const world = worldOf(seed);
-    // Whoever is down or stands still then is back four seconds later.
+    // A server that is down or paused then is back four seconds later.
     world.pass(TROUBLE + 4000);
     world.simulator.strike({ kind: "heal" });
     const all = [...world.config.members.keys()];

@@ -3,246 +3,246 @@ import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { LONG_MIN, PeerState } from "../../../core/protocol/election-messages.ts";
-import { Desk, frameOf } from "./desk.ts";
-import type { DeskOptions } from "./desk.ts";
+import { Harness, frameOf } from "./harness.ts";
+import type { HarnessOptions } from "./harness.ts";
 import { configOf } from "./members.ts";
 
 const { looking, following, leading, observing } = PeerState;
 const FIVE = configOf([1, 2, 3, 4, 5]);
 const z = (epoch: number, counter: number): Zxid => packZxid(epoch, counter);
 
-/** Looking in round 1, with links to all others, who have heard its first vote. */
-function among(options: DeskOptions = {}): Desk {
-  const desk = new Desk(options).start();
-  for (const id of desk.view.members()) {
-    if (id > desk.myId && !(options.down ?? []).includes(id)) desk.connect(id);
+/** Looking in round 1, with a link to every other server; its first vote has been read. */
+function lookingServer(options: HarnessOptions = {}): Harness {
+  const server = new Harness(options).start();
+  for (const id of server.view.members()) {
+    if (id > server.myId && !(options.down ?? []).includes(id)) server.connect(id);
   }
-  for (const id of desk.view.members()) if (desk.wireOf(id) !== undefined) desk.heard(id);
-  return desk;
+  for (const id of server.view.members()) if (server.wireOf(id) !== undefined) server.heard(id);
+  return server;
 }
 
-/** Two more of the five answer as those do who follow `leader`. */
-function answers(desk: Desk, leader: number, said: object = {}): void {
-  for (const id of [3, 4]) desk.say(id, { state: following, leader, ...said });
-  desk.say(leader, { state: leading, leader, ...said });
+/** Servers 3 and 4 report that they follow `leader`, which reports that it leads. */
+function answers(server: Harness, leader: number, said: object = {}): void {
+  for (const id of [3, 4]) server.say(id, { state: following, leader, ...said });
+  server.say(leader, { state: leading, leader, ...said });
 }
 
-test("a better vote is taken over and passed on; it wins when everybody has cast it", () => {
-  const desk = among();
-  desk.vote(2, 2);
-  expect(desk.heard(3)).toMatchObject([{ state: looking, leader: 2, round: 1 }]);
-  desk.vote(3, 3);
-  expect(desk.heard(2)).toMatchObject([{ leader: 2 }, { leader: 3 }]);
-  desk.pass(0);
-  expect(desk.elected).toEqual([]);
-  desk.vote(2, 3);
-  desk.pass(0);
-  expect(desk.elected).toEqual([{ leader: 3, zxid: 0, round: 1, peerEpoch: 0 }]);
+test("a better vote is adopted and broadcast, and wins once every voter has cast it", () => {
+  const server = lookingServer();
+  server.vote(2, 2);
+  expect(server.heard(3)).toMatchObject([{ state: looking, leader: 2, round: 1 }]);
+  server.vote(3, 3);
+  expect(server.heard(2)).toMatchObject([{ leader: 2 }, { leader: 3 }]);
+  server.pass(0);
+  expect(server.elected).toEqual([]);
+  server.vote(2, 3);
+  server.pass(0);
+  expect(server.elected).toEqual([{ leader: 3, zxid: 0, round: 1, peerEpoch: 0 }]);
 });
 
-test("a quorum waits finalizeWait for a better vote while somebody could still cast one", () => {
-  const desk = among();
-  desk.vote(2, 2);
-  desk.pass(199);
-  expect(desk.elected).toEqual([]);
-  desk.pass(1);
-  expect(desk.elected).toMatchObject([{ leader: 2 }]);
+test("a quorum waits finalizeWait while a reachable voter could still cast a better vote", () => {
+  const server = lookingServer();
+  server.vote(2, 2);
+  server.pass(199);
+  expect(server.elected).toEqual([]);
+  server.pass(1);
+  expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
 test("a better vote within finalizeWait starts it again", () => {
-  const desk = among();
-  desk.vote(2, 2);
-  desk.pass(150);
-  desk.vote(3, 3);
-  desk.pass(199);
-  expect(desk.elected).toEqual([]);
-  desk.pass(1);
-  expect(desk.elected).toMatchObject([{ leader: 3 }]);
+  const server = lookingServer();
+  server.vote(2, 2);
+  server.pass(150);
+  server.vote(3, 3);
+  server.pass(199);
+  expect(server.elected).toEqual([]);
+  server.pass(1);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
-test("nobody waits for a server that refuses connections", () => {
-  const desk = among({ down: [3] });
-  desk.vote(2, 2);
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 2 }]);
+test("early decision: a voter that refuses connections is not waited for", () => {
+  const server = lookingServer({ down: [3] });
+  server.vote(2, 2);
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("a quorum that waits is done when the last one who could object is seen to be gone", () => {
-  const desk = among();
-  desk.pass(5000);
-  desk.vote(2, 2);
-  desk.pass(0);
-  expect(desk.elected).toEqual([]);
-  desk.kill(3);
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 2 }]);
+test("early decision: the wait ends when the last undecided voter goes down", () => {
+  const server = lookingServer();
+  server.pass(5000);
+  server.vote(2, 2);
+  server.pass(0);
+  expect(server.elected).toEqual([]);
+  server.kill(3);
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
 test("a server that is alone in its ensemble elects itself", () => {
-  const desk = new Desk({ config: configOf([1]) }).start();
-  expect(desk.elected).toEqual([]);
-  desk.pass(0);
-  expect(desk.elected).toEqual([{ leader: 1, zxid: 0, round: 1, peerEpoch: 0 }]);
+  const server = new Harness({ config: configOf([1]) }).start();
+  expect(server.elected).toEqual([]);
+  server.pass(0);
+  expect(server.elected).toEqual([{ leader: 1, zxid: 0, round: 1, peerEpoch: 0 }]);
 });
 
-test("without answers the vote is sent again, at intervals that double up to the greatest", () => {
-  const desk = among({ ensemble: { minNotificationInterval: 200, maxNotificationInterval: 1000 } });
+test("without answers the vote is sent again, at intervals that double up to the maximum", () => {
+  const server = lookingServer({ ensemble: { minNotificationInterval: 200, maxNotificationInterval: 1000 } });
   const sent: number[] = [];
-  const began = desk.now;
+  const began = server.now;
   for (let ms = 0; ms < 4000; ms += 100) {
-    desk.pass(100);
-    if (desk.heard(2).length > 0) sent.push(desk.now - began);
+    server.pass(100);
+    if (server.heard(2).length > 0) sent.push(server.now - began);
   }
   expect(sent).toEqual([200, 600, 1400, 2400, 3400]);
 });
 
 test("votes of an earlier round are answered with the present vote and not counted", () => {
-  const desk = among();
-  desk.event((cx) => desk.election.lookForLeader(cx));
-  desk.heard(2);
-  desk.vote(2, 2, { round: 1 });
-  desk.vote(3, 3, { round: 1 });
-  expect(desk.heard(2)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+  const server = lookingServer();
+  server.event((cx) => server.election.lookForLeader(cx));
+  server.heard(2);
+  server.vote(2, 2, { round: 1 });
+  server.vote(3, 3, { round: 1 });
+  expect(server.heard(2)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("a later round is joined with the better of its vote and the own one, and what was counted is forgotten", () => {
-  const desk = among({ zxid: z(1, 5), epoch: 1, config: FIVE });
-  desk.vote(5, 5, { zxid: z(1, 9), peerEpoch: 1 });
-  desk.vote(4, 5, { zxid: z(1, 9), peerEpoch: 1 });
-  desk.heard(2);
-  desk.vote(2, 2, { round: 7, zxid: z(1, 2), peerEpoch: 1 });
-  expect(desk.heard(2)).toMatchObject([{ leader: 1, zxid: z(1, 5), round: 7 }]);
-  desk.vote(3, 3, { round: 9, zxid: z(1, 6), peerEpoch: 1 });
-  expect(desk.heard(2)).toMatchObject([{ leader: 3, zxid: z(1, 6), round: 9 }]);
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+test("a later round is joined with the better of its vote and the initial vote, and clears the received votes", () => {
+  const server = lookingServer({ zxid: z(1, 5), epoch: 1, config: FIVE });
+  server.vote(5, 5, { zxid: z(1, 9), peerEpoch: 1 });
+  server.vote(4, 5, { zxid: z(1, 9), peerEpoch: 1 });
+  server.heard(2);
+  server.vote(2, 2, { round: 7, zxid: z(1, 2), peerEpoch: 1 });
+  expect(server.heard(2)).toMatchObject([{ leader: 1, zxid: z(1, 5), round: 7 }]);
+  server.vote(3, 3, { round: 9, zxid: z(1, 6), peerEpoch: 1 });
+  expect(server.heard(2)).toMatchObject([{ leader: 3, zxid: z(1, 6), round: 9 }]);
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("one that was in a role when the votes were cast is told again, once", () => {
-  const desk = among();
-  desk.vote(3, 3);
-  desk.heard(2);
-  desk.vote(2, 2);
-  expect(desk.heard(2)).toMatchObject([{ state: looking, leader: 3 }]);
-  desk.vote(2, 2);
-  expect(desk.heard(2)).toEqual([]);
+test("vote reminders: a voter that sends a worse vote gets the proposal again, once", () => {
+  const server = lookingServer();
+  server.vote(3, 3);
+  server.heard(2);
+  server.vote(2, 2);
+  expect(server.heard(2)).toMatchObject([{ state: looking, leader: 3 }]);
+  server.vote(2, 2);
+  expect(server.heard(2)).toEqual([]);
 });
 
 test("fail-over: with the leader dead, the two that are left decide in one round trip", () => {
-  const desk = among();
-  desk.event(() => desk.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
-  desk.pass(60_000);
+  const server = lookingServer();
+  server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
+  server.pass(60_000);
   // 2 notices first, and asks while this server still follows.
-  desk.vote(2, 2, { round: 2, zxid: z(1, 7), peerEpoch: 1 });
-  expect(desk.heard(2)).toMatchObject([{ state: following, leader: 3 }]);
-  desk.kill(3);
-  desk.zxid = z(1, 7);
-  desk.epoch = 1;
-  desk.event((cx) => desk.election.lookForLeader(cx));
-  expect(desk.heard(2)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
+  server.vote(2, 2, { round: 2, zxid: z(1, 7), peerEpoch: 1 });
+  expect(server.heard(2)).toMatchObject([{ state: following, leader: 3 }]);
+  server.kill(3);
+  server.zxid = z(1, 7);
+  server.epoch = 1;
+  server.event((cx) => server.election.lookForLeader(cx));
+  expect(server.heard(2)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
   // It answers a worse vote of its round.
-  desk.vote(2, 2, { round: 2, zxid: z(1, 7), peerEpoch: 1 });
-  expect(desk.heard(2)).toMatchObject([{ state: looking, leader: 2, round: 2 }]);
-  desk.pass(0);
-  expect(desk.elected).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
+  server.vote(2, 2, { round: 2, zxid: z(1, 7), peerEpoch: 1 });
+  expect(server.heard(2)).toMatchObject([{ state: looking, leader: 2, round: 2 }]);
+  server.pass(0);
+  expect(server.elected).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
 });
 
-test("who looks is answered by who does not: the settled vote, its round, the live epoch", () => {
-  const desk = among();
-  desk.event(() => desk.election.settled("following", { leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 1 }));
-  desk.election.setVoteEpoch(2);
-  desk.vote(2, 2, { round: 40 });
-  expect(desk.heard(2)).toMatchObject([{ state: following, leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 2 }]);
-  desk.say(2, { state: following, leader: 3, round: 6 });
-  desk.say(2, { state: leading, leader: 2, round: 6 });
-  expect(desk.heard(2)).toEqual([]);
+test("a settled server answers a looking one with its vote, that vote's round and the established epoch", () => {
+  const server = lookingServer();
+  server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 1 }));
+  server.election.setVoteEpoch(2);
+  server.vote(2, 2, { round: 40 });
+  expect(server.heard(2)).toMatchObject([{ state: following, leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 2 }]);
+  server.say(2, { state: following, leader: 3, round: 6 });
+  server.say(2, { state: leading, leader: 2, round: 6 });
+  expect(server.heard(2)).toEqual([]);
 });
 
 test("a running ensemble is joined on the word of a quorum that includes its leader", () => {
-  const desk = among({ config: FIVE });
-  answers(desk, 2, { round: 12, zxid: z(3, 1), peerEpoch: 4 });
-  desk.pass(0);
-  expect(desk.elected).toEqual([{ leader: 2, zxid: z(3, 1), round: 12, peerEpoch: 4 }]);
-  expect(desk.election.vote).toEqual(desk.elected[0]);
+  const server = lookingServer({ config: FIVE });
+  answers(server, 2, { round: 12, zxid: z(3, 1), peerEpoch: 4 });
+  server.pass(0);
+  expect(server.elected).toEqual([{ leader: 2, zxid: z(3, 1), round: 12, peerEpoch: 4 }]);
+  expect(server.election.vote).toEqual(server.elected[0]);
 });
 
 test("an election that others have decided in this round is joined the same way", () => {
-  const desk = among();
-  desk.say(2, { state: following, leader: 3, round: 1 });
-  desk.pass(0);
-  expect(desk.elected).toEqual([]);
-  desk.say(3, { state: leading, leader: 3, round: 1, peerEpoch: 7 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 3, round: 1, peerEpoch: 7 }]);
+  const server = lookingServer();
+  server.say(2, { state: following, leader: 3, round: 1 });
+  server.pass(0);
+  expect(server.elected).toEqual([]);
+  server.say(3, { state: leading, leader: 3, round: 1, peerEpoch: 7 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3, round: 1, peerEpoch: 7 }]);
 });
 
-test("votes of observers, for observers and for strangers are passed over", () => {
-  const desk = among({ config: configOf([1, 2, 3], [8]) });
-  desk.vote(2, 8);
-  desk.vote(3, 9);
-  desk.say(2, { state: observing, leader: 3 });
-  desk.say(8, { state: looking, leader: 8, zxid: z(9, 9) });
-  desk.say(3, { state: leading, leader: 9 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+test("votes from observers, for observers and for non-members are ignored", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
+  server.vote(2, 8);
+  server.vote(3, 9);
+  server.say(2, { state: observing, leader: 3 });
+  server.say(8, { state: looking, leader: 8, zxid: z(9, 9) });
+  server.say(3, { state: leading, leader: 9 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("one without a vote is answered at once, and told when there is a leader", () => {
-  const desk = among({ config: configOf([1, 2, 3], [8]) });
+test("non-voter queries: a non-voter is answered at once, and is sent the result", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
   const question = { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 };
-  desk.say(8, question);
-  expect(desk.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 1 }]);
-  desk.say(8, question);
-  expect(desk.heard(8)).toEqual([]);
-  desk.vote(2, 3);
-  desk.vote(3, 3);
-  desk.pass(0);
-  expect(desk.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
-  desk.say(8, question);
-  expect(desk.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
-  // Not to a greeting from the past, or two that lost their votes would never be quiet.
-  desk.say(8, { state: observing, leader: 3 });
-  expect(desk.heard(8)).toEqual([]);
+  server.say(8, question);
+  expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 1 }]);
+  server.say(8, question);
+  expect(server.heard(8)).toEqual([]);
+  server.vote(2, 3);
+  server.vote(3, 3);
+  server.pass(0);
+  expect(server.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
+  server.say(8, question);
+  expect(server.heard(8)).toMatchObject([{ state: following, leader: 3 }]);
+  // Only LOOKING is answered, or two non-voters would answer each other forever.
+  server.say(8, { state: observing, leader: 3 });
+  expect(server.heard(8)).toEqual([]);
 });
 
-test("one without a vote hears whom this server votes for, not who led last: it passes that on", () => {
-  const desk = among({ config: configOf([1, 2, 3], [8]) });
-  desk.event(() => desk.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
-  desk.event((cx) => desk.election.lookForLeader(cx));
-  desk.say(8, { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 });
-  expect(desk.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
+test("non-voter queries: the answer is the proposal, not the previous leader", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
+  server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
+  server.event((cx) => server.election.lookForLeader(cx));
+  server.say(8, { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 });
+  expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
 });
 
 test("an observer asks with a vote that cannot win, and follows what a quorum says", () => {
-  const desk = among({ config: configOf([2, 3, 4], [1]), zxid: z(5, 5), epoch: 5 });
-  desk.pass(200);
+  const server = lookingServer({ config: configOf([2, 3, 4], [1]), zxid: z(5, 5), epoch: 5 });
+  server.pass(200);
   const nothing = { leader: LONG_MIN, zxid: LONG_MIN, peerEpoch: LONG_MIN };
-  expect(desk.heard(3)).toMatchObject([{ ...nothing, state: looking, round: 1 }]);
+  expect(server.heard(3)).toMatchObject([{ ...nothing, state: looking, round: 1 }]);
   // Votes of an open election, even a quorum of them, are not for it.
-  for (const id of [2, 3, 4]) desk.vote(id, 4, { round: 6 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  desk.say(3, { state: following, leader: 4, round: 6 });
-  desk.say(4, { state: leading, leader: 4, round: 6 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 4, round: 6 }]);
-  desk.heard(2);
-  desk.vote(2, 2, { round: 7 });
-  expect(desk.heard(2)).toMatchObject([{ state: observing, leader: 4, round: 6 }]);
+  for (const id of [2, 3, 4]) server.vote(id, 4, { round: 6 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  server.say(3, { state: following, leader: 4, round: 6 });
+  server.say(4, { state: leading, leader: 4, round: 6 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 4, round: 6 }]);
+  server.heard(2);
+  server.vote(2, 2, { round: 7 });
+  expect(server.heard(2)).toMatchObject([{ state: observing, leader: 4, round: 6 }]);
 });
 
 test("an observer keeps asking every two seconds at least", () => {
-  const desk = among({ config: configOf([2, 3], [1]) });
-  desk.pass(60_000);
-  desk.heard(2);
-  desk.pass(10_000);
-  expect(desk.heard(2).length).toBeGreaterThanOrEqual(5);
+  const server = lookingServer({ config: configOf([2, 3], [1]) });
+  server.pass(60_000);
+  server.heard(2);
+  server.pass(10_000);
+  expect(server.heard(2).length).toBeGreaterThanOrEqual(5);
 });
 
-test("a server that is to get its vote back with data (zxid -1) neither counts nor is counted", () => {
-  const empty = among({ zxid: -1 });
+test("a server without a history (zxid -1) neither counts votes nor is counted", () => {
+  const empty = lookingServer({ zxid: -1 });
   empty.vote(2, 2, { zxid: z(1, 1), peerEpoch: 1 });
   empty.vote(3, 2, { zxid: z(1, 1), peerEpoch: 1 });
   empty.pass(1000);
@@ -251,215 +251,216 @@ test("a server that is to get its vote back with data (zxid -1) neither counts n
   empty.say(3, { state: following, leader: 2 });
   empty.pass(0);
   expect(empty.elected).toMatchObject([{ leader: 2 }]);
-  const desk = among();
-  desk.vote(2, 2, { zxid: -1 as Zxid, peerEpoch: 9 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+  const server = lookingServer();
+  server.vote(2, 2, { zxid: -1 as Zxid, peerEpoch: 9 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
 test("the configuration goes with every vote; a newer one ends the election and begins another", () => {
-  const desk = among({ config: configOf([1, 2, 3], [], "version=100000000") });
+  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   const newer = configOf([1, 2, 3, 4], [], "version=200000000");
-  desk.vote(2, 2, { config: newer.text() });
-  expect(desk.newerConfigs).toHaveLength(1);
-  expect(desk.heard(3)).toMatchObject([{ config: desk.view.current.text(), leader: 2 }]);
-  desk.adopts = true;
-  desk.vote(2, 2, { config: newer.text() });
-  expect(desk.view.current.version).toBe(z(2, 0));
-  expect(desk.heard(3)).toMatchObject([{ config: newer.text(), leader: 1, round: 2 }]);
-  desk.vote(2, 2, { config: configOf([1, 2], [], "version=100000000").text() });
-  desk.event(() => desk.election.settled("following"));
-  desk.vote(2, 2, { config: configOf([1, 2], [], "version=300000000").text() });
-  expect(desk.newerConfigs).toHaveLength(2);
+  server.vote(2, 2, { config: newer.text() });
+  expect(server.newerConfigs).toHaveLength(1);
+  expect(server.heard(3)).toMatchObject([{ config: server.view.current.text(), leader: 2 }]);
+  server.adopts = true;
+  server.vote(2, 2, { config: newer.text() });
+  expect(server.view.current.version).toBe(z(2, 0));
+  expect(server.heard(3)).toMatchObject([{ config: newer.text(), leader: 1, round: 2 }]);
+  server.vote(2, 2, { config: configOf([1, 2], [], "version=100000000").text() });
+  server.event(() => server.election.settled("following"));
+  server.vote(2, 2, { config: configOf([1, 2], [], "version=300000000").text() });
+  expect(server.newerConfigs).toHaveLength(2);
 });
 
 test("a vote may come in all three sizes", () => {
-  const desk = among();
+  const server = lookingServer();
   const full = frameOf({ leader: 3, zxid: z(2, 1), peerEpoch: 2 });
-  const wire = desk.wireOf(3);
+  const wire = server.wireOf(3);
   const cut = (size: number): Uint8Array => Uint8Array.of(0, 0, 0, size, ...full.subarray(4, 4 + size));
   for (const size of [28, 40, 48]) {
-    desk.event((cx) => desk.election.lookForLeader(cx));
+    server.event((cx) => server.election.lookForLeader(cx));
     const round = Uint8Array.from(cut(size === 48 ? 44 : size));
     new DataView(round.buffer).setBigInt64(24, BigInt([28, 40, 48].indexOf(size) + 2));
-    desk.heard(2);
-    desk.give(wire, round);
-    expect(desk.heard(2).at(-1)).toMatchObject({ leader: 3, peerEpoch: 2, zxid: z(2, 1) });
+    server.heard(2);
+    server.give(wire, round);
+    expect(server.heard(2).at(-1)).toMatchObject({ leader: 3, peerEpoch: 2, zxid: z(2, 1) });
   }
 });
 
 test("while a new configuration is pending, it takes a quorum of both", () => {
-  const desk = among({ config: configOf([1, 2, 3], [], "version=100000000") });
-  desk.view.lastSeen = configOf([1, 4, 5], [], "version=200000000");
-  desk.event((cx) => desk.election.lookForLeader(cx));
-  desk.connect(4);
-  desk.connect(5);
-  desk.vote(2, 2);
-  desk.vote(3, 2);
-  desk.pass(0);
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  const { round } = desk.heard(3).at(-1)!;
-  for (const id of [2, 3, 4]) desk.vote(id, 2, { round });
-  desk.pass(1000);
-  expect(desk.elected).toMatchObject([{ leader: 2 }]);
+  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
+  server.view.lastSeen = configOf([1, 4, 5], [], "version=200000000");
+  server.event((cx) => server.election.lookForLeader(cx));
+  server.connect(4);
+  server.connect(5);
+  server.vote(2, 2);
+  server.vote(3, 2);
+  server.pass(0);
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  const { round } = server.heard(3).at(-1)!;
+  for (const id of [2, 3, 4]) server.vote(id, 2, { round });
+  server.pass(1000);
+  expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("who gets a vote by a pending change alone may lead every other round, whatever it has", () => {
-  const desk = among({ config: configOf([1, 2, 3], [], "version=100000000") });
-  desk.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
-  desk.connect(4);
+test("reconfig rounds: a voter of the pending configuration alone is a candidate in even rounds", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
+  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
+  server.connect(4);
   const ahead = { zxid: z(1, 7), peerEpoch: 1 };
-  desk.heard(2);
-  desk.vote(4, 4, { ...ahead, round: 1 });
-  expect(desk.heard(2)).toEqual([]);
-  desk.vote(4, 4, { ...ahead, round: 2 });
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 4, round: 2 });
-  // In these rounds the order is Java's, whose servers would insist on it.
-  desk.vote(4, 4, { round: 4 });
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 4, round: 4 });
-  desk.vote(4, 4, { round: 5 });
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 1, round: 5 });
+  server.heard(2);
+  server.vote(4, 4, { ...ahead, round: 1 });
+  expect(server.heard(2)).toEqual([]);
+  server.vote(4, 4, { ...ahead, round: 2 });
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 4, round: 2 });
+  // In these rounds the order is Java's, which Apache's servers apply.
+  server.vote(4, 4, { round: 4 });
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 4, round: 4 });
+  server.vote(4, 4, { round: 5 });
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 1, round: 5 });
 });
 
-test("a round comes to an end while a change is pending, so that others may stand", () => {
-  const desk = among({ config: configOf([1, 2, 3], [], "version=100000000") });
-  desk.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
-  desk.pass(200 + 400 + 800);
-  expect(desk.heard(2).map(({ round }) => round)).toEqual([1, 1, 2]);
+test("reconfig rounds: a round ends after three timeouts", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
+  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
+  server.pass(200 + 400 + 800);
+  expect(server.heard(2).map(({ round }) => round)).toEqual([1, 1, 2]);
 });
 
-test("a round that is about to be decided does not come to an end, however short its time-outs are", () => {
-  const desk = among({
+test("reconfig rounds: a round does not end during finalizeWait, however short its timeouts are", () => {
+  const server = lookingServer({
     config: configOf([1, 2, 3], [], "version=100000000"),
     ensemble: { minNotificationInterval: 10 },
   });
-  desk.view.lastSeen = configOf([1, 2, 3], [], "version=200000000");
-  desk.vote(2, 2);
-  desk.pass(200);
-  expect(desk.elected).toMatchObject([{ leader: 2, round: 1 }]);
+  server.view.lastSeen = configOf([1, 2, 3], [], "version=200000000");
+  server.vote(2, 2);
+  server.pass(200);
+  expect(server.elected).toMatchObject([{ leader: 2, round: 1 }]);
 });
 
-test("a round that somebody else began lasts as long as one's own, so that every other one is long enough", () => {
-  const desk = among({ config: configOf([1, 2, 3], [], "version=100000000") });
-  desk.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
-  desk.pass(1300);
-  desk.vote(2, 2, { round: 2 });
-  desk.heard(2);
-  desk.pass(1300);
-  expect(new Set(desk.heard(2).map(({ round }) => round))).toEqual(new Set([2]));
+test("reconfig rounds: a round that is joined gets its full length", () => {
+  const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
+  server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
+  server.pass(1300);
+  server.vote(2, 2, { round: 2 });
+  server.heard(2);
+  server.pass(1300);
+  expect(new Set(server.heard(2).map(({ round }) => round))).toEqual(new Set([2]));
 });
 
-test("one that does not know of its vote passes on what it hears, for those who count it", () => {
-  const desk = among({ id: 4 });
-  desk.heard(3);
-  desk.vote(2, 2, { round: 3 });
-  expect(desk.heard(3).at(-1)).toMatchObject({ leader: 2, round: 3 });
-  desk.vote(3, 2, { round: 3 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+test("vote relay: a non-voter repeats the best vote that it hears", () => {
+  const server = lookingServer({ id: 4 });
+  server.heard(3);
+  server.vote(2, 2, { round: 3 });
+  expect(server.heard(3).at(-1)).toMatchObject({ leader: 2, round: 3 });
+  server.vote(3, 2, { round: 3 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("between two roles a server says nothing: others would follow a leader that has given up", () => {
-  const desk = among();
-  desk.event(() => desk.election.settled("leading"));
-  desk.vote(2, 2);
-  expect(desk.heard(2)).toMatchObject([{ state: leading }]);
-  desk.event(() => desk.election.left());
-  desk.vote(2, 2, { round: 2 });
-  expect(desk.heard(2)).toEqual([]);
-  desk.event((cx) => desk.election.lookForLeader(cx));
-  expect(desk.heard(2)).toMatchObject([{ state: looking }]);
+test("between two roles a server answers no notification", () => {
+  const server = lookingServer();
+  server.event(() => server.election.settled("leading"));
+  server.vote(2, 2);
+  expect(server.heard(2)).toMatchObject([{ state: leading }]);
+  server.event(() => server.election.left());
+  server.vote(2, 2, { round: 2 });
+  expect(server.heard(2)).toEqual([]);
+  server.event((cx) => server.election.lookForLeader(cx));
+  expect(server.heard(2)).toMatchObject([{ state: looking }]);
 });
 
-/** It has led in vain, and stands back now. */
-function aside(options: DeskOptions = {}): Desk {
-  const desk = among(options);
-  desk.event(() => desk.election.settled("leading"));
-  desk.pass(20_000);
-  for (const id of options.down ?? []) desk.kill(id);
-  desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.abstain(cx));
-  return desk;
+/** Has failed to lead, and abstains. */
+function abstaining(options: HarnessOptions = {}): Harness {
+  const server = lookingServer(options);
+  server.event(() => server.election.settled("leading"));
+  server.pass(20_000);
+  for (const id of options.down ?? []) server.kill(id);
+  server.event(() => server.election.left());
+  server.event((cx) => server.election.abstain(cx));
+  return server;
 }
 
-/** What `id` has heard since last time, without the questions that a server asks while it stands back. */
-const votesHeard = (desk: Desk, id: number): object[] => desk.heard(id).filter(({ leader }) => leader !== LONG_MIN);
+/** What `id` has heard since last time, without the queries of an abstaining server. */
+const votesHeard = (server: Harness, id: number): object[] =>
+  server.heard(id).filter(({ leader }) => leader !== LONG_MIN);
 
-test("one that stands back votes for nobody, until all the others look for a leader and find none without it", () => {
-  const desk = aside();
-  desk.vote(2, 2, { round: 2 });
-  desk.pass(1000);
-  expect([votesHeard(desk, 2), votesHeard(desk, 3)]).toEqual([[], []]);
-  desk.vote(3, 2, { round: 2 });
+test("abstention: the server votes again only after all the others have kept looking through two checks", () => {
+  const server = abstaining();
+  server.vote(2, 2, { round: 2 });
+  server.pass(1000);
+  expect([votesHeard(server, 2), votesHeard(server, 3)]).toEqual([[], []]);
+  server.vote(3, 2, { round: 2 });
   // Long enough to find one.
-  desk.pass(400);
-  desk.vote(2, 3, { round: 2 });
-  desk.pass(1000);
-  expect(votesHeard(desk, 2)).toEqual([]);
-  desk.vote(3, 3, { round: 2 });
-  desk.pass(399);
-  expect(votesHeard(desk, 2)).toEqual([]);
-  desk.pass(1);
-  expect(votesHeard(desk, 2)).toMatchObject([{ state: looking, leader: 1 }]);
+  server.pass(400);
+  server.vote(2, 3, { round: 2 });
+  server.pass(1000);
+  expect(votesHeard(server, 2)).toEqual([]);
+  server.vote(3, 3, { round: 2 });
+  server.pass(399);
+  expect(votesHeard(server, 2)).toEqual([]);
+  server.pass(1);
+  expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test("one that stands back finds out who went down while it had a role: those who are left may need it", () => {
-  const desk = among();
-  desk.event(() => desk.election.settled("leading"));
-  desk.pass(20_000);
-  desk.kill(3);
-  desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.abstain(cx));
+test("abstention: a voter that went down during the role is not waited for", () => {
+  const server = lookingServer();
+  server.event(() => server.election.settled("leading"));
+  server.pass(20_000);
+  server.kill(3);
+  server.event(() => server.election.left());
+  server.event((cx) => server.election.abstain(cx));
   for (const _ of [1, 2]) {
-    expect(votesHeard(desk, 2)).toEqual([]);
-    desk.vote(2, 2, { round: 2 });
-    desk.pass(400);
+    expect(votesHeard(server, 2)).toEqual([]);
+    server.vote(2, 2, { round: 2 });
+    server.pass(400);
   }
-  expect(votesHeard(desk, 2)).toMatchObject([{ state: looking, leader: 1 }]);
+  expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test("one that stands back asks for a leader, at least every two seconds, and follows one that says so itself", () => {
-  const desk = aside({ config: FIVE });
-  desk.pass(10_000);
-  const questions = desk.heard(2);
+test("abstention: the server asks at least every two seconds, and follows a leader's own claim", () => {
+  const server = abstaining({ config: FIVE });
+  server.pass(10_000);
+  const questions = server.heard(2);
   expect(questions.length).toBeGreaterThanOrEqual(6);
   for (const question of questions) expect(question).toMatchObject({ state: looking, leader: LONG_MIN });
-  desk.say(2, { state: following, leader: 3, round: 7 });
-  // Whoever did not get far before is tried again: nothing is lost by it.
-  desk.vain.add(3);
-  desk.pass(0);
-  expect(desk.elected).toEqual([]);
-  desk.say(3, { state: leading, leader: 3, round: 7 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 3, round: 7 }]);
-  expect(desk.heard(2)).toEqual([]);
+  server.say(2, { state: following, leader: 3, round: 7 });
+  // An abstaining server also tries a demoted leader.
+  server.failedLeaders.add(3);
+  server.pass(0);
+  expect(server.elected).toEqual([]);
+  server.say(3, { state: leading, leader: 3, round: 7 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3, round: 7 }]);
+  expect(server.heard(2)).toEqual([]);
 });
 
-test("whoever leads is followed without others that do, in whatever round, unless it lacks something", () => {
+test("direct join: a leader's own claim suffices in any round, if its history covers this server's", () => {
   const behind = { state: leading, leader: 5, round: 1, zxid: z(3, 8), peerEpoch: 4 };
-  const ahead = among({ config: FIVE, zxid: z(3, 9), epoch: 4 });
+  const ahead = lookingServer({ config: FIVE, zxid: z(3, 9), epoch: 4 });
   ahead.say(5, behind);
   ahead.pass(1000);
   expect(ahead.elected).toEqual([]);
   // What it has beyond 3:8 came from this leader.
-  const same = among({ config: FIVE, zxid: z(4, 2), epoch: 4 });
+  const same = lookingServer({ config: FIVE, zxid: z(4, 2), epoch: 4 });
   same.say(5, behind);
   same.pass(0);
   expect(same.elected).toMatchObject([{ leader: 5, round: 1 }]);
 });
 
-test("whom a server has just left it follows again when others do, when that leader got further, or after a while", () => {
+test("direct join: the leader just left is followed again on a quorum's word, in a later epoch, or when overdue", () => {
   const said = { state: leading, leader: 5, round: 4, peerEpoch: 2 };
-  const left = (): Desk => {
-    const desk = among({ config: FIVE });
-    desk.say(5, said);
-    desk.pass(0);
-    desk.event((cx) => desk.election.lookForLeader(cx));
-    desk.say(5, said);
-    desk.pass(100);
-    expect(desk.elected).toHaveLength(1);
-    return desk;
+  const left = (): Harness => {
+    const server = lookingServer({ config: FIVE });
+    server.say(5, said);
+    server.pass(0);
+    server.event((cx) => server.election.lookForLeader(cx));
+    server.say(5, said);
+    server.pass(100);
+    expect(server.elected).toHaveLength(1);
+    return server;
   };
   const [others, further, later] = [left(), left(), left()];
   answers(others, 5, { round: 4, peerEpoch: 2 });
@@ -474,110 +475,110 @@ test("whom a server has just left it follows again when others do, when that lea
   expect(later.elected).toHaveLength(2);
 });
 
-test("a quorum that cannot agree, for each has followed others in vain, goes by the order that all know", () => {
-  const desk = among({ config: FIVE });
-  desk.vain.add(5);
-  desk.vote(2, 4);
-  for (const id of [3, 5]) desk.vote(id, 5);
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 4 });
-  desk.pass(1000);
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 5 });
-  desk.pass(1000);
-  expect(desk.elected).toMatchObject([{ leader: 5 }]);
+test("split vote: voters that have demoted different candidates return to Apache's order", () => {
+  const server = lookingServer({ config: FIVE });
+  server.failedLeaders.add(5);
+  server.vote(2, 4);
+  for (const id of [3, 5]) server.vote(id, 5);
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 4 });
+  server.pass(1000);
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 5 });
+  server.pass(1000);
+  expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
-test("whom the others refuse votes for none of them that lacks what it has", () => {
-  const desk = among({ zxid: z(1, 9), epoch: 1 });
-  for (const id of [2, 3]) desk.vote(id, 2, { zxid: z(1, 4), peerEpoch: 1 });
-  desk.pass(1000);
-  expect(desk.heard(2).at(-1)).toMatchObject({ leader: 1 });
+test("split vote: a rejected candidate votes for no server with a shorter history", () => {
+  const server = lookingServer({ zxid: z(1, 9), epoch: 1 });
+  for (const id of [2, 3]) server.vote(id, 2, { zxid: z(1, 4), peerEpoch: 1 });
+  server.pass(1000);
+  expect(server.heard(2).at(-1)).toMatchObject({ leader: 1 });
 });
 
-test("one that is alone in its ensemble stands back for nobody", () => {
-  const desk = new Desk({ config: configOf([1]) }).start();
-  desk.pass(0);
-  desk.event(() => desk.election.left());
-  desk.event((cx) => desk.election.abstain(cx));
-  desk.pass(400);
-  expect(desk.elected).toMatchObject([{ round: 1 }, { round: 2 }]);
+test("abstention: a sole voter votes again after one check", () => {
+  const server = new Harness({ config: configOf([1]) }).start();
+  server.pass(0);
+  server.event(() => server.election.left());
+  server.event((cx) => server.election.abstain(cx));
+  server.pass(400);
+  expect(server.elected).toMatchObject([{ round: 1 }, { round: 2 }]);
 });
 
-test("ZOOKEEPER-1270: a server counts itself, and a quorum of the others alone is told so", () => {
-  const desk = among({ id: 3, down: [2] });
-  desk.vote(1, 3);
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 3 }]);
+test("ZOOKEEPER-1270: a server counts its own vote", () => {
+  const server = lookingServer({ id: 3, down: [2] });
+  server.vote(1, 3);
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
-test("ZOOKEEPER-975: answers that name this server do not make it the leader of an ensemble that has gone on", () => {
-  const desk = among({ config: FIVE, zxid: z(2, 9), epoch: 2 });
-  for (const id of [2, 3, 4, 5]) desk.say(id, { state: following, leader: 1, round: 5, zxid: z(1, 3), peerEpoch: 2 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  // The same in a round that happens to be its own: the vote is of another life.
-  for (const id of [2, 3, 4, 5]) desk.say(id, { state: following, leader: 1, round: 1, zxid: z(1, 3), peerEpoch: 2 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+test("ZOOKEEPER-975: reports that name this server from before its restart do not make it the leader", () => {
+  const server = lookingServer({ config: FIVE, zxid: z(2, 9), epoch: 2 });
+  for (const id of [2, 3, 4, 5]) server.say(id, { state: following, leader: 1, round: 5, zxid: z(1, 3), peerEpoch: 2 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  // The same in a round that happens to be its own: the vote is from before the restart.
+  for (const id of [2, 3, 4, 5]) server.say(id, { state: following, leader: 1, round: 1, zxid: z(1, 3), peerEpoch: 2 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("ZOOKEEPER-975: nobody follows a leader who does not say that it leads", () => {
-  const desk = among({ config: FIVE });
-  for (const id of [2, 3, 4]) desk.say(id, { state: following, leader: 5, round: 5 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  desk.say(5, { state: leading, leader: 5, round: 5 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 5 }]);
+test("ZOOKEEPER-975: a reachable leader is followed only after it has said that it leads", () => {
+  const server = lookingServer({ config: FIVE });
+  for (const id of [2, 3, 4]) server.say(id, { state: following, leader: 5, round: 5 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  server.say(5, { state: leading, leader: 5, round: 5 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
 test("ZOOKEEPER-1514: others that decided for this server in its round make it the leader", () => {
-  const desk = among({ id: 3, zxid: z(1, 3), epoch: 1 });
+  const server = lookingServer({ id: 3, zxid: z(1, 3), epoch: 1 });
   const vote = { state: following, leader: 3, zxid: z(1, 3), peerEpoch: 1 };
-  desk.say(1, { ...vote, round: 2 });
-  desk.say(2, { ...vote, round: 2 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  desk.say(1, { ...vote, round: 1 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 3, round: 1 }]);
+  server.say(1, { ...vote, round: 2 });
+  server.say(2, { ...vote, round: 2 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  server.say(1, { ...vote, round: 1 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3, round: 1 }]);
 });
 
-test("ZOOKEEPER-1732: members that joined at different times are believed together", () => {
-  const desk = among({ config: FIVE });
-  desk.say(2, { state: following, leader: 5, round: 3, zxid: z(6, 1), peerEpoch: 7 });
-  desk.say(3, { state: following, leader: 5, round: 9, zxid: z(5, 2), peerEpoch: 7 });
-  desk.say(5, { state: leading, leader: 5, round: 4, zxid: z(6, 8), peerEpoch: 7 });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 5, round: 4 }]);
+test("ZOOKEEPER-1732: reports of members that joined at different times count together", () => {
+  const server = lookingServer({ config: FIVE });
+  server.say(2, { state: following, leader: 5, round: 3, zxid: z(6, 1), peerEpoch: 7 });
+  server.say(3, { state: following, leader: 5, round: 9, zxid: z(5, 2), peerEpoch: 7 });
+  server.say(5, { state: leading, leader: 5, round: 4, zxid: z(6, 8), peerEpoch: 7 });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 5, round: 4 }]);
 });
 
-test("ZOOKEEPER-3109: a voter that changes its mind while others wait is not counted any more", () => {
-  const desk = among({ config: FIVE });
-  desk.vote(2, 4);
-  desk.vote(4, 4);
-  desk.pass(100);
-  desk.vote(2, 5);
-  desk.vote(5, 5);
-  desk.pass(150);
-  expect(desk.elected).toEqual([]);
-  desk.pass(50);
-  expect(desk.elected).toMatchObject([{ leader: 5 }]);
+test("ZOOKEEPER-3109: a vote that changes during finalizeWait no longer counts", () => {
+  const server = lookingServer({ config: FIVE });
+  server.vote(2, 4);
+  server.vote(4, 4);
+  server.pass(100);
+  server.vote(2, 5);
+  server.vote(5, 5);
+  server.pass(150);
+  expect(server.elected).toEqual([]);
+  server.pass(50);
+  expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
 test("ZOOKEEPER-3537: votes of this election and of another are never counted together", () => {
-  const desk = among({ config: FIVE });
-  desk.vote(5, 5);
-  desk.say(2, { state: following, leader: 5, round: 8 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
-  desk.say(3, { state: following, leader: 5, round: 8 });
-  desk.pass(1000);
-  expect(desk.elected).toEqual([]);
+  const server = lookingServer({ config: FIVE });
+  server.vote(5, 5);
+  server.say(2, { state: following, leader: 5, round: 8 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
+  server.say(3, { state: following, leader: 5, round: 8 });
+  server.pass(1000);
+  expect(server.elected).toEqual([]);
 });
 
-test("ZOOKEEPER-3769: a message that makes no sense is dropped, and the next one is heard", () => {
-  const desk = among();
-  const wire = desk.wireOf(3);
+test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one counts", () => {
+  const server = lookingServer();
+  const wire = server.wireOf(3);
   const full = frameOf({ leader: 3 });
   const broken: Uint8Array[] = [
     Uint8Array.of(0, 0, 0, 4, 1, 2, 3, 4),
@@ -590,48 +591,48 @@ test("ZOOKEEPER-3769: a message that makes no sense is dropped, and the next one
   negative.fill(0xff, 44, 48);
   const long = full.slice();
   long.fill(0x7f, 44, 48);
-  for (const bytes of [...broken, negative, long]) desk.give(wire, bytes);
+  for (const bytes of [...broken, negative, long]) server.give(wire, bytes);
   expect(wire.open).toBe(true);
-  expect(desk.heard(2)).toEqual([]);
+  expect(server.heard(2)).toEqual([]);
   for (const config of ["version=zz", "server.x=1", "\u0000", "server.1=a:1:2;3;4;5"]) {
-    desk.vote(2, 2, { config });
+    server.vote(2, 2, { config });
   }
-  expect(desk.newerConfigs).toEqual([]);
-  desk.vote(2, 3);
-  desk.vote(3, 3, { config: "server.x=1" });
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 3 }]);
+  expect(server.newerConfigs).toEqual([]);
+  server.vote(2, 3);
+  server.vote(3, 3, { config: "server.x=1" });
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
 test("ZOOKEEPER-498: a server of weight 0 votes, and is not voted for", () => {
   const config = configOf([1, 2, 3], [], "group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0");
-  const desk = among({ config });
-  desk.vote(3, 3, { zxid: z(9, 9), peerEpoch: 9 });
-  expect(desk.heard(2)).toEqual([]);
-  expect(desk.heard(3)).toEqual([]);
-  desk.vote(2, 2);
-  desk.vote(3, 2);
-  desk.pass(0);
-  expect(desk.elected).toMatchObject([{ leader: 2 }]);
+  const server = lookingServer({ config });
+  server.vote(3, 3, { zxid: z(9, 9), peerEpoch: 9 });
+  expect(server.heard(2)).toEqual([]);
+  expect(server.heard(3)).toEqual([]);
+  server.vote(2, 2);
+  server.vote(3, 2);
+  server.pass(0);
+  expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
 test("stale and repeated messages change nothing once there is a leader", () => {
-  const desk = among();
-  desk.vote(2, 3);
-  desk.vote(3, 3);
-  desk.pass(0);
-  desk.vote(2, 2);
-  desk.vote(3, 3, { round: 1 });
-  desk.say(3, { state: leading, leader: 3 });
-  desk.pass(5000);
-  expect(desk.elected).toHaveLength(1);
-  expect(desk.election.vote.leader).toBe(3);
-  expect(desk.election.deadline()).toBe(Infinity);
+  const server = lookingServer();
+  server.vote(2, 3);
+  server.vote(3, 3);
+  server.pass(0);
+  server.vote(2, 2);
+  server.vote(3, 3, { round: 1 });
+  server.say(3, { state: leading, leader: 3 });
+  server.pass(5000);
+  expect(server.elected).toHaveLength(1);
+  expect(server.election.vote.leader).toBe(3);
+  expect(server.election.deadline()).toBe(Infinity);
 });
 
-test("a role without an election tells others of the leader it was given", () => {
-  const desk = among();
-  desk.event(() => desk.election.settled("leading", { ...desk.election.vote, leader: 1, round: 4 }));
-  desk.vote(2, 2, { round: 5 });
-  expect(desk.heard(2)).toMatchObject([{ state: leading, leader: 1, round: 4 }]);
+test("a role taken without an election reports its designated leader", () => {
+  const server = lookingServer();
+  server.event(() => server.election.settled("leading", { ...server.election.vote, leader: 1, round: 4 }));
+  server.vote(2, 2, { round: 5 });
+  expect(server.heard(2)).toMatchObject([{ state: leading, leader: 1, round: 4 }]);
 });

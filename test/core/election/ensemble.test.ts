@@ -51,7 +51,7 @@ test.each([3, 5, 7])("of %i servers the leader is killed: the others have anothe
   }
 });
 
-test("it does not matter which one leads, or that it dies young", () => {
+test("fail-over works for any leader, also soon after its election", () => {
   for (const leader of [1, 2, 3]) {
     for (const age of [0, 10, 500, 2000]) {
       const disks = new Map([[leader, disk(4, 7)]]);
@@ -79,7 +79,7 @@ test("ZOOKEEPER-335: the latest epoch wins, then the longest history, among five
   expect(world.leader()).toBe(1);
 });
 
-test("ZOOKEEPER-975, 1732: whoever is restarted, also again and again, joins the leader that is there", () => {
+test("ZOOKEEPER-975, 1732: a server that restarts repeatedly joins the existing leader", () => {
   const world = new World(configOf(range(5))).start();
   world.agreement(1000);
   world.pass(1000);
@@ -106,7 +106,7 @@ test("a leader that is restarted at once does not lead by its followers' old vot
   }
 });
 
-test("a minority elects nobody, and is part of the ensemble soon after others come", () => {
+test("a minority elects no leader, and joins soon after the others start", () => {
   const world = new World(configOf(range(5))).start([1, 4]);
   world.pass(60_000);
   expect([1, 4].map((id) => world.servers.get(id)!.election.looking)).toEqual([true, true]);
@@ -117,7 +117,7 @@ test("a minority elects nobody, and is part of the ensemble soon after others co
   expect(world.agreement(5000)).toBeLessThan(30);
 });
 
-test("a partition leaves a leader on the side of the quorum only; healed, all are one", () => {
+test("a partition leaves a leader only on the quorum's side, and all follow one after it heals", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World(configOf(range(5)), { seed }).start();
     world.agreement(1000);
@@ -136,7 +136,7 @@ test("a partition leaves a leader on the side of the quorum only; healed, all ar
   }
 });
 
-test("ZOOKEEPER-3756: servers that do not answer delay nobody", () => {
+test("ZOOKEEPER-3756: servers that do not answer delay no election", () => {
   const world = new World(configOf(range(5))).start();
   world.agreement(1000);
   world.pass(2000);
@@ -184,7 +184,7 @@ test("groups and weights decide what a quorum is, and who cannot lead", () => {
   expect([1, 2, 3, 4, 5]).toContain(world.leader());
 });
 
-test("ZOOKEEPER-498: an ensemble in which the best history has no weight elects somebody else", () => {
+test("ZOOKEEPER-498: if the best history has weight 0, another server is elected", () => {
   const config = configOf([1, 2, 3, 4], [], "group.1=1:2:3:4\nweight.4=0");
   const disks = new Map([[4, { epoch: 0, zxid: 9 as Zxid }]]);
   const world = new World(config, { disks }).start();

@@ -5,125 +5,125 @@ import { ELECTION_UNKNOWN_MAX } from "../../../core/limits.ts";
 import { addressesOf, usableAddresses } from "../../../core/election/addresses.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
-import { Desk, frameOf, greetingOf, notificationsIn } from "./desk.ts";
-import { configFrom, configOf, placeOf } from "./members.ts";
+import { Harness, frameOf, greetingOf, notificationsIn } from "./harness.ts";
+import { configFrom, configOf, electionAddressOf } from "./members.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(" ", ""), "hex"));
 
-/** In a role and calm: nobody is called unless something happens. */
-function settledDesk(id: number): Desk {
-  const desk = new Desk({ id, down: [1, 2, 3] });
-  desk.start();
-  desk.election.settled("following", { leader: 3, zxid: desk.zxid, round: 1, peerEpoch: 0 });
-  desk.pass(10_000);
-  desk.dialed();
-  return desk;
+/** Following, with no connection attempt pending. */
+function settledServer(id: number): Harness {
+  const server = new Harness({ id, down: [1, 2, 3] });
+  server.start();
+  server.election.settled("following", { leader: 3, zxid: server.zxid, round: 1, peerEpoch: 0 });
+  server.pass(10_000);
+  server.dialed();
+  return server;
 }
 
 test("a connection begins with Java's greeting and the first vote, in one send", () => {
-  const desk = new Desk({ id: 3, config: configOf([2, 3]) }).start();
-  expect(desk.dialed()).toEqual(["server2:3888"]);
+  const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
+  expect(server.dialed()).toEqual(["server2:3888"]);
   const greeting = "ffffffffffff0000 0000000000000003 0000000c 736572766572333a33383838";
-  const config = desk.view.current.text();
+  const config = server.view.current.text();
   const length = config.length.toString(16).padStart(8, "0");
   const vote =
     (44 + config.length).toString(16).padStart(8, "0") +
     "00000000 0000000000000003 0000000000000000 0000000000000001 0000000000000000 00000002";
-  expect(hex(desk.wireOf(2).sent)).toBe(
+  expect(hex(server.wireOf(2).sent)).toBe(
     `${greeting}${vote}${length}`.replaceAll(" ", "") + Buffer.from(config).toString("hex"),
   );
 });
 
-test("who has the smaller id greets, closes and waits to be called back", () => {
-  const desk = new Desk({ id: 1, config: configOf([1, 2]) }).start();
-  expect(desk.dialed()).toEqual(["server2:3888"]);
-  const [first] = [...desk.wires.values()];
+test("the smaller id greets, closes and waits to be called back", () => {
+  const server = new Harness({ id: 1, config: configOf([1, 2]) }).start();
+  expect(server.dialed()).toEqual(["server2:3888"]);
+  const [first] = [...server.wires.values()];
   expect(first!.closed).toBe(true);
   expect(hex(first!.sent)).toBe(hex(greetingOf(1)));
-  desk.connect(2);
-  expect(desk.heard(2)).toMatchObject([{ leader: 1, round: 1 }]);
-  desk.pass(5000);
-  expect(desk.dialed()).toEqual([]);
+  server.connect(2);
+  expect(server.heard(2)).toMatchObject([{ leader: 1, round: 1 }]);
+  server.pass(5000);
+  expect(server.dialed()).toEqual([]);
 });
 
-test("whoever cannot be reached for some seconds is named once", () => {
-  const desk = new Desk({ id: 1, down: [2, 3] }).start();
-  const warnings = (): string[] => desk.lines.filter((line) => line.startsWith("warn"));
-  desk.pass(2000);
+test("a peer that is unreachable for some seconds is logged once", () => {
+  const server = new Harness({ id: 1, down: [2, 3] }).start();
+  const warnings = (): string[] => server.lines.filter((line) => line.startsWith("warn"));
+  server.pass(2000);
   expect(warnings()).toEqual([]);
-  desk.pass(60_000);
+  server.pass(60_000);
   expect(warnings()).toEqual(["warn cannot connect for elections", "warn cannot connect for elections"]);
 });
 
-test("who greeted a larger id and was not called back calls again after a second", () => {
-  const desk = new Desk({ id: 1, config: configOf([1, 2]) }).start();
-  desk.dialed();
-  desk.pass(CALLBACK_WAIT - 1);
-  expect(desk.dialed()).toEqual([]);
-  desk.pass(1);
-  expect(desk.dialed()).toEqual(["server2:3888"]);
+test("a larger id that does not call back is greeted again after a second", () => {
+  const server = new Harness({ id: 1, config: configOf([1, 2]) }).start();
+  server.dialed();
+  server.pass(CALLBACK_WAIT - 1);
+  expect(server.dialed()).toEqual([]);
+  server.pass(1);
+  expect(server.dialed()).toEqual(["server2:3888"]);
 });
 
 test("a smaller id that calls is called back and its connection closed; a larger one is kept", () => {
-  const desk = settledDesk(2);
-  const called = desk.connect(1);
+  const server = settledServer(2);
+  const called = server.connect(1);
   expect(called.closed).toBe(true);
-  expect(desk.dialed()).toEqual(["server1:3888"]);
-  expect(desk.connect(3).closed).toBe(false);
-  expect(desk.dialed()).toEqual([]);
+  expect(server.dialed()).toEqual(["server1:3888"]);
+  expect(server.connect(3).closed).toBe(false);
+  expect(server.dialed()).toEqual([]);
 });
 
 test("a new connection replaces the old one, on either side of the tie-break", () => {
-  const desk = new Desk({ id: 2 }).start();
-  const [one, three] = [desk.wireOf(1), desk.connect(3)];
-  desk.pass(CALLBACK_WAIT);
-  expect(desk.connect(3).closed).toBe(false);
+  const server = new Harness({ id: 2 }).start();
+  const [one, three] = [server.wireOf(1), server.connect(3)];
+  server.pass(CALLBACK_WAIT);
+  expect(server.connect(3).closed).toBe(false);
   expect(three.closed).toBe(true);
-  desk.connect(1);
+  server.connect(1);
   expect(one.closed).toBe(true);
-  expect(desk.wireOf(1)).not.toBe(one);
-  expect(desk.wireOf(1).open).toBe(true);
+  expect(server.wireOf(1)).not.toBe(one);
+  expect(server.wireOf(1).open).toBe(true);
 });
 
-test("two that call each other at the same time keep the first link of the larger one", () => {
-  const desk = new Desk({ id: 2 }).start();
-  const link = desk.wireOf(1);
-  const crossing = desk.accept();
-  desk.give(crossing, greetingOf(1));
+test("two servers that dial each other at once keep the first link of the larger id", () => {
+  const server = new Harness({ id: 2 }).start();
+  const link = server.wireOf(1);
+  const crossing = server.accept();
+  server.give(crossing, greetingOf(1));
   expect([crossing.closed, link.closed]).toEqual([true, false]);
 });
 
 test("this server's own id is refused", () => {
-  const desk = settledDesk(2);
-  expect(desk.connect(2).closed).toBe(true);
-  expect(desk.lines.filter((line) => line.startsWith("warn"))).toHaveLength(1);
+  const server = settledServer(2);
+  expect(server.connect(2).closed).toBe(true);
+  expect(server.lines.filter((line) => line.startsWith("warn"))).toHaveLength(1);
 });
 
 test("anonymous observers are numbered, kept and answered", () => {
-  const desk = settledDesk(2);
-  const wires = [desk.accept(), desk.accept()];
+  const server = settledServer(2);
+  const wires = [server.accept(), server.accept()];
   for (const wire of wires) {
-    desk.give(wire, bytesOf("ffffffffffff0000 7fffffffffffffff 00000003 613a31"));
-    desk.give(wire, frameOf({ state: PeerState.looking, leader: 9 }));
+    server.give(wire, bytesOf("ffffffffffff0000 7fffffffffffffff 00000003 613a31"));
+    server.give(wire, frameOf({ state: PeerState.looking, leader: 9 }));
     expect(wire.closed).toBe(false);
     expect(notificationsIn(wire.sent)).toMatchObject([{ state: PeerState.following, leader: 3 }]);
   }
 });
 
-test("a greeting may come in crumbs, with frames behind it", () => {
-  const desk = settledDesk(1);
-  const wire = desk.accept();
-  for (const byte of [...greetingOf(3), ...frameOf({ leader: 3 })]) desk.give(wire, Uint8Array.of(byte));
+test("a greeting may arrive in pieces, with frames behind it", () => {
+  const server = settledServer(1);
+  const wire = server.accept();
+  for (const byte of [...greetingOf(3), ...frameOf({ leader: 3 })]) server.give(wire, Uint8Array.of(byte));
   // The last message, as the link came up, and the answer.
   expect(notificationsIn(wire.sent)).toHaveLength(2);
 });
 
 test("the oldest greeting is an id and nothing else", () => {
-  const desk = settledDesk(1);
-  const wire = desk.accept();
-  desk.give(wire, bytesOf("0000000000000003"));
-  desk.give(wire, frameOf({ leader: 3 }));
+  const server = settledServer(1);
+  const wire = server.accept();
+  server.give(wire, bytesOf("0000000000000003"));
+  server.give(wire, frameOf({ leader: 3 }));
   expect(notificationsIn(wire.sent)).toHaveLength(2);
 });
 
@@ -133,13 +133,13 @@ test.each([
   ["an address too long", "ffffffffffff0000 0000000000000003 00000801"],
   ["text", "474554202f20485454502f312e310d0a0d0a"],
 ])("a stranger's %s closes the connection with one line", (_name, greeting) => {
-  const desk = settledDesk(1);
-  const lines = desk.lines.length;
-  const wire = desk.accept();
-  desk.give(wire, bytesOf(greeting));
-  desk.pass(60_000);
+  const server = settledServer(1);
+  const lines = server.lines.length;
+  const wire = server.accept();
+  server.give(wire, bytesOf(greeting));
+  server.pass(60_000);
   expect(wire.closed).toBe(true);
-  expect(desk.lines.slice(lines)).toHaveLength(1);
+  expect(server.lines.slice(lines)).toHaveLength(1);
 });
 
 test.each([
@@ -147,120 +147,120 @@ test.each([
   ["empty", "00000000"],
   ["negative", "ffffffff"],
 ])("a frame that is %s closes the connection", (_name, frame) => {
-  const desk = settledDesk(1);
-  const wire = desk.connect(3);
-  desk.give(wire, bytesOf(frame));
+  const server = settledServer(1);
+  const wire = server.connect(3);
+  server.give(wire, bytesOf(frame));
   expect(wire.closed).toBe(true);
 });
 
-test("who connects and says nothing is closed, in time and when there are too many", () => {
-  const desk = settledDesk(1);
-  const wires = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, () => desk.accept());
+test("a connection without a greeting is closed after a timeout, or when there are too many", () => {
+  const server = settledServer(1);
+  const wires = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, () => server.accept());
   expect(wires.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
   expect(wires[0]!.closed).toBe(true);
-  desk.pass(GREETING_TIMEOUT - 1);
+  server.pass(GREETING_TIMEOUT - 1);
   expect(wires[1]!.closed).toBe(false);
-  desk.pass(1);
+  server.pass(1);
   expect(wires.every((wire) => wire.closed)).toBe(true);
 });
 
-test("servers of no configuration are bounded, members are not", () => {
-  const desk = settledDesk(1);
-  const strangers = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, (_, i) => desk.connect(100 + i));
+test("non-members are limited in number, members are not", () => {
+  const server = settledServer(1);
+  const strangers = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, (_, i) => server.connect(100 + i));
   expect(strangers.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
-  expect(desk.connect(3).closed).toBe(false);
+  expect(server.connect(3).closed).toBe(false);
 });
 
-test("the last message is sent again when a link comes up anew, as it would be now", () => {
-  const desk = new Desk().start();
-  desk.connect(3);
-  desk.heard(3);
-  desk.lose(desk.wireOf(3));
-  desk.connect(3);
-  expect(desk.heard(3)).toMatchObject([{ state: PeerState.looking, leader: 1 }]);
-  desk.election.settled("following", { leader: 2, zxid: desk.zxid, round: 1, peerEpoch: 0 });
-  desk.election.setVoteEpoch(5);
-  desk.connect(3);
-  expect(desk.heard(3)).toMatchObject([{ state: PeerState.following, leader: 2, peerEpoch: 5 }]);
+test("a new link gets the last message again, brought up to date", () => {
+  const server = new Harness().start();
+  server.connect(3);
+  server.heard(3);
+  server.lose(server.wireOf(3));
+  server.connect(3);
+  expect(server.heard(3)).toMatchObject([{ state: PeerState.looking, leader: 1 }]);
+  server.election.settled("following", { leader: 2, zxid: server.zxid, round: 1, peerEpoch: 0 });
+  server.election.setVoteEpoch(5);
+  server.connect(3);
+  expect(server.heard(3)).toMatchObject([{ state: PeerState.following, leader: 2, peerEpoch: 5 }]);
 });
 
-test("who does not read gets the newest message when it reads again", () => {
-  const desk = new Desk().start();
-  desk.connect(3);
-  desk.connect(2);
-  desk.heard(3);
-  desk.queued = 1024 * 1024;
-  desk.vote(2, 2);
-  desk.vote(2, 3);
-  expect(desk.heard(3)).toEqual([]);
-  desk.queued = 0;
-  desk.event((cx) => void desk.election.links.onDrained(cx, desk.wireOf(3).conn));
-  expect(desk.heard(3)).toMatchObject([{ leader: 3 }]);
+test("a peer that does not read gets only the newest message when it resumes", () => {
+  const server = new Harness().start();
+  server.connect(3);
+  server.connect(2);
+  server.heard(3);
+  server.queued = 1024 * 1024;
+  server.vote(2, 2);
+  server.vote(2, 3);
+  expect(server.heard(3)).toEqual([]);
+  server.queued = 0;
+  server.event((cx) => void server.election.links.onDrained(cx, server.wireOf(3).conn));
+  expect(server.heard(3)).toMatchObject([{ leader: 3 }]);
 });
 
-test("while it looks, a link that breaks is made again at once, and refusals are tried again ever less often", () => {
-  const desk = new Desk({ id: 3, config: configOf([2, 3]) }).start();
-  desk.pass(5000);
-  desk.vote(2, 2);
-  desk.dialed();
-  desk.kill(2);
-  expect(desk.dialed()).toEqual(["server2:3888"]);
-  desk.pass(RETRY_MIN * 2);
-  expect(desk.dialed()).toHaveLength(1);
-  desk.pass(60_000);
-  const dialed = desk.dialed().length;
+test("while looking, a broken link is dialed at once, and refused attempts back off", () => {
+  const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
+  server.pass(5000);
+  server.vote(2, 2);
+  server.dialed();
+  server.kill(2);
+  expect(server.dialed()).toEqual(["server2:3888"]);
+  server.pass(RETRY_MIN * 2);
+  expect(server.dialed()).toHaveLength(1);
+  server.pass(60_000);
+  const dialed = server.dialed().length;
   expect(dialed).toBeGreaterThan(25);
   expect(dialed).toBeLessThan(40);
 });
 
-test("whoever closes every link before it says anything is called ever less often, and named once", () => {
-  const desk = new Desk({ id: 3, config: configOf([2, 3]) }).start();
+test("a peer that closes every link without a byte is dialed with backoff, and logged once", () => {
+  const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
   const refuseFor = (ms: number): number => {
-    for (const end = desk.now + ms; desk.now < end; desk.pass(10)) desk.lose(desk.wireOf(2));
-    return desk.dialed().length;
+    for (const end = server.now + ms; server.now < end; server.pass(10)) server.lose(server.wireOf(2));
+    return server.dialed().length;
   };
   expect(refuseFor(60_000)).toBeLessThan(40);
-  expect(desk.lines.filter((line) => line.startsWith("warn"))).toEqual([
+  expect(server.lines.filter((line) => line.startsWith("warn"))).toEqual([
     "warn an election link broke before anything came",
   ]);
-  desk.pass(RETRY_MAX);
-  desk.vote(2, 2);
-  desk.dialed();
-  desk.lose(desk.wireOf(2));
-  expect(desk.dialed()).toEqual(["server2:3888"]);
+  server.pass(RETRY_MAX);
+  server.vote(2, 2);
+  server.dialed();
+  server.lose(server.wireOf(2));
+  expect(server.dialed()).toEqual(["server2:3888"]);
 });
 
-test("in a role, nobody is called because a link broke", () => {
-  const desk = settledDesk(2);
-  desk.connect(3);
-  desk.lose(desk.wireOf(3));
-  desk.pass(10_000);
-  expect(desk.dialed()).toEqual([]);
+test("in a role, a broken link is not dialed again", () => {
+  const server = settledServer(2);
+  server.connect(3);
+  server.lose(server.wireOf(3));
+  server.pass(10_000);
+  expect(server.dialed()).toEqual([]);
 });
 
-test("an attempt is given up in time, and others do not wait for it", () => {
-  const desk = new Desk({ id: 3, ensemble: { electionConnectTimeout: 700 } });
+test("an attempt times out, and delays no other", () => {
+  const server = new Harness({ id: 3, ensemble: { electionConnectTimeout: 700 } });
   const text = "server.1=silent:2888:3888\nserver.2=server2:2888:3888\nserver.3=server3:2888:3888";
-  desk.view.current = desk.view.lastSeen = configFrom(text);
-  desk.start();
-  expect(desk.dialed()).toEqual(["silent:3888", "server2:3888"]);
-  const [silent] = [...desk.wires.values()];
-  desk.pass(699);
+  server.view.current = server.view.lastSeen = configFrom(text);
+  server.start();
+  expect(server.dialed()).toEqual(["silent:3888", "server2:3888"]);
+  const [silent] = [...server.wires.values()];
+  server.pass(699);
   expect(silent!.closed).toBe(false);
-  desk.pass(1);
+  server.pass(1);
   expect(silent!.closed).toBe(true);
-  desk.pass(200);
-  expect(desk.dialed()).toEqual(["silent:3888"]);
+  server.pass(200);
+  expect(server.dialed()).toEqual(["silent:3888"]);
 });
 
 test("of several addresses the next one is called when one refuses", () => {
-  const desk = new Desk({ id: 3, down: [1] });
-  desk.view.current = desk.view.lastSeen = configFrom(
+  const server = new Harness({ id: 3, down: [1] });
+  server.view.current = server.view.lastSeen = configFrom(
     "server.2=server1:2888:3888|server2:2888:3888\nserver.3=server3:2888:3888",
   );
-  desk.start();
-  expect(desk.dialed()).toEqual(["server1:3888", "server2:3888"]);
-  expect(desk.wireOf(2).open).toBe(true);
+  server.start();
+  expect(server.dialed()).toEqual(["server1:3888", "server2:3888"]);
+  expect(server.wireOf(2).open).toBe(true);
 });
 
 test("ZOOKEEPER-3756: a wildcard is not called back; the configured address is, and before what a greeting says", () => {
@@ -276,43 +276,43 @@ test("ZOOKEEPER-3756: a wildcard is not called back; the configured address is, 
   }
 });
 
-test("a server of no configuration is called back where it says, once", () => {
-  const desk = settledDesk(3);
-  desk.connect(2, "10.0.0.7:3888");
-  desk.dialed();
-  const desk9 = new Desk({ id: 9, config: configOf([9]), down: [4] }).start();
-  desk9.connect(4, placeOf(4));
+test("a non-member is called back once, at the address in its greeting", () => {
+  const server = settledServer(3);
+  server.connect(2, "10.0.0.7:3888");
+  server.dialed();
+  const desk9 = new Harness({ id: 9, config: configOf([9]), down: [4] }).start();
+  desk9.connect(4, electionAddressOf(4));
   expect(desk9.dialed()).toEqual(["server4:3888"]);
   desk9.pass(60_000);
   expect(desk9.dialed()).toEqual([]);
 });
 
-test("links to those who are no members any more are closed, and nothing is heard before the start or after the stop", () => {
-  const desk = settledDesk(1);
-  const [two, three] = [desk.connect(2), desk.connect(3)];
-  desk.view.current = desk.view.lastSeen = configOf([1, 3]);
-  desk.event((cx) => desk.election.viewChanged(cx));
+test("links to removed members are closed, and so is a connection before the start", () => {
+  const server = settledServer(1);
+  const [two, three] = [server.connect(2), server.connect(3)];
+  server.view.current = server.view.lastSeen = configOf([1, 3]);
+  server.event((cx) => server.election.viewChanged(cx));
   expect([two.closed, three.closed]).toEqual([true, false]);
-  expect(new Desk().accept().closed).toBe(true);
+  expect(new Harness().accept().closed).toBe(true);
 });
 
-test("connections that are somebody else's are not taken for its own", () => {
-  const desk = settledDesk(1);
+test("connections of another owner are left alone", () => {
+  const server = settledServer(1);
   const conn = 999 as never;
-  desk.event((cx) => {
-    expect(desk.election.links.onConnected(cx, conn)).toBe(false);
-    expect(desk.election.links.onReceived(cx, conn, new Uint8Array(1))).toBe(false);
-    expect(desk.election.links.onClosed(cx, conn, "peer")).toBe(false);
-    expect(desk.election.links.onDrained(cx, conn)).toBe(false);
+  server.event((cx) => {
+    expect(server.election.links.onConnected(cx, conn)).toBe(false);
+    expect(server.election.links.onReceived(cx, conn, new Uint8Array(1))).toBe(false);
+    expect(server.election.links.onClosed(cx, conn, "peer")).toBe(false);
+    expect(server.election.links.onDrained(cx, conn)).toBe(false);
   });
 });
 
-test("a link that has been silent for long is made anew when a notification is due", () => {
-  const desk = new Desk({ id: 2 }).start();
-  const link = desk.wireOf(1);
-  desk.pass(5500);
+test("a silent link is replaced when a notification is due", () => {
+  const server = new Harness({ id: 2 }).start();
+  const link = server.wireOf(1);
+  server.pass(5500);
   expect(link.closed).toBe(false);
-  desk.pass(2000);
+  server.pass(2000);
   expect(link.closed).toBe(true);
-  expect(desk.wireOf(1).open).toBe(true);
+  expect(server.wireOf(1).open).toBe(true);
 });

@@ -3,10 +3,10 @@ import type { Address } from "../../../core/actor.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 
 /** The election port of a server. */
-export function placeOf(id: number): Address {
+export function electionAddressOf(id: number): Address {
   return `server${id}:3888` as Address;
 }
-export function quorumPlaceOf(id: number): Address {
+export function quorumAddressOf(id: number): Address {
   return `server${id}:2888` as Address;
 }
 

@@ -1,7 +1,6 @@
 /**
- * A server that does nothing but elect, and of the rest so much that an election has consequences: a leader gathers a
- * quorum of followers on the quorum port, takes an epoch, pings; who loses the other side looks again. No promises, no
- * log: what a campaign checks here is that elections end, not what Zab makes of them.
+ * A server with an election and minimal roles: a leader gathers a quorum on the quorum port, takes an epoch and pings, and
+ * either side looks again after a timeout. It has no promises and no log, so it shows only that elections end.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, Millis, Port } from "../../../core/actor.ts";
 import { Prng } from "../../../core/base/prng.ts";
@@ -16,7 +15,7 @@ import type { Vote } from "../../../core/election/vote.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
-import { quorumPlaceOf } from "./members.ts";
+import { quorumAddressOf } from "./members.ts";
 
 /** What survives a crash. */
 export interface Disk {
@@ -26,7 +25,7 @@ export interface Disk {
 
 const BEAT: Millis = 100;
 /** A role ends when the other side was silent, or no quorum came, for as long as this. */
-const PATIENCE: Millis = 1000;
+const ROLE_TIMEOUT: Millis = 1000;
 const RETRIES = 5;
 /** id and epoch. */
 const PACKET_BYTES = 16;
@@ -50,7 +49,7 @@ export class ElectionServer implements Actor, ElectionHost {
   readonly election: Election;
   readonly #disk: Disk;
   readonly #timers: TimerTable<"beat" | "connect"> = new TimerTable();
-  /** Those that came to the quorum port, by connection: learners, or those that may become such. */
+  /** The connections to the quorum port, including those that came before this server led. */
   readonly #learners: Map<ConnId, Contact> = new Map();
   #role: Role | undefined;
   electedAt: Millis = Infinity;
@@ -63,7 +62,7 @@ export class ElectionServer implements Actor, ElectionHost {
     this.election = new Election(this, new Prng(seed));
   }
 
-  /** Whom it follows, or itself, once that has been agreed with it; undefined while there is nobody. */
+  /** Its leader, or itself, once their epoch is agreed. */
   get leader(): number | undefined {
     const role = this.#role;
     if (role === undefined || role.epoch === 0) return undefined;
@@ -168,16 +167,16 @@ export class ElectionServer implements Actor, ElectionHost {
   #beat(cx: Context, role: Role): void {
     this.#timers.arm("beat", cx.now + BEAT);
     if (role.kind === "learning") {
-      if (cx.now - role.contact.heardAt > PATIENCE) this.#look(cx);
+      if (cx.now - role.contact.heardAt > ROLE_TIMEOUT) this.#look(cx);
       else if (role.epoch > 0) this.#say(cx, role.contact.conn, role.epoch);
       return;
     }
     for (const learner of this.#learners.values()) {
-      if (cx.now - learner.heardAt > PATIENCE) this.#learners.delete(learner.conn);
+      if (cx.now - learner.heardAt > ROLE_TIMEOUT) this.#learners.delete(learner.conn);
       else if (role.epoch > 0) this.#say(cx, learner.conn, role.epoch);
     }
     this.#count(cx);
-    if (cx.now - role.quorumAt > PATIENCE) this.#look(cx);
+    if (cx.now - role.quorumAt > ROLE_TIMEOUT) this.#look(cx);
   }
 
   #count(cx: Context): void {
@@ -189,7 +188,7 @@ export class ElectionServer implements Actor, ElectionHost {
     role.quorumAt = cx.now;
     let epoch = this.#disk.epoch;
     for (const learner of this.#learners.values()) epoch = Math.max(epoch, learner.epoch);
-    // One that heard of an epoch which only a few did: with it, there will be a later one.
+    // A learner with a later epoch forces a new election.
     if (role.epoch > 0) return epoch > role.epoch ? this.#look(cx) : this.#greet(cx, role.epoch);
     role.epoch = epoch + 1;
     this.#adopt(role.epoch);
@@ -227,7 +226,7 @@ export class ElectionServer implements Actor, ElectionHost {
   }
 
   #call(cx: Context, leader: number): Contact {
-    return newContact(cx.connect(quorumPlaceOf(leader)), cx.now);
+    return newContact(cx.connect(quorumAddressOf(leader)), cx.now);
   }
 
   #say(cx: Context, conn: ConnId, epoch: number): void {

@@ -47,7 +47,7 @@ test("of two different votes exactly one is better, and better is transitive", (
   );
 });
 
-test("ZOOKEEPER-1732: votes of those in a role are the same by leader and epoch, in an open election by everything", () => {
+test("ZOOKEEPER-1732: settled votes are equal by leader and epoch, and votes of an open election by every field", () => {
   const one = cast(PeerState.following, vote(3, 5, 2, 1));
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 2, 7)))).toBe(true);
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 3, 7)))).toBe(false);
@@ -56,7 +56,7 @@ test("ZOOKEEPER-1732: votes of those in a role are the same by leader and epoch,
   expect(isSame(one, cast(PeerState.looking, vote(3, 5, 2, 1)))).toBe(true);
 });
 
-test("a message without a version does not know live epochs: only its leader is compared, unless both are such", () => {
+test("an unversioned vote is compared with a versioned one by its leader alone", () => {
   const old = cast(PeerState.following, vote(3, 0, 1), true);
   expect(isSame(old, cast(PeerState.leading, vote(3, 0, 2)))).toBe(true);
   expect(isSame(old, cast(PeerState.leading, vote(3, 0, 2), true))).toBe(false);

@@ -3,7 +3,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import type { NetworkProfile, ScheduledFault } from "../../../sim/index.ts";
 import { Simulator } from "../../../sim/index.ts";
-import { placeOf, quorumPlaceOf } from "./members.ts";
+import { electionAddressOf, quorumAddressOf } from "./members.ts";
 import type { Disk } from "./server.ts";
 import { ElectionServer } from "./server.ts";
 
@@ -29,8 +29,8 @@ export class World {
       this.simulator.addHost({
         name: `server${id}`,
         listens: [
-          { address: placeOf(id), port: "election" },
-          { address: quorumPlaceOf(id), port: "quorum" },
+          { address: electionAddressOf(id), port: "election" },
+          { address: quorumAddressOf(id), port: "quorum" },
         ],
         boot: (run) => {
           const server = new ElectionServer(id, config, disk, run);
@@ -57,14 +57,14 @@ export class World {
     return [...this.config.members.keys()].filter((id) => this.simulator.host(`server${id}`).running);
   }
 
-  /** Whom all that run follow, itself included; undefined while they do not agree, or on somebody who is gone. */
+  /** The running leader that all of `among` agree on, if there is one. */
   leader(among: readonly number[] = this.running): number | undefined {
     if (!among.every((id) => this.simulator.host(`server${id}`).running)) return undefined;
     const [leader, ...others] = new Set(among.map((id) => this.servers.get(id)?.leader));
     return others.length === 0 && leader !== undefined && among.includes(leader) ? leader : undefined;
   }
 
-  /** Milliseconds until all agree that run, or those that are asked for; Infinity if they do not within `limit`. */
+  /** Milliseconds until the running servers, or those of `among`, agree; Infinity if they do not within `limit`. */
   agreement(limit: number, among?: readonly number[]): number {
     const from = this.simulator.now;
     const when = (): boolean => this.leader(among) !== undefined;

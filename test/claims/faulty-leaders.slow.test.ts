@@ -8,35 +8,35 @@ import { FAST_NETWORK } from "../../sim/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
 import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 
-/** All begin anew, and those with the highest ids, which are elected first, have their troubles for good. */
+/** A new ensemble in which the highest ids, which are elected first, have permanent faults. */
 function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean {
   const ensemble = new Ensemble({ seed: 1, servers, boot: (config, seed) => new Peer(config, seed) });
   const { voters } = ensemble;
-  const well = voters.slice(0, -troubles.length);
+  const healthy = voters.slice(0, -troubles.length);
   troubles.forEach((trouble, i) => {
     const host = voters.at(-1 - i)!;
     const others = voters.filter((name) => name !== host);
     for (const fault of faultsOf(trouble, host, others, new Prng(i))) ensemble.strike(fault);
   });
   ensemble.start();
-  return ensemble.settle(12_000, well);
+  return ensemble.settle(12_000, healthy);
 }
 
 /** With bad lines to some of the others a server may lead without them; campaigns judge that. */
 const NAMES = TROUBLE_NAMES.filter((name) => name !== "bad lines");
 
-test("L3: a quorum of servers that are well finds a leader, whatever is wrong with each of the others", () => {
-  const vain: string[] = [];
+test("L3: a healthy quorum elects a leader, whatever is wrong with each of the others", () => {
+  const failed: string[] = [];
   for (const one of NAMES) {
     for (const other of NAMES) {
-      if (!findsLeader(5, [one, other])) vain.push(`${one}, ${other}`);
-      if (!findsLeader(7, [one, other, one])) vain.push(`${one}, ${other}, ${one}`);
+      if (!findsLeader(5, [one, other])) failed.push(`${one}, ${other}`);
+      if (!findsLeader(7, [one, other, one])) failed.push(`${one}, ${other}, ${one}`);
     }
   }
-  expect(vain).toEqual([]);
+  expect(failed).toEqual([]);
 });
 
-test("L3: one that only some can reach is not elected for ever by those who cannot, because others speak for it", () => {
+test("L3: a candidate that only some voters can reach is not elected forever on their votes", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(10_000)).toBe(true);
@@ -46,24 +46,27 @@ test("L3: one that only some can reach is not elected for ever by those who cann
   expect(ensemble.settle(12_000, ["server1", "server2", "server3"])).toBe(true);
 });
 
-test.each(["server1", "server2"])("L3: %s finds a leader that it cannot ask, through those who follow it", (late) => {
-  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
-  ensemble.start();
-  expect(ensemble.settle(10_000)).toBe(true);
-  const leader = ensemble.leader()!;
-  expect(leader).toBe("server3");
-  ensemble.strike({ kind: "refuse", host: leader, port: "election", how: "refused", lasts: Infinity });
-  ensemble.strike({ kind: "crash", host: late, seed: 0, down: 50 });
-  expect(ensemble.settle(12_000)).toBe(true);
-  expect(ensemble.leader()).toBe(leader);
-});
+test.each(["server1", "server2"])(
+  "L3: %s joins a leader whose election port is unreachable, on a follower's word",
+  (late) => {
+    const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
+    ensemble.start();
+    expect(ensemble.settle(10_000)).toBe(true);
+    const leader = ensemble.leader()!;
+    expect(leader).toBe("server3");
+    ensemble.strike({ kind: "refuse", host: leader, port: "election", how: "refused", lasts: Infinity });
+    ensemble.strike({ kind: "crash", host: late, seed: 0, down: 50 });
+    expect(ensemble.settle(12_000)).toBe(true);
+    expect(ensemble.leader()).toBe(leader);
+  },
+);
 
-test("L3: two that are left do not follow one that is gone in turns, each because the other one does", () => {
+test("L3: two servers do not follow a dead leader in turn, each on the other's word", () => {
   const ensemble = new Ensemble({
     seed: 1,
     servers: 3,
     boot: (config, seed) => new Peer(config, seed),
-    // Whoever looks for a leader finds out that one is gone before others have given up following it.
+    // A looking server finds the leader down before the follower has given up on it.
     config: { tickTime: 2000 },
     ensemble: DEFAULT_ENSEMBLE_CONFIG,
   });
@@ -78,7 +81,7 @@ test("L3: two that are left do not follow one that is gone in turns, each becaus
   expect(ensemble.settle(1000, ["server1", "server2"])).toBe(true);
 });
 
-test("L3: two that cannot hear each other's votes both follow whoever leads by them", () => {
+test("L3: two servers that cannot hear each other both follow the leader that their votes elect", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(10_000)).toBe(true);
@@ -89,14 +92,14 @@ test("L3: two that cannot hear each other's votes both follow whoever leads by t
   expect(ensemble.settle(12_000, ["server1", "server2", "server3", "server5"])).toBe(true);
 });
 
-/** Whoever ends by itself is started again `after` microseconds later. */
+/** A server that exits is started again `after` microseconds later. */
 const restarting = (after: number): Pick<EnsembleOptions, "boot" | "onExit"> => ({
   boot: (config, seed) => new Peer(config, seed),
   onExit: (host, { kind }) => kind !== "crashed" && host.startLater(after),
 });
 
 test.each([600, 1200, 1800, 2400])(
-  "L3: two that were elected %i ms apart, by one that cannot promise anything, find each other",
+  "L3: two servers elected %i ms apart, by a voter that cannot store an epoch, find each other",
   (apart) => {
     for (const after of [35_000, 95_000, 110_000, 185_000]) {
       const ensemble = new Ensemble({ seed: 1, servers: 3, ...restarting(after) });
@@ -113,10 +116,10 @@ test.each([600, 1200, 1800, 2400])(
   },
 );
 
-/** `from>to`: what is said there is not heard. */
+/** `from>to`: traffic in that direction is blocked. */
 const BAD_LINES = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 
-test("L3: three elect neither of two that only one of them can follow, though it tells the others", () => {
+test("L3: three servers elect neither of two candidates that only one of them can follow", () => {
   const lost: number[] = [];
   for (let seed = 1; seed <= 40; seed++) {
     const ensemble = new Ensemble({
@@ -140,34 +143,34 @@ test("L3: three elect neither of two that only one of them can follow, though it
   expect(lost).toEqual([]);
 });
 
-/** Some have their troubles for good, the others are killed at any time and come back soon or late: false when they find no leader then. */
+/** A minority has permanent faults, and the others crash and restart at random. True if they then elect a leader. */
 function recovers(seed: number): boolean {
-  const dice = new Prng(seed);
-  const pick = <T>(from: readonly T[]): T => from[dice.below(from.length)]!;
+  const random = new Prng(seed);
+  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
   const servers = pick([3, 3, 5, 5, 7]);
-  const ensemble = new Ensemble({ seed, servers, ...restarting(5000 + dice.below(400_000)) });
+  const ensemble = new Ensemble({ seed, servers, ...restarting(5000 + random.below(400_000)) });
   ensemble.start();
-  if (dice.chance(2, 3)) ensemble.settle(10_000);
-  const well = [...ensemble.voters];
-  const unwell: string[] = [];
+  if (random.chance(2, 3)) ensemble.settle(10_000);
+  const healthy = [...ensemble.voters];
+  const faulty: string[] = [];
   const trouble = pick(NAMES);
-  for (let left = 1 + dice.below((servers - 1) / 2); left > 0; left--) {
-    const [host] = well.splice(dice.below(well.length), 1) as [string];
-    unwell.push(host);
-    for (const fault of faultsOf(dice.chance(1, 2) ? trouble : pick(NAMES), host, [], dice)) ensemble.strike(fault);
-    if (dice.chance(1, 2)) ensemble.strike({ kind: "crash", host, seed: 0, down: 10 + dice.below(200) });
+  for (let left = 1 + random.below((servers - 1) / 2); left > 0; left--) {
+    const [host] = healthy.splice(random.below(healthy.length), 1) as [string];
+    faulty.push(host);
+    for (const fault of faultsOf(random.chance(1, 2) ? trouble : pick(NAMES), host, [], random)) ensemble.strike(fault);
+    if (random.chance(1, 2)) ensemble.strike({ kind: "crash", host, seed: 0, down: 10 + random.below(200) });
   }
-  for (let left = dice.below(8); left > 0; left--) {
-    const down = dice.below(dice.chance(1, 3) ? 5000 : 200);
-    ensemble.strike({ kind: "crash", host: pick(well), seed: 0, down });
-    ensemble.until(() => false, dice.below(dice.chance(1, 3) ? 4000 : 300));
+  for (let left = random.below(8); left > 0; left--) {
+    const down = random.below(random.chance(1, 3) ? 5000 : 200);
+    ensemble.strike({ kind: "crash", host: pick(healthy), seed: 0, down });
+    ensemble.until(() => false, random.below(random.chance(1, 3) ? 4000 : 300));
   }
   ensemble.until(() => false, 5200);
-  // With a quorum that follows it, one that is unwell may go on leading.
-  return ensemble.settle(25_000, well) || unwell.includes(ensemble.leader() ?? "");
+  // With a quorum that follows it, a faulty server may go on leading.
+  return ensemble.settle(25_000, healthy) || faulty.includes(ensemble.leader() ?? "");
 }
 
-test.each([0, 100])("L3: servers that are well find a leader, whenever each comes back (from seed %i)", (first) => {
+test.each([0, 100])("L3: healthy servers elect a leader, whenever each restarts (from seed %i)", (first) => {
   const lost = Array.from({ length: 100 }, (_, i) => first + i).filter((seed) => !recovers(seed));
   expect(lost).toEqual([]);
 });

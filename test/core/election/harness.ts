@@ -1,6 +1,6 @@
 /**
- * One server in an election, and everybody else played by the test: what they say is given to it, what it says to them
- * is read back. Nobody else is there unless {@link Desk.connect} says so; `down` are those that refuse connections.
+ * One server's election, with the test acting as the other servers. A larger id has a link only after
+ * {@link Harness.connect}; the servers in `down` refuse connections.
  */
 import type { Address, CloseCause, ConnId, Facts } from "../../../core/actor.ts";
 import { NO_FACTS } from "../../../core/actor.ts";
@@ -24,9 +24,9 @@ import {
 } from "../../../core/protocol/election-messages.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
-import { configOf, placeOf } from "./members.ts";
+import { configOf, electionAddressOf } from "./members.ts";
 
-export interface DeskOptions {
+export interface HarnessOptions {
   readonly id?: number;
   /** Of the ensemble; default: 1 to 3. */
   readonly config?: QuorumConfig;
@@ -49,7 +49,7 @@ export interface Wire {
   closed: boolean;
 }
 
-export class Desk implements ElectionHost {
+export class Harness implements ElectionHost {
   readonly myId: number;
   readonly ensemble: EnsembleConfig;
   readonly view: QuorumView;
@@ -68,10 +68,10 @@ export class Desk implements ElectionHost {
   now = 1000;
   newerConfigs: QuorumConfig[] = [];
   adopts = false;
-  readonly vain: Set<number> = new Set();
+  readonly failedLeaders: Set<number> = new Set();
   queued = 0;
 
-  constructor(options: DeskOptions = {}) {
+  constructor(options: HarnessOptions = {}) {
     this.myId = options.id ?? 1;
     this.zxid = (options.zxid ?? 0) as Zxid;
     this.epoch = options.epoch ?? 0;
@@ -94,7 +94,7 @@ export class Desk implements ElectionHost {
     this.elected.push(vote);
   }
   failedAttempts(id: number): number {
-    return this.vain.has(id) ? 2 : 0;
+    return this.failedLeaders.has(id) ? 2 : 0;
   }
   onVoterLooks(): void {}
   isElectionOverdue(): boolean {
@@ -162,10 +162,10 @@ export class Desk implements ElectionHost {
   }
 
   /** Server `id` connects and says who it is. */
-  connect(id: number, place: string = placeOf(id)): Wire {
+  connect(id: number, address: string = electionAddressOf(id)): Wire {
     const wire = this.accept();
     this.#current.set(id, wire);
-    this.give(wire, greetingOf(id, place));
+    this.give(wire, greetingOf(id, address));
     return wire;
   }
   wireOf(id: number): Wire {
@@ -239,7 +239,7 @@ export class Desk implements ElectionHost {
     this.wires.set(conn, wire);
     this.to.push(to);
     const id = Number(/^server(\d+):/.exec(to)?.[1] ?? 0);
-    // Nobody answers from anywhere else.
+    // Other addresses never answer.
     if (id === 0) return;
     if (this.#down.has(id)) {
       wire.open = false;
@@ -251,9 +251,9 @@ export class Desk implements ElectionHost {
   }
 }
 
-export function greetingOf(id: number, place: string = placeOf(id)): Uint8Array {
+export function greetingOf(id: number, address: string = electionAddressOf(id)): Uint8Array {
   const w = new Writer();
-  writeGreeting(w, id, place as Address);
+  writeGreeting(w, id, address as Address);
   return w.take();
 }
 
