@@ -7,7 +7,7 @@
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { Acl } from "../protocol/data.ts";
-import type { DataTree } from "../tree/data-tree.ts";
+import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
@@ -50,6 +50,8 @@ export class PendingChanges {
   readonly #newest = new Map<string, ChangeRecord>();
   /** Those of nodes that have an owner, by owner, in order. */
   readonly #owned = new Map<bigint, Set<ChangeRecord>>();
+  /** Sessions whose end is pending, by zxid. Their ephemerals count as deleted, and have no records for that. */
+  readonly #closing = new Map<bigint, Zxid>();
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
   readonly #totals: Totals;
@@ -72,6 +74,8 @@ export class PendingChanges {
     const tree = this.#tree;
     const node = tree.find(path);
     if (node === NO_NODE) return undefined;
+    if (this.#closing.size > 0 && tree.isSessionEphemeral(node) && this.#closing.has(tree.owner(node)))
+      return undefined;
     return {
       path,
       zxid: tree.lastProcessedZxid,
@@ -164,6 +168,7 @@ export class PendingChanges {
       // The next one of this path must not keep it alive, nor return to it.
       record.previous = undefined;
     }
+    if (this.#closing.size > 0) this.#forgetClosed(zxid);
     if (this.#head === records.length) {
       records.length = 0;
       this.#head = 0;
@@ -174,16 +179,34 @@ export class PendingChanges {
   }
 
   /**
-   * What will be `session`'s ephemerals. Thousands of sessions can end in one event: what is pending of others must not be
-   * gone through for each of them.
+   * Takes the ephemerals of `session` as deleted by the txn `zxid`, and leaves their parents to the caller. Returns those
+   * with no pending change as `nodes` of the tree, and the others as `paths`.
    */
-  ephemeralsOf(session: bigint): string[] {
-    const paths = new Set(this.#tree.ephemeralsOf(session));
-    for (const { path, exists } of this.#owned.get(session) ?? []) {
-      if (exists) paths.add(path);
-      else paths.delete(path);
+  deleteEphemerals(session: bigint, zxid: Zxid): { nodes: NodeRef[]; paths: string[] } {
+    const tree = this.#tree;
+    const changed = new Map<string, ChangeRecord>();
+    for (const record of this.#owned.get(session) ?? []) changed.set(record.path, record);
+    const skipped = new Set(Array.from(changed.keys(), (path) => tree.find(path)));
+    let nodes = this.#closing.has(session) ? [] : tree.ephemeralNodesOf(session);
+    if (skipped.size > 0) nodes = nodes.filter((node) => !skipped.has(node));
+    if (nodes.length > 0) this.#closing.set(session, zxid);
+    if (this.#digestEnabled) for (const node of nodes) this.digest.subtract(tree.digestOf(node));
+    const paths: string[] = [];
+    for (const before of changed.values()) {
+      if (!before.exists) continue;
+      const record = this.change(before, zxid);
+      record.exists = false;
+      this.put(record);
+      paths.push(record.path);
     }
-    return [...paths];
+    return { nodes, paths };
+  }
+
+  #forgetClosed(applied: Zxid): void {
+    for (const [session, zxid] of this.#closing) {
+      if (zxid > applied) return;
+      this.#closing.delete(session);
+    }
   }
 
   #addOwned(record: ChangeRecord): void {
@@ -204,6 +227,7 @@ export class PendingChanges {
     this.#head = 0;
     this.#newest.clear();
     this.#owned.clear();
+    this.#closing.clear();
     this.digest = this.#tree.treeDigest.copy();
   }
 }

@@ -33,7 +33,7 @@ import { OwnerKind, hasHadItsTime, ownerHigh, ownerKindOf, ownerLow, ttlOf } fro
 import { CONFIG_PATH, isReserved, parentPath, sequenceSuffix, topPart } from "../tree/paths.ts";
 import { QuotaLog } from "./quota-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
-import { listedPaths } from "./listed-paths.ts";
+import { deleteEphemerals } from "./close-session.ts";
 import type { ChangeRecord } from "./pending-changes.ts";
 import { PendingChanges } from "./pending-changes.ts";
 import { prepareMulti } from "./prepare-multi.ts";
@@ -340,14 +340,9 @@ export class PrepareStage {
   /** Deletes what is the session's now, and what pending creates would make so. */
   #closeSession(session: SessionId): Txn | number {
     const { closeSessionTxnEnabled, juteMaxBuffer } = this.#state.config;
-    const paths = this.pending.ephemeralsOf(session);
-    for (const path of paths) {
-      const parent = this.pending.get(parentPath(path));
-      const node = this.pending.get(path);
-      if (parent !== undefined && node !== undefined) this.#changes.delete(node, parent);
-    }
+    const paths = deleteEphemerals(this.#state.tree, this.pending, session, this.lastZxid, juteMaxBuffer);
     this.#state.sessions.setClosing(session);
-    return { type: OpCode.closeSession, paths: closeSessionTxnEnabled ? listedPaths(paths, juteMaxBuffer) : undefined };
+    return { type: OpCode.closeSession, paths: closeSessionTxnEnabled ? paths : undefined };
   }
 
   /**

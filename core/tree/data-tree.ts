@@ -91,6 +91,11 @@ export class DataTree implements CursorSource {
     return read.pathOf(this.#state, n);
   }
 
+  /** In bytes. */
+  pathLength(n: NodeRef): number {
+    return this.#state.nodes.int(n, At.PATH_LENGTH);
+  }
+
   /** The last component; empty for the root. */
   name(n: NodeRef): string {
     return read.nameIn(this.#state, n);

@@ -133,16 +133,43 @@ test("closeSession takes what the session owns and will own, and not what it wil
   expect([state.tree.ephemeralCount, state.sessions.get(SESSION)]).toEqual([0, undefined]);
 });
 
-test("a closeSession too long for learners lists what fits, and deletes everything", () => {
+test("a closeSession too long for learners lists one child of each parent, and deletes everything", () => {
   begin({ juteMaxBuffer: 100 });
   openSession(LEARNER);
+  for (const parent of ["/a", "/b"]) create(parent);
+  applyAll();
   const before = state.tree.nodeCount;
-  for (let i = 0; i < 9; i++) create(`/${"long".repeat(5)}${i}`, 1);
+  for (let i = 0; i < 9; i++) {
+    create(`/${i % 2 === 0 ? "a" : "b"}/${"long".repeat(5)}${i}`, 1);
+    if (i === 4) applyAll();
+  }
   const closing = from(LEARNER, OpCode.closeSession, () => {});
-  expect((closing.txn as CloseSessionTxn).paths?.length).toBe(3);
+  expect((closing.txn as CloseSessionTxn).paths).toEqual([`/a/${"long".repeat(5)}0`, `/b/${"long".repeat(5)}1`]);
   applyAll();
   expect(state.tree.nodeCount).toBe(before);
   expect(state.tree.treeDigest.equals(prepare.pending.digest)).toBe(true);
+});
+
+test("the ephemerals of a session whose end is pending are gone for later requests", () => {
+  const other = (SESSION + 1n) as SessionId;
+  for (const session of [SESSION, other]) openSession(LEARNER, session);
+  for (const parent of ["/a", "/b"]) create(parent);
+  for (const path of ["/a/1", "/a/2", "/b/1"]) create(path, 1);
+  applyAll();
+  const changes = state.stats.totals.changesQueued;
+  for (let i = 0; i < 2; i++) from(LEARNER, OpCode.closeSession, () => {});
+  expect(state.stats.totals.changesQueued - changes).toBe(2);
+  const remove = (path: string) =>
+    from(LEARNER, OpCode.delete, (w) => writeDeleteRequest(w, { path, version: -1 }), other);
+  expect([remove("/a/1"), remove("/a"), create("/b/1", 1, LEARNER, other), remove("/b")].map(errorOf)).toEqual([
+    Code.NONODE,
+    Code.OK,
+    Code.OK,
+    Code.NOTEMPTY,
+  ]);
+  applyAll();
+  expect(state.tree.ephemeralsOf(other)).toEqual(["/b/1"]);
+  expect(state.stats.counters.get("digest_mismatches_count")).toBeUndefined();
 });
 
 test("sessions that end together do not go through everything that is pending", () => {

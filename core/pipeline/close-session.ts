@@ -1,0 +1,57 @@
+/**
+ * Prepares the end of a session. It is one txn however many ephemerals go, so it cannot be sliced. Instead it is cheap:
+ * an ephemeral with no pending change gets no record and no path string, and each parent gets one record.
+ */
+import type { SessionId } from "../base/ids.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { utf8Length } from "../jute/utf8.ts";
+import type { DataTree, NodeRef } from "../tree/data-tree.ts";
+import { parentPath } from "../tree/paths.ts";
+import type { PendingChanges } from "./pending-changes.ts";
+
+/** The children that one parent loses. */
+interface Siblings {
+  readonly first: string;
+  count: number;
+}
+
+/**
+ * Records the deletion of the session's ephemerals, and returns the paths for the txn: at most `room` bytes of them.
+ *
+ * Java lists all, and beyond jute.maxbuffer no learner takes the txn. But every server also deletes what the session owns
+ * and the txn does not list (Java: DataTree.killSession). The list is needed only for a replay over a fuzzy snapshot that
+ * has a parent as it was before and no longer its children. So if not all paths fit, one child of each parent is listed.
+ */
+export function deleteEphemerals(
+  tree: DataTree,
+  pending: PendingChanges,
+  session: SessionId,
+  zxid: Zxid,
+  room: number,
+): string[] {
+  const { nodes, paths } = pending.deleteEphemerals(session, zxid);
+  const byParent = new Map<NodeRef, Siblings>();
+  let bytes = 0;
+  for (const node of nodes) {
+    bytes += 4 + tree.pathLength(node);
+    const siblings = byParent.get(tree.parent(node));
+    if (siblings === undefined) byParent.set(tree.parent(node), { first: tree.path(node), count: 1 });
+    else siblings.count++;
+  }
+  const groups = [...byParent.values(), ...paths.map((first) => ({ first, count: 1 }))];
+  const firsts = new Map<string, string>();
+  for (const { first, count } of groups) {
+    const path = parentPath(first);
+    const before = pending.get(path);
+    if (before === undefined) continue;
+    const parent = pending.change(before, zxid);
+    parent.childCount -= count;
+    if (zxid > parent.pzxid) parent.pzxid = zxid;
+    pending.put(parent);
+    if (!firsts.has(path)) firsts.set(path, first);
+  }
+  for (const path of paths) bytes += 4 + utf8Length(path);
+  if (bytes <= room) return [...nodes.map((node) => tree.path(node)), ...paths];
+  let left = room;
+  return [...firsts.values()].filter((path) => (left -= 4 + utf8Length(path)) >= 0);
+}
