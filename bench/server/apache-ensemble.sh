@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the Debian Apache ZooKeeper on loopback as 1, 3 or 5 servers.
+# Runs Apache ZooKeeper on loopback as 1, 3 or 5 servers.
 # Follows the "side" contract of docs/benchmarks.md.
 #
 #   apache-ensemble.sh VERB [-n SERVERS] [-p BASE_PORT] [-d DIR] [-H HEAP_MB] [-k]
@@ -13,6 +13,7 @@
 #   pids            the pids on one line
 #   settle          ask the servers to give back free memory (a full GC)
 #   live-kib        heap in use, KiB, summed (right after settle: live data)
+#   class-path      APACHE_CLASSPATH, then the release in VIVARIUM_APACHE or from .ci/packages
 #
 # Options override the environment: BENCH_SERVERS, BENCH_BASE_PORT,
 # BENCH_DATA_DIR, BENCH_HEAP_MB. Extra JVM flags: BENCH_JVMFLAGS; extra lines
@@ -41,7 +42,6 @@ done
 case $dir in /*) ;; *) dir=$PWD/$dir ;; esac
 
 JAVA=${JAVA:-java}
-JARS=/usr/share/java
 START_TIMEOUT=60
 
 client_port() { echo $((base + $1 - 1)); }
@@ -65,13 +65,16 @@ count() {
   read -r servers base < "$dir/servers"
 }
 
+class_path() {
+  local release=${VIVARIUM_APACHE:-$HOME/.cache/vivarium/apache-3.9.4}
+  [ -d "$release/lib" ] ||
+    die "there is no $release/lib: run .ci/packages, which needs micromamba, or name an unpacked release of Apache ZooKeeper in VIVARIUM_APACHE"
+  echo "${APACHE_CLASSPATH:+$APACHE_CLASSPATH:}$release/lib/*"
+}
+
 launch() {
-  local i=$1 cp j
-  cp=$dir/$i/conf
-  for j in zookeeper.jar slf4j-log4j12.jar log4j-1.2.jar; do
-    [ -r "$JARS/$j" ] || die "$JARS/$j is missing"
-    cp=$cp:$JARS/$j
-  done
+  local i=$1 cp
+  cp=$dir/$i/conf:$(class_path) || exit 1
   # same main class and flags as zkServer.sh, without the local JMX agent
   # shellcheck disable=SC2086
   setsid "$JAVA" -Xmx"${heap}m" -XX:+ExitOnOutOfMemoryError \
@@ -157,6 +160,8 @@ do_start() {
       echo "log4j.appender.FILE.layout=org.apache.log4j.PatternLayout"
       echo "log4j.appender.FILE.layout.ConversionPattern=%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n"
     } > "$dir/$i/conf/log4j.properties"
+    # Apache's own archives come with logback, which would log every request without this.
+    echo '<configuration><appender name="OUT" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%d %-5p %m%n</pattern></encoder></appender><root level="WARN"><appender-ref ref="OUT"/></root></configuration>' > "$dir/$i/conf/logback.xml"
   done
   for i in $(seq "$servers"); do launch "$i"; done
   # shellcheck disable=SC2046
@@ -183,6 +188,7 @@ need_member() { case $member in [1-5]) ;; *) die "which member?" ;; esac; [ -d "
 
 case $verb in
   start) do_start ;;
+  class-path) class_path ;;
   stop)
     [ -f "$dir/.zkbench" ] || exit 0
     count
@@ -227,5 +233,5 @@ case $verb in
   stop-member) count; need_member; stop_member "$member" ;;
   start-member) count; need_member; launch "$member"; wait_serving "$member" ;;
   restart-member) count; need_member; stop_member "$member"; launch "$member"; wait_serving "$member" ;;
-  *) sed -n '2,21p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 1 ;;
+  *) sed -n '2,20p' "$0" | sed 's/^# \{0,1\}//' >&2; exit 1 ;;
 esac

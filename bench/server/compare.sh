@@ -15,8 +15,8 @@ usage: compare.sh -A CMD [-B CMD] [options]
   -n N         servers per side: 1, 3 or 5 (1)
   -k K         repetitions per side (3)
   -s S         measured seconds per run (5)
-  -u S         warm-up seconds at the head of every run (2)
-  -W S         one unmeasured run of S seconds per side and workload first (5)
+  -u S         warm-up seconds at the head of every run (1)
+  -W S         one unmeasured run of S seconds per side and workload first (30)
   -f           restart the servers, with empty data, before every single run
                (W8 always does); without it both sides stay up and take turns
   -p PORT      base port of A (22810); B gets PORT + 100
@@ -29,7 +29,7 @@ U
 }
 die() { echo "compare: $*" >&2; exit 1; }
 
-cmd_A= cmd_B= name_A=A name_B=B list=standard n=1 k=3 secs=5 warm=2 pre=5 fresh=no port=22810 work= tsv= md= extra=
+cmd_A= cmd_B= name_A=A name_B=B list=standard n=1 k=3 secs=5 warm=1 pre=30 fresh=no port=22810 work= tsv= md= extra=
 while getopts A:B:a:b:w:n:k:s:u:W:fp:d:o:m:x: o; do
   case $o in
     A) cmd_A=$OPTARG ;; B) cmd_B=$OPTARG ;; a) name_A=$OPTARG ;; b) name_B=$OPTARG ;;

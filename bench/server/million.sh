@@ -49,7 +49,7 @@ for round in 1 2 3; do
     began=$(date +%s%N)
     if [ "$name" = ours ]; then node "$here/dist/cli/main.js" serve --log-level warn "$work/run/zoo.cfg" > "$work/run/out" 2>&1 &
     else
-      java -Xmx2048m -cp "$work/run:/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-log4j12.jar:/usr/share/java/log4j-1.2.jar" \
+      java -Xmx2048m -cp "$work/run:$("$here/bench/server/apache-ensemble.sh" class-path)" \
         org.apache.zookeeper.server.ZooKeeperServerMain "$work/run/zoo.cfg" > "$work/run/out" 2>&1 &
     fi
     pid=$!

@@ -25,8 +25,8 @@ for tool in gcc make; do command -v $tool > /dev/null || die "$tool is needed to
 case $against in
   none) sides=(-A ./vivarium-ensemble.sh -a Vivarium) ;;
   apache)
-    [ -f /usr/share/java/zookeeper.jar ] ||
-      die "Apache ZooKeeper is not installed. On Debian: apt-get install zookeeper libslf4j-java liblog4j1.2-java. To measure this server alone: npm run bench -- --against none"
+    ./apache-ensemble.sh class-path > /dev/null ||
+      die "Apache ZooKeeper is not installed. To measure this server alone: npm run bench -- --against none"
     sides=(-A ./apache-ensemble.sh -a Apache -B ./vivarium-ensemble.sh -b Vivarium) ;;
   *)
     BENCH_CHECKOUT=$(from_caller "$against")

@@ -44,8 +44,8 @@ function valueEnd(text: string, at: number): number | undefined {
     return at === text.length || isSeparator(text[at]!) ? at : undefined;
   }
   if (text[at] === "#") {
-    const hex = /^#(?:[0-9a-fA-F]{2})+ */.exec(text.slice(at));
-    if (hex === null) return undefined;
+    const hex = /^#(?:[0-9a-fA-F]{2})+/.exec(text.slice(at));
+    if (hex === null || !isOneValue(hex[0].slice(1))) return undefined;
     at += hex[0].length;
     return at === text.length || isSeparator(text[at]!) ? at : undefined;
   }
@@ -57,6 +57,14 @@ function valueEnd(text: string, at: number): number | undefined {
     else at++;
   }
   return at;
+}
+
+/** Whether `hex` is a tag, a length, and as many bytes as that says. */
+function isOneValue(hex: string): boolean {
+  const first = Number.parseInt(hex.slice(2, 4), 16);
+  const start = first < 0x80 ? 4 : 4 + 2 * (first - 0x80);
+  const length = first < 0x80 ? first : Number.parseInt(hex.slice(4, start), 16);
+  return hex.length === start + 2 * length;
 }
 
 /** Without the blanks around it, except one that is escaped at its end. */

@@ -95,7 +95,7 @@ function decodeAscii(bytes: Uint8Array, start: number, end: number): string {
   return text;
 }
 
-/** The WHATWG decoder's rule: a bad sequence yields one U+FFFD for its longest valid prefix. */
+/** Java's rule: a bad sequence yields one U+FFFD for its longest valid prefix, and so does an encoded surrogate. */
 function decodeSlowly(bytes: Uint8Array, start: number, end: number): string {
   const points: number[] = [];
   let text = "";
@@ -117,13 +117,13 @@ function decodeSlowly(bytes: Uint8Array, start: number, end: number): string {
       while (got < wanted && at < end) {
         const next = bytes[at]!;
         const low = got > 0 ? 0x80 : first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
-        const high = got > 0 ? 0xbf : first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
+        const high = got === 0 && first === 0xf4 ? 0x8f : 0xbf;
         if (next < low || next > high) break;
         point = (point << 6) | (next & 0x3f);
         at++;
         got++;
       }
-      points.push(wanted > 0 && got === wanted ? point : 0xfffd);
+      points.push(wanted > 0 && got === wanted && !isHigh(point) && !isLow(point) ? point : 0xfffd);
     }
     if (points.length >= CHUNK) {
       text += String.fromCodePoint(...points);

@@ -215,15 +215,10 @@ export class Reads {
     for (const { type, request } of ops) {
       // A few bytes can ask for a megabyte, thousands of times in one frame.
       if (w.length - start > MULTI_READ_REPLY_MAX_BYTES) return Code.MARSHALLINGERROR;
-      const node = request.path === null ? NO_NODE : tree.find(request.path);
+      if (request.path === null) return Code.MARSHALLINGERROR;
+      const node = tree.find(request.path);
       const err =
-        request.path === null
-          ? Code.MARSHALLINGERROR
-          : node === NO_NODE
-            ? Code.NONODE
-            : isOpen || this.#allowed(origin, node, Perms.READ)
-              ? Code.OK
-              : Code.NOAUTH;
+        node === NO_NODE ? Code.NONODE : isOpen || this.#allowed(origin, node, Perms.READ) ? Code.OK : Code.NOAUTH;
       if (err !== Code.OK) {
         writeMultiResult(w, { type: OpCode.error, err });
         continue;

@@ -26,16 +26,11 @@ type Directives = ReadonlyMap<string, string>;
 const MESSAGE_BYTES_MAX = 4096;
 const FIRST_USE = "00000001";
 
-export function* acceptDigest(
-  first: Uint8Array,
-  uri: string,
-  passwords: ReadonlyMap<string, string>,
-  tools: DigestTools,
-): SaslExchange {
-  if (first.length > 0) return failure("the client did not start a DIGEST-MD5 exchange");
+/** The client's first token is not read: it can only ask to reuse an earlier login, which is not offered (RFC 2831, 2.2.2). */
+export function* acceptDigest(uri: string, passwords: ReadonlyMap<string, string>, tools: DigestTools): SaslExchange {
   const [realm, nonce] = [uri.split("/")[1]!, tools.nonce()];
   const fields = parseDirectives(
-    yield encodeUtf8(`realm="${realm}",nonce="${nonce}",qop="auth",charset=utf-8,algorithm=md5-sess`),
+    yield encodeUtf8(`realm="${realm}",nonce="${nonce}",charset=utf-8,algorithm=md5-sess`),
   );
   const user = fields?.get("username");
   if (fields === undefined || user === undefined || !fields.has("cnonce")) return failure("malformed response");

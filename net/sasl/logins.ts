@@ -65,7 +65,7 @@ export class Logins {
       if (key.startsWith("user_")) passwords.set(key.slice("user_".length), value);
     // As in Apache, only for a user that the file lists.
     if (passwords.has("super") && settings.superPassword !== undefined) passwords.set("super", settings.superPassword);
-    return (first) => acceptDigest(first, uri, passwords, DIGEST_TOOLS);
+    return () => acceptDigest(uri, passwords, DIGEST_TOOLS);
   }
 
   initiator(section: string, uri: string, servicePrincipal: string): SaslInitiator {

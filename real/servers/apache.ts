@@ -18,7 +18,9 @@ import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
 
 /** Where Debian's packages libzookeeper-java, libslf4j-java and liblog4j1.2-java have it; the first names the rest. */
-const DEBIAN_JARS = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map((jar) => `/usr/share/java/${jar}`);
+export const DEBIAN_JARS: readonly string[] = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map(
+  (jar) => `/usr/share/java/${jar}`,
+);
 const FLAGS = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 /** Old releases have log4j, newer ones logback. */

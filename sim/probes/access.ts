@@ -75,14 +75,14 @@ export function saslLogin(client: ProbeConnection, seed: number, wrongPassword?:
 }
 
 /** A login gives access on its own connection only, and a failed one ends the connection. */
-export function logins({ connect, prng, path, config }: ProbeContext): void {
+export function logins({ connect, host, prng, path, config }: ProbeContext): void {
   const client = connect().handshake();
   sendAuth(client, "ensemble", ENSEMBLE_NAME).expectReply("the ensemble's name");
   sendAuth(client, "ip", "").expectReply("the ip scheme");
   saslLogin(client, prng.next());
   const r = client.call({ op: "whoAmI" });
   const ids = Array.from({ length: r.int() }, () => `${r.string()}:${r.string()}`);
-  expectEqual("whoAmI", ids.join(), `ip:probe,sasl:${SASL_USER}`);
+  expectEqual("whoAmI", ids.sort().join(), `ip:${host.process.name},sasl:${SASL_USER}`);
   client.call({ op: "create", path, acl: "creator" });
   client.call({ op: "setData", path });
   const { sessionId, passwd } = client.session;

@@ -19,7 +19,7 @@ export function seededSasl(
   const prng = new Prng(seed).fork("sasl");
   const tools = { md5, nonce: (): string => String(prng.next()) };
   return {
-    accept: (first) => acceptDigest(first, uri, new Map([[SASL_USER, password]]), tools),
+    accept: () => acceptDigest(uri, new Map([[SASL_USER, password]]), tools),
     initiate: () => initiateDigest(uri, { username: SASL_USER, password }, tools),
   };
 }

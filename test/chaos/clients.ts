@@ -1,11 +1,8 @@
 /** kazoo, Apache's Java client and Curator as company of the load: programs in test/interop/clients that check themselves. */
 import { compileJava, startJava } from "../interop/support/java.ts";
 import { eventually, Process } from "../interop/support/processes.ts";
-import { repositoryPath } from "../interop/support/servers.ts";
+import { CURATOR_JARS, repositoryPath } from "../interop/support/servers.ts";
 
-const CURATOR_JARS = ["curator-client", "curator-framework", "curator-recipes", "guava"].map(
-  (name) => `/usr/share/java/${name}.jar`,
-);
 const TIMEOUT = 60_000;
 /** Fewer acknowledged writes would not be worth the name of a load. */
 const ACKNOWLEDGED_MIN = 50;

@@ -3,7 +3,6 @@
  * design in a way that would spread, is not generated: see NOT_SENT in explained.ts, which names each case.
  */
 import type { Prng } from "../../core/base/prng.ts";
-import { isApacheRecent } from "./explained.ts";
 import type { World } from "./world.ts";
 import { type AclList, type CreateOp, nameOf, type Op, type Paths } from "./ops.ts";
 import {
@@ -85,10 +84,8 @@ const ANY = 3;
 const BARE_CHECK = 13;
 const PERSISTENT = 4;
 const PERSISTENT_RECURSIVE = 5;
-/** Bodies that do not decode: 3.9 is sent only reads with such (NOT_SENT). */
+/** Bodies that do not decode: only reads are sent with such (NOT_SENT). */
 const SIMPLE_READS = [3, 4, 6, 8, 9, 12, 17, 18, 22, 101, 103, 104, 105, 106] as const;
-const SIMPLE_WRITES = [1, 2, 5, 7, 14, 15, 16, 19, 20, 21] as const;
-const WATCH_USES = ["standard", "persistent", "recursive"] as const;
 
 export class Generator {
   readonly #prng: Prng;
@@ -96,7 +93,6 @@ export class Generator {
   readonly #world: World;
   readonly #slots: number;
   readonly #without: ReadonlySet<string>;
-  readonly #isRecent = isApacheRecent();
 
   /** `without`: names of operations to leave out. */
   constructor(prng: Prng, profile: Profile, world: World, slots: number, without: ReadonlySet<string>) {
@@ -146,8 +142,8 @@ export class Generator {
       case "flush":
         return { kind: "flush" };
       case "watch":
-        if (prng.chance(1, 4)) return this.#existsWatch(slot);
-        return { kind: "ops", slot, ops: [this.#watchOp(slot)] };
+        if (prng.chance(1, 4)) return this.#exists(slot, this.#watchPath(), true);
+        return { kind: "ops", slot, ops: [this.#watchOp()] };
       case "acl":
         return { kind: "ops", slot, ops: [this.#aclOp()] };
       case "quota":
@@ -205,7 +201,7 @@ export class Generator {
         1,
         {
           type: "raw",
-          code: pick(prng, this.#isRecent ? [...UNKNOWN_OPCODES, BARE_CHECK] : UNKNOWN_OPCODES),
+          code: pick(prng, [...UNKNOWN_OPCODES, BARE_CHECK]),
           body: "",
         },
       ],
@@ -216,12 +212,12 @@ export class Generator {
   #burst(slot: number): Step {
     const prng = this.#prng;
     const ops: Op[] = [];
-    for (let count = 1 + prng.below(this.#profile.burstMax); count > 0; count--) ops.push(this.#plainOp(slot));
+    for (let count = 1 + prng.below(this.#profile.burstMax); count > 0; count--) ops.push(this.#plainOp());
     if (prng.chance(1, 60)) return { kind: "ops", slot, ops, xid: pick(prng, [0, -1000, 2_147_483_000]) };
     return { kind: "ops", slot, ops };
   }
 
-  #plainOp(slot: number): Op {
+  #plainOp(): Op {
     const prng = this.#prng;
     const kind = weighted(prng, [
       [26, "create"],
@@ -261,7 +257,7 @@ export class Generator {
       case "reconfig":
         return { type: 16, joining: "server.1=127.0.0.1:1:2;3", leaving: null, members: null };
       case "broken":
-        return this.#broken(slot);
+        return this.#broken();
     }
   }
 
@@ -311,7 +307,7 @@ export class Generator {
 
   #subOp(): Op {
     const prng = this.#prng;
-    const path = this.#subPath();
+    const path = this.#newPath();
     switch (
       weighted(prng, [
         [5, 1] as const,
@@ -329,7 +325,7 @@ export class Generator {
       case 13:
         return { type: 13, path, version: this.#version() };
       case 19:
-        return { type: 19, path: this.#subPath(), data: "c", acl: OPEN, flags: 4 };
+        return { type: 19, path: this.#newPath(), data: "c", acl: OPEN, flags: 4 };
       case 15:
         return { ...this.#subCreate(), type: 15 };
       default:
@@ -342,17 +338,11 @@ export class Generator {
     const acl = prng.chance(1, 10) ? pick(prng, VALID_ACLS) : OPEN;
     return {
       type: 1,
-      path: this.#subPath(),
+      path: this.#newPath(),
       data: weighted(prng, DATA),
       acl,
       flags: pick(prng, [0, 0, 0, 0, 1, 1, 2, 2, 3, 3, 4, 9]),
     };
-  }
-
-  /** A null path inside a multi is not sent to 3.8. */
-  #subPath(): string | null {
-    const path = this.#newPath();
-    return this.#isRecent ? path : (path ?? "/a");
   }
 
   #subReads(): Op[] {
@@ -372,7 +362,7 @@ export class Generator {
   }
 
   #acl(): AclList {
-    if (this.#isRecent && this.#prng.chance(1, 40)) return pick(this.#prng, IPV6_ACLS);
+    if (this.#prng.chance(1, 40)) return pick(this.#prng, IPV6_ACLS);
     return weighted(this.#prng, [
       [150 - this.#profile.acls, OPEN],
       [this.#profile.acls, pick(this.#prng, VALID_ACLS)],
@@ -380,13 +370,12 @@ export class Generator {
     ]);
   }
 
-  #broken(slot: number): Op {
+  #broken(): Op {
     const prng = this.#prng;
-    const code = pick(prng, this.#isRecent ? SIMPLE_READS : [...SIMPLE_READS, ...SIMPLE_WRITES]);
+    const code = pick(prng, SIMPLE_READS);
     if (prng.chance(1, 10))
       return { type: 101, back: 0, data: null, exist: [], child: [], persistent: [], recursive: [] };
-    if (prng.chance(1, 10))
-      return { type: 106, path: this.#watchPath(slot, "persistent"), mode: pick(prng, [2, -1, 7]) };
+    if (prng.chance(1, 10)) return { type: 106, path: this.#watchPath(), mode: pick(prng, [2, -1, 7]) };
     return { type: "raw", code, body: pick(prng, BROKEN_BODIES) };
   }
 
@@ -402,6 +391,8 @@ export class Generator {
     ) {
       case "set":
         return [
+          // A quota of a subtree that nothing is written to would never be exceeded.
+          create(of.slice("/zookeeper/quota".length), ""),
           create("/zookeeper/quota/a", ""),
           create(of, ""),
           create(`${of}/zookeeper_limits`, limits),
@@ -416,60 +407,46 @@ export class Generator {
     }
   }
 
-  #watchOp(slot: number): Op {
+  #watchOp(): Op {
     const prng = this.#prng;
     const use = pick(prng, ["standard", "standard", "standard", "standard", "persistent", "recursive"] as const);
-    const path = this.#watchPath(slot, use);
+    const path = this.#watchPath();
     switch (weighted(prng, [[6, "add"] as const, [2, "set"] as const, [1, "check"] as const, [2, "remove"] as const])) {
       case "add":
         if (use !== "standard") return { type: 106, path, mode: use === "recursive" ? 1 : 0 };
         return { type: pick(prng, [4, 8, 12] as const), path, watch: true };
       case "set":
-        return this.#setWatches(slot);
+        return this.#setWatches();
       case "check":
       case "remove": {
         const type = prng.chance(1, 4) ? 17 : 18;
-        if (this.#isRecent) {
-          const modes = [CHILDREN, DATA_WATCH, ANY, PERSISTENT, PERSISTENT_RECURSIVE, 0, 6];
-          return { type, path, mode: pick(prng, modes) };
-        }
-        return { type, path, mode: use !== "standard" ? ANY : pick(prng, [CHILDREN, DATA_WATCH, ANY, 0, 6]) };
+        return { type, path, mode: pick(prng, [CHILDREN, DATA_WATCH, ANY, PERSISTENT, PERSISTENT_RECURSIVE, 0, 6]) };
       }
     }
   }
 
-  #existsWatch(slot: number): Step {
-    return this.#exists(slot, this.#watchPath(slot, "standard"), true);
-  }
-
   #exists(slot: number, path: string | null, watch: boolean): Step {
-    return this.#isRecent
-      ? { kind: "ops", slot, ops: [{ type: 3, path, watch }] }
-      : { kind: "exists", slot, path, watch };
+    return { kind: "ops", slot, ops: [{ type: 3, path, watch }] };
   }
 
-  #setWatches(slot: number): Op {
+  #setWatches(): Op {
     const prng = this.#prng;
-    const some = (use: WatchUse): Paths => Array.from({ length: prng.below(4) }, () => this.#watchPath(slot, use));
+    const some = (): Paths => Array.from({ length: prng.below(4) }, () => this.#watchPath());
     const type = pick(prng, [101, 105] as const);
     const standard = {
       type,
       back: prng.below(30),
-      data: some("standard"),
-      exist: some("standard"),
-      child: some("standard"),
+      data: some(),
+      exist: some(),
+      child: some(),
     };
     if (type === 101) return { ...standard, persistent: [], recursive: [] };
-    return { ...standard, persistent: some("persistent"), recursive: some("recursive") };
+    return { ...standard, persistent: some(), recursive: some() };
   }
 
-  /** To 3.8 a connection uses a path for one kind of watch only (NOT_SENT: mixed modes). */
-  #watchPath(slot: number, use: WatchUse): string {
-    for (let tries = 0; tries < 50; tries++) {
-      const path = this.#path();
-      if (path !== null && (this.#isRecent || watchUse(slot, path) === use)) return path;
-    }
-    return `/${use}`;
+  /** Never null (NOT_SENT). */
+  #watchPath(): string {
+    return this.#path() ?? "/";
   }
 
   #version(): number {
@@ -498,13 +475,4 @@ export class Generator {
     const parent = this.#world.anyPath(prng, 3);
     return `${parent === "/" ? "" : parent}/${pick(prng, NAMES)}`;
   }
-}
-
-type WatchUse = "standard" | "persistent" | "recursive";
-
-function watchUse(slot: number, path: string): WatchUse {
-  for (const use of WATCH_USES) if (path === `/${use}`) return use;
-  let sum = slot;
-  for (let i = 0; i < path.length; i++) sum = (sum * 31 + path.charCodeAt(i)) & 0xffff;
-  return WATCH_USES[sum % 6] ?? "standard";
 }

@@ -9,7 +9,7 @@ import type { ServerKind } from "../interop/support/servers.ts";
 import { script } from "../support/script.ts";
 import type { Difference } from "./compare.ts";
 import { type Outcome, randomEpisode, replay, type Target } from "./episode.ts";
-import { EXPLAINED, isAbout, NOT_SENT } from "./explained.ts";
+import { EXPLAINED, NOT_SENT } from "./explained.ts";
 import { type Profile, PROFILES } from "./generate.ts";
 import { nameOf } from "./ops.ts";
 import { shrink } from "./shrink.ts";
@@ -75,10 +75,10 @@ async function main(): Promise<number> {
     differences += 1;
     await report(targets, profile, outcome);
   }
-  for (const { name, reason } of EXPLAINED.filter(isAbout)) {
+  for (const { name, reason } of EXPLAINED) {
     console.log(`explained: ${name}: ${explained.get(name) ?? 0} times (${reason})`);
   }
-  for (const { what, reason } of NOT_SENT.filter(isAbout)) console.log(`not sent: ${what} (${reason})`);
+  for (const { what, reason } of NOT_SENT) console.log(`not sent: ${what} (${reason})`);
   if (options.coverage) for (const key of [...coverage.keys()].sort()) console.log(`  ${key}: ${coverage.get(key)}`);
   console.log(`${ops} operations, ${differences} unexplained differences`);
   return differences === 0 ? 0 : 1;

@@ -4,7 +4,7 @@
  */
 import type { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
-import { encodeConnect, encodeRequest, type Op, type ReadOp } from "./ops.ts";
+import { encodeConnect, encodeRequest, type Op } from "./ops.ts";
 import { decodeEvent, decodeReply, type Entry, Names, type ReplyEntry } from "./replies.ts";
 import { passwordOf } from "./password.ts";
 import { frame, Wire } from "./wire.ts";
@@ -25,8 +25,6 @@ export type Step =
   | { readonly kind: "close"; readonly slot: number }
   /** Requests sent in one go. */
   | { readonly kind: "ops"; readonly slot: number; readonly ops: readonly Op[]; readonly xid?: number }
-  /** exists, after a getData that shows whether the node can be read (see explained.ts). */
-  | { readonly kind: "exists"; readonly slot: number; readonly path: string | null; readonly watch: boolean }
   /** Bytes that are no request, after which the server is expected to close. */
   | { readonly kind: "garbage"; readonly slot: number; readonly hex: string }
   /** Every connection catches up with its events. */
@@ -38,8 +36,6 @@ export type Step =
 export interface Seen {
   readonly slot: number;
   readonly entries: readonly Entry[];
-  /** The events are not in the order of their arrival. */
-  readonly sorted?: boolean;
 }
 
 interface Slot {
@@ -131,8 +127,6 @@ export class Side {
         return this.#close(slot);
       case "ops":
         return [this.#seen(slot, await this.#exchange(slot, step.ops, step.xid))];
-      case "exists":
-        return [this.#seen(slot, await this.#exists(slot, step.path, step.watch))];
       case "garbage": {
         const entries = await this.#exchange(slot, [PING]);
         wire.send(Buffer.from(step.hex, "hex"));
@@ -207,22 +201,13 @@ export class Side {
     ];
   }
 
-  async #exists(slot: Slot, path: string | null, watch: boolean): Promise<Entry[]> {
-    const probe = await this.#exchange(slot, [read(4, path, false)]);
-    const last = probe.at(-1);
-    const readable = last?.kind === "reply" && last.err === 0;
-    const missing = last?.kind === "reply" && last.err === -101;
-    if (slot.wire === undefined) return probe;
-    return [...probe, ...(await this.#exchange(slot, [read(3, path, watch && (readable || missing))]))];
-  }
-
   /** The order in which a closing session's ephemerals go is unspecified, so what others see of it is sorted. */
   async #close(slot: Slot): Promise<Seen[]> {
     const at = this.#slots.indexOf(slot);
     const before = await this.#flush(at, false);
     const own = await this.#exchange(slot, [CLOSE]);
     slot.session = 0n;
-    return [...before, { slot: at, entries: sortEvents(own), sorted: true }, ...(await this.#flush(at, true))];
+    return [...before, { slot: at, entries: sortEvents(own) }, ...(await this.#flush(at, true))];
   }
 
   async #flush(except: number, sorted: boolean): Promise<Seen[]> {
@@ -230,7 +215,7 @@ export class Side {
     for (const [at, slot] of this.#slots.entries()) {
       if (at === except || slot.wire === undefined) continue;
       const entries = await this.#exchange(slot, [PING]);
-      all.push(sorted ? { slot: at, entries: sortEvents(entries), sorted } : { slot: at, entries });
+      all.push({ slot: at, entries: sorted ? sortEvents(entries) : entries });
     }
     return all;
   }
@@ -290,10 +275,6 @@ export class Side {
 
 function note(text: string): Entry {
   return { kind: "note", text };
-}
-
-function read(type: ReadOp["type"], path: string | null, watch: boolean): Op {
-  return { type, path, watch };
 }
 
 function wrongIf(how: string, password: Uint8Array): Uint8Array {

@@ -1,4 +1,4 @@
-/** Our client against Apache's server, whose watches and errors are its own. */
+/** Our client against Apache 3.8, whose watches and errors differ from those of 3.9 and of our server. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { WatchEvent, ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
@@ -10,7 +10,7 @@ let server: RunningServer;
 let other: ZooKeeper;
 
 beforeAll(async () => {
-  server = await startServer("apache");
+  server = await startServer("apache", { apache38: true });
   other = await connect(server.address);
 });
 afterAll(async () => {

@@ -1,10 +1,8 @@
 import { expect, test } from "vitest";
 import { ServerFixture } from "./support/fixture.ts";
 import { compileJava, runJava } from "./support/java.ts";
+import { CURATOR_JARS } from "./support/servers.ts";
 
-const JARS = ["curator-client", "curator-framework", "curator-recipes", "guava"].map(
-  (name) => `/usr/share/java/${name}.jar`,
-);
 const PARTS = [
   "mutex",
   "read write lock",
@@ -23,7 +21,7 @@ const PARTS = [
 const server = new ServerFixture();
 
 test("Curator's recipes work", async () => {
-  const classPath = await compileJava("CuratorRecipes", JARS);
+  const classPath = await compileJava("CuratorRecipes", CURATOR_JARS);
   const { code, output } = await runJava(classPath, "CuratorRecipes", [server.address]);
   expect(output.match(/^ok .*/gm), output).toEqual(PARTS.map((part) => `ok ${part}`));
   expect(code, output).toBe(0);

@@ -1,17 +1,16 @@
 /**
- * Data directories change hands: what Apache ZooKeeper 3.8 wrote opens here with everything equal, what was written
+ * Data directories change hands: what Apache ZooKeeper 3.9 wrote opens here with everything equal, what was written
  * here opens there, and Apache's tools print it. "Equal" is every Stat, ACL, child list and data of every node.
  */
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import type { RawAcl } from "../../core/protocol/data.ts";
-import { apacheClassPath } from "../../real/servers/apache.ts";
 import type { CreateOp, Data } from "../differential/ops.ts";
 import { runJava } from "./support/java.ts";
 import { eventually, temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";
-import { type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
+import { classPathWith, type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
 
 const OURS = serverUnderTest();
 const COMPRESSIONS = ["none", "gz", "snappy"] as const;
@@ -220,7 +219,7 @@ test.each(COMPRESSIONS)("Apache's tools print what we wrote, with snapshot compr
   const server = await start(OURS, temporaryDirectory("data"), compression);
   await populate(server.port);
   await server.stop();
-  const classPath = apacheClassPath();
+  const classPath = classPathWith();
   const directory = join(server.dataDir, "version-2");
   const files = readdirSync(directory);
   // One that the server was writing when it was stopped stays behind until it starts again.

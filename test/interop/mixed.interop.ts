@@ -1,5 +1,5 @@
 /**
- * Ensembles of Apache ZooKeeper 3.8 and this server together, in every arrangement: who leads, who follows, who observes,
+ * Ensembles of Apache ZooKeeper 3.9 and this server together, in every arrangement: who leads, who follows, who observes,
  * and what each takes over from the other when a leader dies.
  */
 import { afterEach, expect, test } from "vitest";
@@ -251,8 +251,8 @@ test.each([
   await sameTrees();
 });
 
-test("Java's ensemble becomes ours and Java's again, and no session notices", { timeout: 240_000 }, async () => {
-  const { members } = await start([A, A, A]);
+test("an ensemble of 3.8 becomes ours and 3.8 again, and no session notices", { timeout: 240_000 }, async () => {
+  const { members } = await start([A, A, A], { apache38: true });
   load = await Load.start(ensemble!, { seed: 4 });
   for (const kind of [V, A] as const) {
     for (const member of members) {

@@ -75,10 +75,7 @@ test("Apache starts on our backup, and our commands have all the fields of its A
   );
   const [clientPort, adminPort] = [await freePort(), await freePort()];
   theirs.add(`clientPort=${clientPort}`, `admin.serverPort=${adminPort}`);
-  const jars =
-    "jetty9-server jetty9-servlet jetty9-util jetty9-http jetty9-io jetty9-security servlet-api jackson-core jackson-databind jackson-annotations".split(
-      " ",
-    );
+  const jars = "jetty9-server jetty9-servlet jetty9-util jetty9-http jetty9-io jetty9-security servlet-api".split(" ");
   const apache = new Process("java", [
     "-Xmx256m",
     "-XX:TieredStopAtLevel=1",
@@ -100,7 +97,7 @@ test("Apache starts on our backup, and our commands have all the fields of its A
   ]) {
     const present = shape(await (await ours.http(name)).json());
     const wanted = shape(await (await fetch(`http://127.0.0.1:${adminPort}/commands/${name}`)).json());
-    // We send no ICMP probes. A member of Apache 3.8 has no initial configuration.
+    // We send no ICMP probes. A member of Apache's has no initial configuration.
     const excepted = /reachable|initial_configuration: null/;
     expect
       .soft(

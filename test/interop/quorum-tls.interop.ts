@@ -1,4 +1,4 @@
-/** TLS between the servers of an ensemble, ours and Apache ZooKeeper 3.8's together, and the way there without a stop. */
+/** TLS between the servers of an ensemble, ours and Apache ZooKeeper 3.9's together, and the way there without a stop. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { Load } from "../chaos/load.ts";

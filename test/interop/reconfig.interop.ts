@@ -1,4 +1,4 @@
-/** Members come and go while an ensemble serves, with Apache ZooKeeper 3.8 as leader, as follower and as the one who joins. */
+/** Members come and go while an ensemble serves, with Apache ZooKeeper 3.9 as leader, as follower and as the one who joins. */
 import { afterEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";

@@ -61,7 +61,7 @@ test.each([
     const java = await run("java", [
       ...flags,
       "-cp",
-      classPathWith("/usr/share/java/commons-cli.jar"),
+      classPathWith(),
       "org.apache.zookeeper.ZooKeeperMain",
       "-server",
       `127.0.0.1:${ours!.clientPort}`,

@@ -1,8 +1,11 @@
 /** The testing kit's tests, with Apache's servers in the place of simulated ones. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Mutex } from "../../recipes/index.ts";
 import { exclusive, noOrphans, simulate } from "../../testing/index.ts";
 import { misfortunes } from "../support/misfortunes.ts";
+import { apacheRelease } from "./support/servers.ts";
+
+vi.stubEnv("VIVARIUM_APACHE", apacheRelease());
 
 test("answers are lost, servers and processes die", () => simulate({ real: "apache", faults: [] }, misfortunes));
 

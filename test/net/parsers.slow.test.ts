@@ -80,9 +80,7 @@ test("quorum packets with DIGEST-MD5 responses", () => {
     cx.begin(0, 0);
     const handshake = new Handshake(cx.nextConn());
     handshake.input.accept(bytes);
-    const result = handshake.accept(cx, (first) =>
-      acceptDigest(first, DigestService.quorum, new Map([["u", password]]), tools),
-    );
+    const result = handshake.accept(cx, () => acceptDigest(DigestService.quorum, new Map([["u", password]]), tools));
     cx.discard();
     return result?.ok;
   };

@@ -21,7 +21,8 @@ const NAMES: Readonly<Record<Outcome, readonly string[]>> = {
     "CN=Erin+OU=a,O=Example",
     "CN=erin+OU=a,OU=Example",
     'CN="a\\"b" ,UID=c',
-    "OID.2.5.44=#0a1B ,1.2=#00",
+    "OID.2.5.44=#0c014B, 1.2=#0500",
+    `1.2=#0c8180${"41".repeat(128)}`,
     "SERIALNUMBER=\\<\\ ",
   ],
   invalid: [
@@ -32,6 +33,10 @@ const NAMES: Readonly<Record<Outcome, readonly string[]>> = {
     'CN="a',
     'CN="a"b',
     "CN=#0",
+    "1.2=#00",
+    "1.2=#0500 ,CN=a",
+    "1.2=#0c0241",
+    "1.2=#0c014141",
     "CN=#0ax",
     "CN=#x#0a",
     "3.1=a",
@@ -63,20 +68,7 @@ export function probeIdentities(bed: Testbed): void {
   const { auth } = bed.baseline;
   const { process } = bed.host;
   let client: ProbeConnection;
-  const check = (scheme: string, id: string, outcome: Outcome): void => {
-    // The verdict on a long list is cached, so it is asked for twice.
-    const others = Array.from({ length: bed.prng.chance(1, 10) ? 40 : 0 }, (_, i) => [Perms.ALL, "digest", `u${i}:x`]);
-    const acl = [1 + others.length, Perms.READ, scheme, id, others];
-    const path = client
-      .callRaw(OpCode.create, ["/n", null, acl, 2], outcome === "invalid" ? Code.INVALIDACL : Code.OK)
-      .string();
-    if (path === null) return;
-    for (const op of ["getData", "getACL"] as const)
-      client
-        .send({ op, path })
-        .expectReply(`${op} under ${scheme}:${id}`, outcome === "admits" ? Code.OK : Code.NOAUTH);
-    if (others.length > 0) client.call({ op: "setData", path }, Code.NOAUTH);
-  };
+  const check = (scheme: string, id: string, outcome: Outcome): void => checkAcl(bed, client, scheme, id, outcome);
   const expectIds = (...ids: (readonly string[])[]): void =>
     expectBytes(`whoAmI for ${ids.join(" ")}`, restOf(client.call({ op: "whoAmI" })), jute(ids.length, ids));
 
@@ -99,12 +91,8 @@ export function probeIdentities(bed: Testbed): void {
   saslLogin(client, 1);
   expectIds(["ip", "2001:db8:0:0:0:0:0:12"], ["x509", SUBJECT], ["digest", "super"], ["sasl", SASL_USER]);
   check("ip", "2001:db8::0:0:0:0:12", "admits");
-  check("digest", "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "admits");
-  for (const id of ["other", "a@REALM"]) check("sasl", id, "denies");
-  for (const id of ["a:b:c", "a:"]) check("digest", id, "invalid");
-  for (const id of INVALID_RANGES) check("ip", id, "invalid");
-  for (const [outcome, names] of Object.entries(NAMES))
-    for (const name of names) check("x509", name, outcome as Outcome);
+  for (const name of NAMES.admits) check("x509", name, "admits");
+  probeAclIds(bed, client);
   client.callRaw(OpCode.sasl, "again", Code.AUTHFAILED);
   bed.session().callRaw(OpCode.auth, [0, "digest", null], Code.AUTHFAILED);
   sendAuth(bed.session(), "ensemble", ENSEMBLE_NAME).expectReply("the ensemble's name");
@@ -137,6 +125,30 @@ export function probeIdentities(bed: Testbed): void {
   client = bed.session();
   for (const scheme of ["digest", "x509", "sasl"]) check(scheme, "CN=a:b", "invalid");
   expectBytes("the SASL token of a server without logins", restOf(client.callRaw(OpCode.sasl, "")), jute(null));
+}
+
+/** The part that needs no certificate and no particular address. Apache's server passes it too. */
+export function probeAclIds(bed: Testbed, client: ProbeConnection = bed.session()): void {
+  sendAuth(client, "digest", "super:test").expectReply("a digest login");
+  checkAcl(bed, client, "digest", "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "admits");
+  for (const id of ["other", "a@REALM"]) checkAcl(bed, client, "sasl", id, "denies");
+  for (const id of ["a:b:c", "a:"]) checkAcl(bed, client, "digest", id, "invalid");
+  for (const id of INVALID_RANGES) checkAcl(bed, client, "ip", id, "invalid");
+  for (const outcome of ["denies", "invalid"] as const)
+    for (const name of NAMES[outcome]) checkAcl(bed, client, "x509", name, outcome);
+}
+
+function checkAcl(bed: Testbed, client: ProbeConnection, scheme: string, id: string, outcome: Outcome): void {
+  // The verdict on a long list is cached, so it is asked for twice.
+  const others = Array.from({ length: bed.prng.chance(1, 10) ? 40 : 0 }, (_, i) => [Perms.ALL, "digest", `u${i}:x`]);
+  const acl = [1 + others.length, Perms.READ, scheme, id, others];
+  const path = client
+    .callRaw(OpCode.create, ["/n", null, acl, 2], outcome === "invalid" ? Code.INVALIDACL : Code.OK)
+    .string();
+  if (path === null) return;
+  for (const op of ["getData", "getACL"] as const)
+    client.send({ op, path }).expectReply(`${op} under ${scheme}:${id}`, outcome === "admits" ? Code.OK : Code.NOAUTH);
+  if (others.length > 0) client.call({ op: "setData", path }, Code.NOAUTH);
 }
 
 function formatIp(bytes: Uint8Array): string {

@@ -13,8 +13,8 @@ const END: Field = [-1, true, -1];
 const part = (type: number, ...body: Field[]): Field => [type, false, -1, body];
 const node = (path: Field, flags = 0, acl: Field = OPEN_ACL): Field => [path, "data", acl, flags];
 
-/** Valid requests: the type, what follows the path, and the code for a null path. */
-const WITH_PATH: readonly (readonly [number, Field, number?])[] = [
+/** Valid requests: the type, what follows the path, and the code for a null path (null: see OWN_CASES). */
+const WITH_PATH: readonly (readonly [number, Field, (number | null)?])[] = [
   [OpCode.create, ["data", OPEN_ACL, 2]],
   [OpCode.createTTL, ["data", OPEN_ACL, 6, 2n ** 40n - 1n]],
   [OpCode.setData, ["data", -1], BADARGUMENTS],
@@ -26,22 +26,17 @@ const WITH_PATH: readonly (readonly [number, Field, number?])[] = [
   [OpCode.getAllChildrenNumber, []],
   [OpCode.getEphemerals, [], OK],
   [OpCode.sync, [], OK],
-  [OpCode.addWatch, 0],
-  [OpCode.checkWatches, 3],
-  [OpCode.removeWatches, 3],
+  [OpCode.addWatch, 0, null],
+  [OpCode.checkWatches, 3, null],
+  [OpCode.removeWatches, 3, null],
   [OpCode.delete, -1],
 ];
 
-const CASES: readonly (readonly [code: number, type: number, ...bodies: Field[]])[] = [
+type Case = readonly [code: number, type: number, ...bodies: Field[]];
+
+const CASES: readonly Case[] = [
   [BADARGUMENTS, OpCode.create, ...[-1, 5, 6, 7].map((flags) => node("/b", flags)), node("b"), node("/x/\0"), node("")],
-  [
-    BADARGUMENTS,
-    OpCode.createTTL,
-    [node("/b", 5), 0n],
-    [node("/b", 5), 2n ** 40n],
-    [node("/b"), 0n],
-    [node("/b"), -1n],
-  ],
+  [BADARGUMENTS, OpCode.createTTL, [node("/b", 5), 0n], [node("/b", 5), 2n ** 40n], [node("/b"), 0n]],
   [
     INVALIDACL,
     OpCode.create,
@@ -72,7 +67,6 @@ const CASES: readonly (readonly [code: number, type: number, ...bodies: Field[]]
   [NOAUTH, OpCode.setData, ["/zookeeper/config", null, -1]],
   [BADVERSION, OpCode.setACL, ["/a", OPEN_ACL, 1], ["/a", OPEN_ACL, -2]],
   [OK, OpCode.setACL, ["/a", OPEN_ACL, 0]],
-  [BADARGUMENTS, OpCode.deleteContainer, "/a"],
   [BADARGUMENTS, OpCode.exists, ["/\0", false]],
   [OK, OpCode.exists, ["", false]],
   [MARSHALLINGERROR, OpCode.addWatch, ["/a", 2], ["/a", -1]],
@@ -90,22 +84,40 @@ const CASES: readonly (readonly [code: number, type: number, ...bodies: Field[]]
       part(OpCode.create, node("/b", 0, null)),
     ].map((op) => [part(OpCode.check, "/a", -1), op, END]),
   ],
-  [MARSHALLINGERROR, OpCode.multiRead, [], [part(OpCode.delete, "/a", 0), END]],
-  [MARSHALLINGERROR, OpCode.setWatches, 0n, [0n, null, 0, 0], [0n, 0, 2, "/a", null, 0], [0n, 0, 0, null]],
+  [
+    MARSHALLINGERROR,
+    OpCode.multiRead,
+    [],
+    [part(OpCode.delete, "/a", 0), END],
+    [part(OpCode.getData, null, false), END],
+  ],
+  [MARSHALLINGERROR, OpCode.setWatches, 0n, [0n, null, 0, 0], [0n, 0, 2, null, "/a", 0], [0n, 0, 0, null]],
   [MARSHALLINGERROR, OpCode.setWatches2, [0n, 0, 0, 0], [0n, 0, 0, 0, null, 0], [0n, 0, 0, 0, 0, null]],
   [Code.RECONFIGDISABLED, OpCode.reconfig, [null, "1", null, -1n]],
 ];
 
+/** Apache answers these otherwise, or dies of them: see docs/compatibility.md. */
+const OWN_CASES: readonly Case[] = [
+  [BADARGUMENTS, OpCode.createTTL, [node("/b"), -1n]],
+  [BADARGUMENTS, OpCode.deleteContainer, "/a"],
+  [MARSHALLINGERROR, OpCode.setWatches, [0n, 0, 2, "/", null, 0]],
+  [MARSHALLINGERROR, OpCode.addWatch, [null, 0]],
+  [MARSHALLINGERROR, OpCode.checkWatches, [null, 3]],
+  [MARSHALLINGERROR, OpCode.removeWatches, [null, 3]],
+];
+
 /** Bytes, and how many replacement characters they decode to. */
 const UTF8: readonly (readonly [hex: string, replacements: number])[] = [
-  ["7f c2 80 df bf e0 a0 80 ed 9f bf ee 80 80 ef bf bf f0 90 80 80 f1 80 80 80 f4 8f bf bf", 0],
+  ["7f c2 80 df bf e0 a0 80 ed 9f bf ee 80 80 ef bf bf", 0],
   ["80", 1],
   ["c1 80", 2],
   ["c2", 1],
   ["c2 c0", 2],
   ["e0 9f 80", 3],
   ["e1 80", 1],
-  ["ed a0 80", 3],
+  ["ed a0 80", 1],
+  ["ed bf bf", 1],
+  ["ed a0", 1],
   ["f0 8f 80 80", 4],
   ["f4 90 80 80", 4],
   ["f5 80 80 80", 4],
@@ -113,6 +125,15 @@ const UTF8: readonly (readonly [hex: string, replacements: number])[] = [
 ];
 
 export function probeRequests(bed: Testbed): void {
+  probeApacheRequests(bed);
+  const client = bed.session();
+  for (const [code, type, ...bodies] of OWN_CASES) for (const body of bodies) client.callRaw(type, body, code);
+  const astral = sized(Uint8Array.of(0xf0, 0x90, 0x80, 0x80, 0xf1, 0x80, 0x80, 0x80, 0xf4, 0x8f, 0xbf, 0xbf));
+  expectBytes("the echo of characters beyond U+FFFF", restOf(client.callRaw(OpCode.sync, astral)), astral);
+}
+
+/** The part that Apache's server passes too. */
+export function probeApacheRequests(bed: Testbed): void {
   const client = bed.session();
   const expectBody = (type: number, body: Field, expected: Field): void =>
     expectBytes(`the reply to ${opName(type)} ${showFields(body)}`, restOf(client.callRaw(type, body)), jute(expected));
@@ -124,11 +145,6 @@ export function probeRequests(bed: Testbed): void {
   expectBody(OpCode.getChildren, ["/a", false], 0);
   expectBody(OpCode.multi, END, END);
   expectBody(OpCode.multi, [part(OpCode.check, "a", 0), END], [-1, false, BADARGUMENTS, BADARGUMENTS, END]);
-  expectBody(
-    OpCode.multiRead,
-    [part(OpCode.getData, null, false), END],
-    [-1, false, MARSHALLINGERROR, MARSHALLINGERROR, END],
-  );
   for (const [code, type, ...bodies] of CASES) for (const body of bodies) client.callRaw(type, body, code);
   // A sync echoes its path unchecked, which shows how the server decodes and encodes text.
   for (const [hex, replacements] of UTF8) {
@@ -139,7 +155,7 @@ export function probeRequests(bed: Testbed): void {
   }
   for (const long of ["abc".repeat(800), "aéc".repeat(800)]) expectBody(OpCode.sync, long, long);
   for (const [type, rest, nullCode = MARSHALLINGERROR] of WITH_PATH) {
-    client.callRaw(type, [null, rest], nullCode);
+    if (nullCode !== null) client.callRaw(type, [null, rest], nullCode);
     client.callRaw(type, jute("/a", rest).subarray(0, -1), MARSHALLINGERROR);
     client.callRaw(type, ["/a", rest]);
   }

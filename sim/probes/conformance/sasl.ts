@@ -8,7 +8,7 @@ import { PacketType } from "../../../core/protocol/quorum-packets.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { SASL_USER } from "../credentials.ts";
-import { expectEqual, expectText } from "../expect.ts";
+import { expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute, sized } from "../jute.ts";
 import { ballot, packet } from "./peer-wire.ts";
@@ -19,17 +19,25 @@ const MISTAKES = [
   { username: "nobody" },
   { realm: "other" },
   { nonce: "0" },
-  { nc: "00000002" },
   { qop: "auth-conf" },
   { "digest-uri": "zookeeper/other" },
 ];
 const hex = (...parts: Uint8Array[]): string => bytesToHex(md5(jute(parts)));
 
-export function probeSasl(bed: Testbed): void {
+/** The part that Apache's server passes too. */
+export function probeSaslLogins(bed: Testbed): void {
   login(bed, {}, "", true);
   for (const mistake of MISTAKES) login(bed, mistake, "", false);
-  for (const suffix of ["0", ",qop=auth", ",a", ',a="b', `,a=${"b".repeat(4096)}`]) login(bed, {}, suffix, false);
-  bed.session().callRaw(OpCode.sasl, "not empty", Code.AUTHFAILED);
+  for (const suffix of ["0", ",qop=auth", ',a="b', `,a=${"b".repeat(4096)}`]) login(bed, {}, suffix, false);
+  // A client that tries to reuse an earlier login gets a new challenge (RFC 2831, 2.2.2).
+  login(bed, {}, "", true, "username=carol");
+}
+
+export function probeSasl(bed: Testbed): void {
+  probeSaslLogins(bed);
+  // Java's SASL accepts these two.
+  login(bed, { nc: "00000002" }, "", false);
+  login(bed, {}, ",a", false);
   if (!bed.hasQuorumSasl) return;
   bed.server = bed.leader;
   const open = (port: "quorum" | "election", bytes: Field): ProbeConnection =>
@@ -55,14 +63,15 @@ export function probeSasl(bed: Testbed): void {
 }
 
 /** The proof is right for the fields as sent, so only the mistake can make the login fail. */
-function login(bed: Testbed, mistake: object, suffix: string, isValid: boolean): void {
+function login(bed: Testbed, mistake: object, suffix: string, isValid: boolean, first = ""): void {
   const client = bed.session();
-  const challenge = client.callRaw(OpCode.sasl, "").string() ?? "";
-  expectText("the challenge", challenge, 'realm="zk-sasl-md5",nonce="#",qop="auth",charset=utf-8,algorithm=md5-sess');
+  const challenge = client.callRaw(OpCode.sasl, first).string() ?? "";
+  const offered = challenge.split('"')[3];
+  expectEqual("the challenge", challenge, `realm="zk-sasl-md5",nonce="${offered}",charset=utf-8,algorithm=md5-sess`);
   const fields = {
     username: SASL_USER,
     realm: "zk-sasl-md5",
-    nonce: challenge.split('"')[3]!,
+    nonce: offered!,
     cnonce: 'a,"b',
     nc: "00000001",
     qop: "auth",

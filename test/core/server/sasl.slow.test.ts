@@ -31,7 +31,7 @@ function digest(uri: string, seed: number, password = "secret") {
   const tools = { ...DIGEST_TOOLS, nonce: () => String(prng.next()) };
   const paced = (exchange: SaslExchange) => (seed % 2 === 0 ? delayed(exchange, prng) : exchange);
   return {
-    accept: (first: Uint8Array) => paced(acceptDigest(first, uri, new Map([["u", password]]), tools)),
+    accept: () => paced(acceptDigest(uri, new Map([["u", password]]), tools)),
     initiate: () => paced(initiateDigest(uri, { username: "u", password }, tools)),
   };
 }

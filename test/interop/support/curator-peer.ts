@@ -2,10 +2,7 @@
 import * as readline from "node:readline";
 import { compileJava, startJava } from "./java.ts";
 import type { Process } from "./processes.ts";
-
-const JARS = ["curator-client", "curator-framework", "curator-recipes", "guava"].map(
-  (name) => `/usr/share/java/${name}.jar`,
-);
+import { CURATOR_JARS } from "./servers.ts";
 
 export type Verb =
   | "lock"
@@ -40,7 +37,7 @@ export class CuratorPeer {
   }
 
   static async start(connectString: string): Promise<CuratorPeer> {
-    return new CuratorPeer(startJava(await compileJava("CuratorPeer", JARS), "CuratorPeer", [connectString]));
+    return new CuratorPeer(startJava(await compileJava("CuratorPeer", CURATOR_JARS), "CuratorPeer", [connectString]));
   }
 
   /** Resolves with what it answers. Rejects with the exception that it met. */

@@ -1,5 +1,5 @@
 /**
- * Ensembles of real processes on loopback, each member ours or Debian's Apache ZooKeeper 3.8, as one likes from start to
+ * Ensembles of real processes on loopback, each member ours or Apache ZooKeeper 3.9, as one likes from start to
  * start over the same data directory. Between the members, and between clients and members, lies a {@link CutProxy}.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { CutProxy } from "../../../real/proxy/fault-proxy.ts";
 import { eventually, fourLetterWord, freePort, Process, temporaryDirectory } from "./processes.ts";
-import { classPathWith, DEFAULTS, LOG4J, repositoryPath, type ServerKind } from "./servers.ts";
+import { DEFAULTS, LOG4J, repositoryPath, serverClassPath, type ServerKind } from "./servers.ts";
 
 /** What the proxy calls every client; servers go by their names. */
 export const CLIENTS = "clients";
@@ -31,12 +31,10 @@ export interface EnsembleOptions {
   readonly proxied?: boolean;
   /** Of Java members. */
   readonly javaFlags?: readonly string[];
+  /** Java members are Debian's 3.8. */
+  readonly apache38?: boolean;
 }
 
-/** What Java's servers need for TLS, beside what zookeeper.jar names. */
-const TLS_JARS = ["handler", "codec", "buffer", "common", "transport", "resolver"].map(
-  (name) => `/usr/share/java/netty-${name}.jar`,
-);
 const SMALL_JVM = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 /** How soon a member that is alive answers `srvr`. */
 const WORD_TIMEOUT = 1000;
@@ -71,18 +69,18 @@ export class Member {
   readonly electionPort: number;
   /** Where clients find it; the proxy's if there is one. */
   publicPort: number;
-  readonly #javaFlags: readonly string[];
+  readonly #options: EnsembleOptions;
   #process: Process | undefined;
   #paused = false;
 
-  constructor(id: number, kind: ServerKind, ports: readonly number[], parent: string, javaFlags: readonly string[]) {
+  constructor(id: number, kind: ServerKind, ports: readonly number[], parent: string, options: EnsembleOptions) {
     this.id = id;
     this.kind = kind;
     [this.clientPort, this.quorumPort, this.electionPort] = ports as [number, number, number];
     this.publicPort = this.clientPort;
     this.directory = join(parent, String(id));
     this.dataDir = join(this.directory, "data");
-    this.#javaFlags = javaFlags;
+    this.#options = options;
     mkdirSync(this.dataDir, { recursive: true });
     writeFileSync(join(this.dataDir, "myid"), `${id}\n`);
   }
@@ -130,10 +128,10 @@ export class Member {
       LOG4J.replace("WARN", process.env["INTEROP_LOG"] ?? "WARN") + JAVA_ROLES,
     );
     return [
-      ...this.#javaFlags,
+      ...(this.#options.javaFlags ?? SMALL_JVM),
       `-Dzookeeper.log.dir=${this.directory}`,
       "-cp",
-      classPathWith(this.directory, ...TLS_JARS),
+      serverClassPath(this.directory, this.#options.apache38 === true),
       "org.apache.zookeeper.server.quorum.QuorumPeerMain",
       this.configFile,
     ];
@@ -227,7 +225,7 @@ export class Ensemble {
     const members: Member[] = [];
     for (const [index, kind] of options.kinds.entries()) {
       const ports = [await freePort(), await freePort(), await freePort()];
-      members.push(new Member(index + 1, kind, ports, directory, options.javaFlags ?? SMALL_JVM));
+      members.push(new Member(index + 1, kind, ports, directory, options));
     }
     const proxy = options.proxied === false ? undefined : new CutProxy();
     const ensemble = new Ensemble(members, proxy, directory);

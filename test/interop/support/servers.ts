@@ -1,12 +1,12 @@
 /**
- * Starts the servers under test on loopback: ours, or Debian's Apache ZooKeeper 3.8, from the same settings. The
+ * Starts the servers under test on loopback: ours, or Apache ZooKeeper 3.9, from the same settings. The
  * interop tests run against ours unless INTEROP_SERVER=apache, which is how the tests themselves are tested.
- * APACHE_CLASSPATH and VIVARIUM_APACHE put another version of Apache's in the place of Debian's: see real/servers/apache.ts.
+ * APACHE_CLASSPATH and VIVARIUM_APACHE put another version of Apache's in its place: see real/servers/apache.ts.
  */
-import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
-import { apacheClassPath } from "../../../real/servers/apache.ts";
+import { apacheClassPath, DEBIAN_JARS } from "../../../real/servers/apache.ts";
 import { ROOT } from "../../support/project.ts";
 import { eventually, fourLetterWord, freePort, Process, temporaryDirectory } from "./processes.ts";
 
@@ -23,6 +23,8 @@ export interface ServerOptions {
   readonly properties?: Readonly<Record<string, string | number | boolean>>;
   /** How long it may take to serve, ms. */
   readonly startTimeout?: number;
+  /** Apache's server is Debian's 3.8. */
+  readonly apache38?: boolean;
 }
 
 export interface RunningServer {
@@ -39,6 +41,10 @@ export interface RunningServer {
   /** SIGKILL, and its end. */
   kill(): Promise<void>;
 }
+
+/** Where .ci/packages puts Apache ZooKeeper 3.9 and Curator. */
+const INSTALLED = join(homedir(), ".cache/vivarium/apache-3.9.4");
+export const CURATOR_JARS: readonly string[] = [join(INSTALLED, "curator/*")];
 
 /** Super is `super:adm`. */
 export const SUPER_DIGEST = "super:r6E2C++zNwVMDz3XvPehmL0jqnY=";
@@ -92,7 +98,7 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
     configFile,
     lines(config, (key, value) => `${key}=${value}\n`),
   );
-  const process_ = kind === "apache" ? apache(directory, configFile, options.properties ?? {}) : vivarium(configFile);
+  const process_ = kind === "apache" ? apache(directory, configFile, options) : vivarium(configFile);
   const logFile = join(directory, "zookeeper.log");
   const log = (): string => process_.output + (existsSync(logFile) ? readFileSync(logFile, "utf8") : "");
   try {
@@ -116,11 +122,7 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
   };
 }
 
-function apache(
-  directory: string,
-  configFile: string,
-  properties: Readonly<Record<string, string | number | boolean>>,
-): Process {
+function apache(directory: string, configFile: string, { properties = {}, apache38 = false }: ServerOptions): Process {
   writeFileSync(join(directory, "log4j.properties"), LOG4J);
   const flags = lines(properties, (key, value) => `-D${key}=${value}\n`)
     .split("\n")
@@ -132,7 +134,7 @@ function apache(
     `-Dzookeeper.log.dir=${directory}`,
     ...flags,
     "-cp",
-    classPathWith(directory),
+    serverClassPath(directory, apache38),
     "org.apache.zookeeper.server.quorum.QuorumPeerMain",
     configFile,
   ]);
@@ -142,22 +144,25 @@ function vivarium(configFile: string): Process {
   return new Process(process.execPath, [repositoryPath("dist/cli/main.js"), "serve", configFile]);
 }
 
-let apacheRelease: string | undefined;
+/** The directory of the release that `apache` stands for. */
+export function apacheRelease(): string {
+  const named = process.env["VIVARIUM_APACHE"];
+  if (named !== undefined || existsSync(INSTALLED)) return named ?? INSTALLED;
+  throw new Error(
+    `${INSTALLED} is missing: run .ci/packages, which needs micromamba, or name an unpacked release of Apache ZooKeeper 3.9 in VIVARIUM_APACHE`,
+  );
+}
 
-/** Of the server that `apache` stands for, as 3.8.0. */
-export function apacheVersion(): string {
-  apacheRelease ??= execFileSync("java", ["-cp", apacheClassPath(), "org.apache.zookeeper.Version", "--short"], {
-    encoding: "utf8",
-    stdio: ["ignore", "pipe", "ignore"],
-  }).trim();
-  return apacheRelease;
+/** `directory` holds the server's log settings. */
+export function serverClassPath(directory: string, apache38: boolean): string {
+  return apache38 ? [directory, ...DEBIAN_JARS].join(":") : classPathWith(directory);
 }
 
 /** Class path of Apache's server, client and tools; `extra` come first. Fails when a jar is missing. */
 export function classPathWith(...extra: readonly string[]): string {
-  const missing = extra.find((file) => file.endsWith(".jar") && !existsSync(file));
-  if (missing !== undefined) throw new Error(`${missing} is missing: install the Debian packages of .ci/packages`);
-  return [...extra, apacheClassPath()].join(":");
+  const missing = extra.find((file) => !existsSync(file.replace(/\*$/, "")));
+  if (missing !== undefined) throw new Error(`${missing} is missing: run .ci/packages`);
+  return [...extra, apacheClassPath(apacheRelease())].join(":");
 }
 
 function lines<T>(record: Readonly<Record<string, T>>, line: (key: string, value: T) => string): string {
