@@ -127,7 +127,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    const { isStopping } = this.#life;
+    const isStopping = this.#life.active === undefined && this.#life.isStopping;
     if (isStopping && this.#life.phase.kind === "stopped") return;
     this.#port.begin(cx);
     const owner = this.#ownerOf(conn);
@@ -171,14 +171,18 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   deadline(): Millis {
     if (this.restore.isNew) return 0;
-    const life = this.#life;
-    const { active } = life;
-    const phaseAt = active?.role.deadline() ?? Math.min(this.restore.giveUpAt, life.lookAt, life.readOnlyAt);
-    let at = Math.min(phaseAt, life.election.deadline(), life.earlyLearners.deadline());
-    if (life.isStopping) return at;
-    at = Math.min(at, this.#port.deadline(), this.repair.remindAt);
-    if (active?.kind !== "serving") return at;
+    const { active, election, earlyLearners } = this.#life;
+    let at = Math.min(election.deadline(), earlyLearners.deadline());
+    if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
+    at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.repair.remindAt);
+    if (active.kind !== "serving") return at;
     return Math.min(at, active.roleState.nextExpiry(), active.roleState.snapshots.deadline());
+  }
+
+  #deadlineWithoutRole(): Millis {
+    const { isStopping, lookAt, readOnlyAt } = this.#life;
+    if (isStopping) return this.restore.giveUpAt;
+    return Math.min(this.restore.giveUpAt, lookAt, readOnlyAt, this.#port.deadline(), this.repair.remindAt);
   }
 
   /** Any step may change the phase, so each one reads it again. */
