@@ -76,6 +76,8 @@ export const LEARNER_BATCH_BYTES: number = 256 * 1024;
 export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
 /** Beyond this much unsent, nothing more is produced for a learner that is brought up to date until all has gone out. */
 export const CATCH_UP_QUEUE_BYTES: number = 1024 * 1024;
+/** A learner frees a tree larger than this before it loads another, and reads it from disk again if the sync fails. */
+export const STALE_TREE_KEPT_BYTES: number = 8 * 1024 * 1024;
 /** The delay before an election doubles with each role that fails, from the first of these up to the second. */
 export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;

@@ -10,7 +10,7 @@ import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import { Reader } from "../jute/reader.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";
-import type { Writer } from "../jute/writer.ts";
+import { Writer } from "../jute/writer.ts";
 import { readAclVector, writeAclVector } from "../protocol/data.ts";
 import type { Acl } from "../protocol/data.ts";
 import { OPEN_ACL_ID } from "../tree/acl-cache.ts";
@@ -19,7 +19,6 @@ import type { DataTree, StatPersisted } from "../tree/data-tree.ts";
 import { PreorderCursor } from "../tree/preorder-cursor.ts";
 import { largerThanAllowed } from "./files.ts";
 import { NODE_FIXED_BYTES, TERMINATOR } from "./formats.ts";
-import { joined } from "./snapshot-codecs.ts";
 
 export class SnapshotBodyWriter {
   nodeCount = 0;
@@ -269,44 +268,48 @@ export class SnapshotBodyReader {
   }
 }
 
-/** How much of a piece is joined to what the one before left over. */
+/** The least of a piece that is joined to what the one before left over. */
 const SEAM_BYTES = 4096;
 
 /** Records out of pieces that are cut anywhere: keeps, as a copy, what a piece leaves over. */
 export class PieceJoiner {
-  /** What is left over. */
-  rest: Uint8Array = new Uint8Array(0);
   /** How many bytes have been consumed. */
   consumed = 0;
   readonly #parse: (bytes: Uint8Array) => number;
+  /** Reused: a buffer for each seam would be several times the tree's size in garbage. */
+  readonly #held: Writer = new Writer(0);
 
   /** `parse` takes all that is complete and says how much that was; -1: it failed. */
   constructor(parse: (bytes: Uint8Array) => number) {
     this.#parse = parse;
   }
 
+  /** A copy of what is left over. */
+  get rest(): Uint8Array {
+    return this.#held.bytes.slice(0, this.#held.length);
+  }
+
   /** `piece` is lent. False after `parse` has failed. */
   push(piece: Uint8Array): boolean {
-    const held = this.rest.length;
+    const held = this.#held;
     let from = 0;
-    if (held > 0) {
+    while (held.length > 0) {
+      if (from === piece.length) return true;
       // Only about as much is joined as the record across the seam needs: joining whole pieces would copy everything.
-      let consumed = this.#parse(joined(this.rest, piece.subarray(0, SEAM_BYTES)));
-      if (consumed === 0 && piece.length > SEAM_BYTES) consumed = this.#parse(joined(this.rest, piece));
+      const before = held.length;
+      held.raw(piece.subarray(from, from + Math.max(SEAM_BYTES, before)));
+      const consumed = this.#parse(held.bytes.subarray(0, held.length));
       if (consumed < 0) return false;
-      if (consumed === 0) {
-        this.rest = joined(this.rest, piece);
-        return true;
-      }
-      invariant(consumed >= held, "what is held back is one incomplete record");
+      invariant(consumed === 0 || consumed >= before, "what is held back is one incomplete record");
       this.consumed += consumed;
-      from = consumed - held;
+      from += (consumed === 0 ? held.length : consumed) - before;
+      if (consumed > 0) held.clear();
     }
     const bytes = from === 0 ? piece : piece.subarray(from);
     const consumed = this.#parse(bytes);
     if (consumed < 0) return false;
     this.consumed += consumed;
-    this.rest = bytes.slice(consumed);
+    held.raw(bytes.subarray(consumed));
     return true;
   }
 }

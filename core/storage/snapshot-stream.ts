@@ -29,10 +29,10 @@ export class SnapshotStreamWriter {
     return this.#body.nodeCount;
   }
 
-  /** Adds at most `records` more (sessions, lists, nodes) to `w`. True once the signature has been written. */
-  produce(w: Writer, records: number): boolean {
+  /** Adds at most `records` more (sessions, lists, nodes) to `w`, until it holds `bytes`. True after the signature. */
+  produce(w: Writer, records: number, bytes: number = Infinity): boolean {
     invariant(!this.#done, "nothing follows the signature");
-    for (let left = records; left > 0; left--) {
+    for (let left = records; left > 0 && w.length < bytes; left--) {
       if (this.#body.next(w)) continue;
       w.string(SIGNATURE);
       this.#done = true;

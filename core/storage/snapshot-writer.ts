@@ -204,10 +204,12 @@ export class SnapshotWriter {
       this.#stretch += to - from;
     });
     this.#encoded = end;
-    if (end === raw.length && !last) {
-      raw.clear();
+    // A slice seldom ends where a record does. Unless the rest moves to the front, the buffer grows to the whole file.
+    if (raw.length - end < this.#encoder.sliceBytes) {
+      raw.bytes.copyWithin(0, end, raw.length);
+      raw.length -= end;
       this.#encoded = 0;
-      this.#summed = 0;
+      this.#summed = raw.length;
     }
     return last;
   }

@@ -99,7 +99,14 @@ export function installFromMemory(cx: Context, host: RoleHost, done: Installed):
   return installSnapshot(cx, host, host.state.tree, new Map(host.state.sessions.committed()), done);
 }
 
-export function installTruncation(cx: Context, host: RoleHost, zxid: Zxid, done: Installed): Install {
+/** `beforeReload` is called once the log is cut, when the tree in memory is of no more use. */
+export function installTruncation(
+  cx: Context,
+  host: RoleHost,
+  zxid: Zxid,
+  beforeReload: (cx: Context) => void,
+  done: Installed,
+): Install {
   const { config, mutants } = host.state;
   const job = run(cx, host, done, function* (io) {
     const cut = explain(
@@ -111,9 +118,21 @@ export function installTruncation(cx: Context, host: RoleHost, zxid: Zxid, done:
       const refusal = yield* cut;
       if (refusal !== undefined) return refusal;
     }
+    beforeReload(io.cx);
     const recovered = yield* reload(io, config, mutants);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: UNCHECKED.some((name) => mutants.has(name)) ? recovered.lastZxid : zxid };
+  });
+  return { job, written: 0, abandon: () => false };
+}
+
+/** Reads the unchanged history again, as a start does: its tree was freed for a snapshot that was not installed. */
+export function installFromDisk(cx: Context, host: RoleHost, done: Installed): Install {
+  const { config, mutants } = host.state;
+  const job = run(cx, host, done, function* (io) {
+    const recovered = yield* reload(io, config, mutants);
+    host.replaceDatabase(io.cx, recovered);
+    return { how: "trunc", zxid: recovered.lastZxid };
   });
   return { job, written: 0, abandon: () => false };
 }

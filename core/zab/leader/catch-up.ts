@@ -188,7 +188,7 @@ export class CatchUp {
 
   #writeSnapshot(tree: SnapshotStreamWriter): void {
     for (let records = 0; records < SNAPSHOT_NODES_PER_EVENT; records += RECORDS_PER_STEP) {
-      if (tree.produce(this.#w, RECORDS_PER_STEP)) {
+      if (tree.produce(this.#w, RECORDS_PER_STEP, CATCH_UP_BYTES_PER_EVENT)) {
         this.#tree = undefined;
         return;
       }

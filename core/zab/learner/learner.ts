@@ -96,7 +96,8 @@ export class Learner implements Role {
     });
     this.#forwarding = new Forwarding(this.#link.out);
     this.#config = new LearnerConfig(host);
-    this.#receiver = new SyncReceiver(host, this.#link, (cx, result) => this.#onInstalled(cx, result));
+    const onFreed = (): void => void (this.#log = this.#newLog(false));
+    this.#receiver = new SyncReceiver(host, this.#link, onFreed, (cx, result) => this.#onInstalled(cx, result));
     this.#log = this.#newLog(host.isTreeFuzzy === true);
   }
 
@@ -127,8 +128,7 @@ export class Learner implements Role {
   stop(cx: Context): readonly Proposal[] {
     this.#phase = "ended";
     this.#link.close(cx);
-    // Only a server that is stopping leaves in the middle of an install. Its next start finishes that.
-    if (!this.#receiver.abandon(cx)) this.#receiver.install!.job.cancel();
+    this.#receiver.stop(cx);
     return this.#log.stop();
   }
 

@@ -2,19 +2,26 @@
  * How a learner gets a history that does not merely continue its own: the leader's snapshot out of the stream (SNAP),
  * or its own log, cut (TRUNC) (Java: Learner.syncWithLeader). What comes behind it on the connection waits there until
  * the new history is durable: nothing may be appended before.
+ *
+ * A large tree is freed before its successor is loaded, so that memory never holds both. The files stay as they are. The
+ * role does not end, and so the server neither votes nor serves, until memory holds a history from disk again.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
+import { STALE_TREE_KEPT_BYTES } from "../../limits.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
 import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
 import type { Install, Installed } from "../install.ts";
-import { databaseOf, installFromMemory, installSnapshot, installTruncation } from "../install.ts";
+import { databaseOf, installFromDisk, installFromMemory, installSnapshot, installTruncation } from "../install.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
 import type { RoleHost } from "../role.ts";
+
+/** About what a node takes in memory beside its path and data. */
+const NODE_BYTES = 128;
 
 export class SyncReceiver {
   readonly #host: RoleHost;
@@ -23,12 +30,18 @@ export class SyncReceiver {
   #snapshot: SnapshotStreamReader | undefined;
   #snapshotZxid: Zxid = ZXID_ZERO;
   #install: Install | undefined;
+  readonly #onFreed: () => void;
+  /** The server's tree is an empty stand-in. */
+  #isFreed = false;
 
-  constructor(host: RoleHost, link: LeaderLink, done: Installed) {
+  /** `onFreed` has to drop every reference to the host's earlier `state`. */
+  constructor(host: RoleHost, link: LeaderLink, onFreed: () => void, done: Installed) {
+    this.#onFreed = onFreed;
     this.#host = host;
     this.#link = link;
     this.#onInstalled = (cx, result) => {
       this.#install = undefined;
+      this.#isFreed = false;
       if (!("refused" in result)) link.resume(cx, Pause.installing);
       done(cx, result);
     };
@@ -47,6 +60,7 @@ export class SyncReceiver {
   /** SNAP was read; the snapshot's bytes follow it. Returns why the role must end, if it must. */
   beginSnapshot(cx: Context, zxid: Zxid): string | undefined {
     this.#snapshotZxid = zxid;
+    this.#freeTree(cx);
     this.#snapshot = new SnapshotStreamReader(() => emptyTree(this.#host.config), this.#host.config);
     return this.onBytes(cx, this.#link.stream.takeRest());
   }
@@ -70,7 +84,8 @@ export class SyncReceiver {
   }
 
   beginTruncation(cx: Context, zxid: Zxid): void {
-    this.#begin(cx, () => installTruncation(cx, this.#host, zxid, this.#onInstalled));
+    const beforeReload = (then: Context): void => this.#freeTree(then);
+    this.#begin(cx, () => installTruncation(cx, this.#host, zxid, beforeReload, this.#onInstalled));
   }
 
   beginFromMemory(cx: Context): void {
@@ -81,12 +96,38 @@ export class SyncReceiver {
     return this.#install;
   }
 
-  /** Drops what is unfinished. False if that is too late: see {@link Install.abandon}. */
+  /** Drops what is unfinished. False if memory and disk differ: the role may end only once an install is done. */
   abandon(cx: Context): boolean {
+    if (!this.#drop(cx)) return false;
+    if (!this.#isFreed) return true;
+    cx.facts.log("warn", "the leader's snapshot was not installed; loading the previous data from disk", {});
+    this.#install = installFromDisk(cx, this.#host, this.#onInstalled);
+    return false;
+  }
+
+  /** Only a server that is stopping leaves in the middle of an install. Its next start finishes that. */
+  stop(cx: Context): void {
+    if (!this.#drop(cx)) this.#install!.job.cancel();
+  }
+
+  /** False if it is too late: see {@link Install.abandon}. */
+  #drop(cx: Context): boolean {
     this.#snapshot = undefined;
     if (this.#install?.abandon(cx) === false) return false;
     this.#install = undefined;
     return true;
+  }
+
+  #freeTree(cx: Context): void {
+    const { config, state, repair } = this.#host;
+    const bytes = state.tree.approximateDataSize + NODE_BYTES * state.tree.nodeCount;
+    // A damaged history could not be read again.
+    if (repair.isNeeded || bytes <= (config.sizes?.queueBytes ?? STALE_TREE_KEPT_BYTES)) return;
+    const standIn = emptyTree(config);
+    standIn.lastProcessedZxid = state.tree.lastProcessedZxid;
+    this.#host.replaceDatabase(cx, databaseOf(standIn, new Map()));
+    this.#isFreed = true;
+    this.#onFreed();
   }
 
   #begin(cx: Context, install: () => Install): void {

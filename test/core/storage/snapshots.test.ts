@@ -7,6 +7,7 @@ import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { SnappyCompressor, snappyBound, snappyDecompress } from "../../../core/storage/snappy.ts";
+import { PieceJoiner } from "../../../core/storage/snapshot-body.ts";
 import { SnapshotReader } from "../../../core/storage/snapshot-reader.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
@@ -130,6 +131,33 @@ test("a writer never has more on its way to the disk than two stretches, however
   }
   expect(waits).toBeGreaterThan(5);
   expect(disk.unsyncedBytesMax).toBeLessThan(9.5 * 1024 * 1024);
+});
+
+test("the buffers of a writer and a reader do not grow with the tree", () => {
+  const tree = newTree();
+  for (let i = 0; i < 80; i++) create(tree, `/n${i}`, new Uint8Array(100_000).fill(i));
+  const buffers = new Set<ArrayBufferLike>();
+  const disk = new MemoryDisk();
+  const append = disk.append.bind(disk);
+  disk.append = (file, bytes, start, end) => {
+    buffers.add(bytes.buffer);
+    append(file, bytes, start, end);
+  };
+  const writer = new SnapshotWriter(tree, [], tree.lastProcessedZxid, DEFAULT_SERVER_CONFIG);
+  writeSnapshot(disk, writer, 1000);
+  const total = (): number => [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0);
+  expect(total()).toBeGreaterThan(0);
+  expect(total()).toBeLessThan(3_000_000);
+
+  buffers.clear();
+  const file = disk.read(writer.file);
+  const joiner = new PieceJoiner((bytes) => {
+    if (bytes.buffer !== file.buffer) buffers.add(bytes.buffer);
+    return bytes.length - (bytes.length % 100_000);
+  });
+  for (let at = 0; at < file.length; at += 30_000) joiner.push(file.subarray(at, at + 30_000));
+  expect(joiner.consumed).toBe(8_000_000);
+  expect(total()).toBeLessThan(1_000_000);
 });
 
 test("snappy blocks come back, and rubbish is refused rather than trusted", () => {

@@ -130,12 +130,42 @@ test("a damaged snapshot ends the role and leaves everything as it was", () => {
   expectTree(bench, mine);
 });
 
-test("when the role ends at any step of a snapshot's way to the disk, memory and disk are one history, old or new", () => {
+/** Frees every tree before it loads another. */
+function freeing(): LearnerBench {
+  const sizes = { batchBytes: 1 << 20, queueBytes: 1, snapshotNodes: 1000, committedTxns: 500 };
+  return new LearnerBench({ config: { sizes } });
+}
+const BENCHES: readonly (readonly [string, () => LearnerBench])[] = [
+  ["kept", () => new LearnerBench()],
+  ["freed", freeing],
+];
+
+test("a large tree is freed when a snapshot begins, and is back before the role ends if that breaks off", () => {
+  const mine = new History(1).fill(9, "/mine", "x".repeat(1_000_000));
+  mine.createSession(0x300n, 4000);
+  const snap = new History(1).fill(50).snap();
+  for (const damaged of [false, true]) {
+    const bench = withHistory(mine);
+    bench.say(snap.slice(0, -3));
+    expect(bench.tree.approximateDataSize).toBeLessThan(1000);
+    if (damaged) bench.say(Uint8Array.of(0, 0, 0));
+    else bench.cut("reset");
+    expect(bench.left).toBeUndefined();
+    bench.run();
+    expect(bench.left).toMatch(damaged ? /snapshot is damaged/ : /is gone/);
+    bench.settleRole();
+    expectTree(bench, mine);
+    bench.restart(true);
+    expectTree(bench, mine);
+  }
+});
+
+test.each(BENCHES)("a role that ends at any step of a snapshot leaves one history (old tree %s)", (_, newBench) => {
   const mine = new History(1).fill(2, "/mine");
   const theirs = new History(1).fill(5);
   const outcomes = new Set<string>();
   for (let steps = 0; ; steps++) {
-    const bench = withHistory(mine);
+    const bench = withHistory(mine, newBench());
     bench.say(theirs.snap());
     let left = steps;
     while (left > 0 && bench.step()) left--;
@@ -156,12 +186,12 @@ test("when the role ends at any step of a snapshot's way to the disk, memory and
   expect(outcomes).toEqual(new Set(["0x100000002", "0x100000005"]));
 });
 
-test("when the power fails at any step of a snapshot's way to the disk, the disk has one history, old or new", () => {
+test.each(BENCHES)("a power failure at any step of a snapshot leaves one history (old tree %s)", (_, newBench) => {
   const mine = new History(1).fill(2, "/mine");
   const theirs = new History(2).fill(5);
   const outcomes = new Set<string>();
   for (let steps = 0; ; steps++) {
-    const bench = withHistory(mine);
+    const bench = withHistory(mine, newBench());
     bench.say(theirs.snap(), newLeader(2));
     let left = steps;
     while (left > 0 && bench.step()) left--;
@@ -228,6 +258,16 @@ test("after a TRUNC everything beyond is gone, from memory, log and snapshots, f
   expectTree(bench, theirs);
   expect(bench.committedLog.max).toBe(theirs.last);
   bench.restart(true);
+  expectTree(bench, theirs);
+});
+
+test("a large tree is freed before the log that a TRUNC has cut is read", () => {
+  const { mine, theirs } = diverged();
+  const bench = withHistory(mine, freeing());
+  bench.say(trunc(theirs.last));
+  const counts = new Set([bench.tree.nodeCount]);
+  while (bench.step()) counts.add(bench.tree.nodeCount);
+  expect([...counts]).toEqual([mine, new History(1), theirs].map(({ tree }) => tree.nodeCount));
   expectTree(bench, theirs);
 });
 
