@@ -51,6 +51,7 @@ const SUBCOMMANDS: readonly Subcommand[] = [
     summary: "run your simulation tests with many seeds on all cores",
     load: () => import("./spread.ts"),
   },
+  { name: "status", summary: "print a server's mode, as zkServer.sh status does", load: () => import("./status.ts") },
   {
     name: "torture",
     summary: "test a client library against known failure modes",

@@ -12,6 +12,7 @@ COPY --from=build /src/node_modules /opt/vivarium/node_modules
 COPY --from=build /src/dist /opt/vivarium/dist
 COPY --from=build /src/deploy /opt/vivarium/deploy
 RUN ln -s /opt/vivarium/dist/cli/main.js /usr/local/bin/vivarium \
+  && ln -s /opt/vivarium/deploy/zkServer.sh /usr/local/bin/zkServer.sh \
   && install -d -o 1000 -g 1000 /conf /data /datalog /logs
 # The user id and volumes of the official ZooKeeper image.
 USER 1000:1000

@@ -1,0 +1,105 @@
+/** `vivarium status [zoo.cfg]`: the mode of the local server, with the lines and exit codes of `zkServer.sh status`. */
+import net from "node:net";
+import path from "node:path";
+import tls from "node:tls";
+import type { Command } from "commander";
+import { printable } from "../core/base/printable.ts";
+import { readClientConfig } from "../net/config/client.ts";
+import { inspectConfig } from "../net/config/file.ts";
+import { Findings } from "../net/config/findings.ts";
+import { readTextFile } from "../net/config/read-file.ts";
+import { detailOf } from "../net/host/connection.ts";
+import { StartError } from "../net/start-error.ts";
+
+/** That of Apache's FourLetterWordMain. */
+const TIMEOUT_MS = 5000;
+const ANSWER_BYTES_MAX = 64 * 1024;
+
+const HELP = `
+Sends srvr to the client port in zoo.cfg or its dynamic configuration file. If there is only a secureClientPort,
+the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS name the key and trust stores.
+
+Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve.`;
+
+interface Target {
+  readonly host: string;
+  readonly port: number;
+  readonly isSecure: boolean;
+}
+
+export function register(command: Command): void {
+  command
+    .argument("[zoo.cfg]", "the server's configuration file; default: ask localhost:2181")
+    .addHelpText("after", HELP)
+    .action(async (file: string | undefined) => {
+      process.exitCode = (await printStatus(file)) ? 0 : 1;
+    });
+}
+
+/** Standard output has only Apache's lines. The cause of a failure goes to standard error. */
+async function printStatus(file: string | undefined): Promise<boolean> {
+  if (file !== undefined) process.stderr.write(`Using config: ${file}\n`);
+  const target = file === undefined ? { host: "localhost", port: 2181, isSecure: false } : targetIn(file);
+  if (target === undefined) {
+    process.stdout.write("Unable to find either secure or unsecure client port in any configs. Terminating.\n");
+    return false;
+  }
+  const { host, port, isSecure } = target;
+  process.stdout.write(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.\n`);
+  try {
+    const answer = await askSrvr(target);
+    const mode = /^Mode: .*$/m.exec(answer)?.[0];
+    if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
+    process.stdout.write(`${printable(mode)}\n`);
+    return true;
+  } catch (error) {
+    complain(detailOf(error as Error));
+    if (isSecure) complain("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
+    process.stdout.write("Error contacting service. It is probably not running.\n");
+    return false;
+  }
+}
+
+/** Other errors in the file do not matter: a health check may lack the server's environment or permissions. */
+function targetIn(file: string): Target | undefined {
+  const findings = new Findings();
+  const origin = { name: path.basename(file), file: path.resolve(file) };
+  try {
+    const config = inspectConfig(readTextFile(file), origin, findings);
+    if (config?.clientPort !== undefined)
+      return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false };
+    if (config?.secureClientPort !== undefined)
+      return { host: config.secureClientPortAddress ?? "localhost", port: config.secureClientPort, isSecure: true };
+    findings.messages("error").forEach(complain);
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    complain(error.message);
+  }
+  return undefined;
+}
+
+async function askSrvr({ host, port, isSecure }: Target): Promise<string> {
+  const socket = isSecure ? tls.connect({ ...tlsOptions(), host, port }) : net.connect({ host, port });
+  const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
+  try {
+    socket.setEncoding("utf8").write("srvr");
+    let answer = "";
+    for await (const text of socket) if ((answer += text as string).length > ANSWER_BYTES_MAX) break;
+    return answer;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** From the variables that zkServer.sh passes to its client, in the same order. */
+function tlsOptions(): tls.ConnectionOptions | undefined {
+  const { CLIENT_JVMFLAGS = "", SERVER_JVMFLAGS = "", JVMFLAGS = "" } = process.env;
+  return readClientConfig(undefined, {
+    CLIENT_JVMFLAGS: `${CLIENT_JVMFLAGS} ${SERVER_JVMFLAGS}`,
+    JVMFLAGS: `${JVMFLAGS} -Dzookeeper.client.secure=true -Dzookeeper.sasl.client=false`,
+  }).tls;
+}
+
+function complain(message: string): void {
+  process.stderr.write(`vivarium: ${printable(message)}\n`);
+}

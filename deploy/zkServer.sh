@@ -1,0 +1,24 @@
+#!/bin/sh
+# The commands of Apache's zkServer.sh that containers use, for existing health checks and start commands.
+set -eu
+
+conf=${ZOOCFGDIR:-${ZOO_CONF_DIR:-/conf}}
+if [ "${1:-}" = --config ] && [ $# -ge 2 ]; then
+  conf=$2
+  shift 2
+fi
+# As in Apache, a plain file name is in the configuration directory.
+file=${2:-${ZOOCFG:-zoo.cfg}}
+case "$file" in
+  */*) ;;
+  *) file=$conf/$file ;;
+esac
+
+main=$(dirname "$(readlink -f "$0")")/../dist/cli/main.js
+case "${1:-}" in
+  status) exec node "$main" status -- "$file" ;;
+  start-foreground) exec node "$main" serve -- "$file" ;;
+  version) exec node "$main" --version ;;
+esac
+echo "Usage: $0 [--config <conf-dir>] {start-foreground|status|version} [zoo.cfg]" >&2
+exit 2

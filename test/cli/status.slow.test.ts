@@ -1,0 +1,88 @@
+/** `vivarium status` as it is built, through the image's zkServer.sh. */
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { startServer } from "../../net/server.ts";
+import type { RunningServer } from "../../net/server.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { ROOT } from "../support/project.ts";
+
+const CERTIFICATES = path.join(ROOT, "test/net/certificates");
+const NOT_RUNNING = "Error contacting service. It is probably not running.\n";
+
+/** A configuration directory, with a link to the script as the image has one. */
+function configure(...lines: string[]): string {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium status-"));
+  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+  fs.writeFileSync(`${directory}/zoo.cfg`, [`dataDir=${directory}`, ...lines].join("\n"));
+  fs.symlinkSync(path.join(ROOT, "deploy/zkServer.sh"), `${directory}/zkServer.sh`);
+  return directory;
+}
+
+async function serve(directory: string): Promise<RunningServer> {
+  const server = await startServer(`${directory}/zoo.cfg`);
+  onTestFinished(async () => void (await server.kill()));
+  return server;
+}
+
+function status(directory: string, env: NodeJS.ProcessEnv = {}): Promise<{ code: unknown; out: string; err: string }> {
+  const options = { env: { PATH: process.env["PATH"], ZOO_CONF_DIR: directory, ...env } };
+  return new Promise((resolve) =>
+    execFile(`${directory}/zkServer.sh`, ["status"], options, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, out, err }),
+    ),
+  );
+}
+
+test("it prints Apache's lines and exits with 0 only while the server serves", async () => {
+  const port = await freePort();
+  const directory = configure(`clientPort=${port}`, "clientPortAddress=127.0.0.1", "4lw.commands.whitelist=ruok");
+  const server = await serve(directory);
+  const found = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\n`;
+  const err = `Using config: ${directory}/zoo.cfg\n`;
+  expect(await status(directory)).toEqual({ code: 0, out: `${found}Mode: standalone\n`, err });
+  await server.stop();
+  const refused = expect.stringContaining("ECONNREFUSED");
+  expect(await status(directory)).toEqual({ code: 1, out: found + NOT_RUNNING, err: refused });
+});
+
+test("it finds the port in the dynamic file, and fails for a member without a quorum", async () => {
+  const ports: number[] = [];
+  while (ports.length < 5) ports.push(await freePort());
+  const directory = configure("initLimit=5", "syncLimit=2");
+  fs.appendFileSync(`${directory}/zoo.cfg`, `\ndynamicConfigFile=${directory}/members`);
+  fs.writeFileSync(`${directory}/myid`, "2");
+  const own = `server.2=127.0.0.1:${ports[2]}:${ports[3]};127.0.0.1:${ports[4]}`;
+  fs.writeFileSync(`${directory}/members`, `server.1=127.0.0.1:${ports[0]}:${ports[1]}\n${own}`);
+  await serve(directory);
+  expect(await status(directory)).toEqual({
+    code: 1,
+    out: `Client port found: ${ports[4]}. Client address: 127.0.0.1. Client SSL: false.\n${NOT_RUNNING}`,
+    err: expect.stringContaining("not currently serving"),
+  });
+});
+
+test("it uses the secure port if there is no other, with the stores in CLIENT_JVMFLAGS", async () => {
+  const port = await freePort();
+  const stores = (key: string): string[] => [
+    `ssl.keyStore.location=${CERTIFICATES}/${key}`,
+    `ssl.trustStore.location=${CERTIFICATES}/ca.pem`,
+  ];
+  const directory = configure(`secureClientPort=${port}`, "secureClientPortAddress=127.0.0.1", ...stores("server.pem"));
+  await serve(directory);
+  const found = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: true.\n`;
+  const flags = stores("client.pem").map((line) => `-Dzookeeper.${line}`);
+  const trusted = await status(directory, { CLIENT_JVMFLAGS: flags.join(" ") });
+  expect(trusted).toMatchObject({ code: 0, out: `${found}Mode: standalone\n` });
+  expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
+});
+
+test("without a port or a file it says so", async () => {
+  const directory = configure();
+  const out = "Unable to find either secure or unsecure client port in any configs. Terminating.\n";
+  expect(await status(directory)).toMatchObject({ code: 1, out });
+  const err = expect.stringMatching(/vivarium: .*other\.cfg/);
+  expect(await status(directory, { ZOOCFG: "other.cfg" })).toEqual({ code: 1, out, err });
+});
