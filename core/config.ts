@@ -227,6 +227,9 @@ export interface ServerDescription {
   /** Clients that came to no TLS connection, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;
+  /** Of the whole process, for `mntr`: lines that standard output did not take, and connections without a descriptor. */
+  readonly droppedLines?: (kind: "log" | "audit") => number;
+  readonly refusedForDescriptors?: () => number;
   /** Whether the machine went down under a running server, and no recovery has finished since. */
   readonly lostPower?: () => boolean;
   /** Whether snapshots and logs are read from two different directories, once links are resolved. */

@@ -8,11 +8,14 @@ import { makeDirectories } from "./directories.ts";
 import { standardOutput } from "./logger.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
+const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK = 0 } = fs.constants;
+
 export class AuditLog {
   readonly user: string = userInfo().username;
   readonly #file: string | undefined;
   readonly #facts: Facts;
   #pending = "";
+  #pendingLines = 0;
   #failing = false;
 
   /** Writes to standard output without a `directory`. Throws {@link StartError} if the file cannot be written. */
@@ -22,8 +25,10 @@ export class AuditLog {
     this.#file = path.resolve(directory, "zookeeper_audit.log");
     try {
       makeDirectories(path.dirname(this.#file));
-      fs.appendFileSync(this.#file, "", { mode: 0o640 });
+      append(this.#file, "");
     } catch (error) {
+      // A named pipe that has no reader yet.
+      if ((error as NodeJS.ErrnoException).code === "ENXIO" && fs.statSync(this.#file).isFIFO()) return;
       throw new StartError(`${where}: ${(error as Error).message}`, ExitCode.invocation);
     }
   }
@@ -32,6 +37,7 @@ export class AuditLog {
     if (this.#pending === "") queueMicrotask(() => this.#flush());
     const time = new Date().toISOString().slice(0, -1).replace("T", " ").replace(".", ",");
     this.#pending += `${time} INFO audit.Slf4jAuditLogger: ${event}\n`;
+    this.#pendingLines++;
   };
 
   serverEvent(operation: "serverStart" | "serverStop", result: "success" | "failure" | "invoked"): void {
@@ -41,14 +47,25 @@ export class AuditLog {
   /** Opens the file for each batch, so that logrotate needs no signal. */
   #flush(): void {
     try {
-      if (this.#file === undefined) standardOutput().write(this.#pending);
-      else fs.appendFileSync(this.#file, this.#pending, { mode: 0o640 });
+      if (this.#file === undefined) standardOutput().write(this.#pending, "audit", this.#pendingLines);
+      else append(this.#file, this.#pending);
       this.#failing = false;
     } catch (error) {
       if (!this.#failing) this.#facts.log("error", "cannot write the audit log; using standard output", { error });
       this.#failing = true;
-      standardOutput().write(this.#pending);
+      standardOutput().write(this.#pending, "audit", this.#pendingLines);
     }
     this.#pending = "";
+    this.#pendingLines = 0;
+  }
+}
+
+/** Throws instead of waiting if `file` is a pipe that is full, as a link to /dev/stdout can be. */
+function append(file: string, text: string): void {
+  const fd = fs.openSync(file, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, 0o640);
+  try {
+    fs.writeFileSync(fd, text);
+  } finally {
+    fs.closeSync(fd);
   }
 }

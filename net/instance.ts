@@ -8,9 +8,12 @@ import type { StandaloneServer } from "../core/server/standalone.ts";
 import type { Image } from "../core/storage/restore-files.ts";
 import type { RestoreOutcome, RestoreRequest } from "../core/zab/restore.ts";
 import { BootMarker } from "./power-loss.ts";
+import { hostsOf } from "./config/ensemble.ts";
 import type { ServeConfig } from "./config/file.ts";
 import { drawSeed } from "./host/entropy.ts";
+import { refusedForDescriptors } from "./host/file-descriptors.ts";
 import { NetHost } from "./host/host.ts";
+import { droppedLines } from "./log-output.ts";
 import { MovingPorts } from "./moving-ports.ts";
 import { bindAndStart } from "./server-listeners.ts";
 import type { Ports } from "./server-listeners.ts";
@@ -55,13 +58,15 @@ export class Instance {
   async start(): Promise<void> {
     const { config, facts } = this;
     const { server } = config;
-    const { listeners } = this.#ports;
+    const { listeners, addresses } = this.#ports;
     const boot = new BootMarker(config.dataLogDir);
     const description = {
       ...server.description,
       lostPower: () => boot.lostPower,
       failedHandshakes: () => host.failedHandshakes,
       pendingHandshakes: () => host.pendingHandshakes,
+      droppedLines,
+      refusedForDescriptors,
     };
     // Each kind of server loads only its own code.
     const Server =
@@ -79,7 +84,11 @@ export class Instance {
     });
     // Reported in the middle of an event, before the view is final.
     const onActivated = (): void =>
-      void setImmediate(() => moving.follow(actor.monitor.status().view?.current.members.get(server.serverId)));
+      void setImmediate(() => {
+        const { current, lastSeen } = actor.monitor.status().view!;
+        addresses?.setMembers(hostsOf([...current.members.values(), ...lastSeen.members.values()]));
+        moving.follow(current.members.get(server.serverId));
+      });
     const { configDirectory: conf, configMode: confMode } = config.ensemble ?? {};
     const host: NetHost = (this.host = new NetHost(authenticated ?? actor, {
       volumes: { data: config.dataDir, log: config.dataLogDir, conf, confMode, forceSync: config.forceSync },
@@ -87,6 +96,8 @@ export class Instance {
       facts: withHooks(facts, onRecovered, onActivated),
     }));
     const moving = new MovingPorts(host, config, listeners, facts);
+    addresses?.start();
+    void host.halted.then(() => addresses?.stop());
     try {
       await bindAndStart(host, config, listeners, facts);
     } catch (error) {

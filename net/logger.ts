@@ -5,6 +5,8 @@
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import { printable } from "../core/base/printable.ts";
+import { standardErrorQueue, standardOutputQueue } from "./log-output.ts";
+import type { LogOutputQueue } from "./log-output.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export interface Logger {
@@ -14,7 +16,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const NUMBERS: Readonly<Record<LogLevel, number>> = { debug: 20, info: 30, warn: 40, error: 50 };
 
-/** Where lines go. Node writes to a standard output at once: what a process said last is what matters when it dies. */
+/** Where lines go. A line is written at once if the reader keeps up: the last ones matter most when a process dies. */
 export interface LogOutput {
   readonly isTTY?: boolean;
   write(text: string): unknown;
@@ -35,11 +37,17 @@ export function loggingFacts(logger: Logger): Facts {
   return { ...NO_FACTS, log: (level, message, fields) => logger.log(level, message, fields) };
 }
 
-const goOn = (): void => {};
-/** A closed standard output must not stop the server. */
-export function standardOutput(): LogOutput {
-  if (!process.stdout.listeners("error").includes(goOn)) process.stdout.on("error", goOn);
-  return process.stdout;
+/** It never blocks on a pipe, has a bounded backlog, and reports the lines that it drops. */
+export function standardOutput(): LogOutputQueue {
+  const out = standardOutputQueue();
+  out.reports.ended ??= (kind, lines) => {
+    const message = `${kind} lines were dropped because standard output did not take them`;
+    createLogger("error", out).log("error", message, { lines });
+  };
+  out.reports.began ??= (kind) => {
+    if (kind === "audit") standardErrorQueue().write("vivarium: dropping audit lines: standard output takes none\n");
+  };
+  return out;
 }
 
 function jsonLine(level: LogLevel, message: string, fields: Fields): string {

@@ -1,14 +1,17 @@
 /** Binds the client, quorum and election ports of a server. */
 import type { Address, Facts } from "../core/actor.ts";
 import type { ServeConfig } from "./config/file.ts";
+import { AddressBook } from "./host/address-book.ts";
 import type { NetHost } from "./host/host.ts";
 import { ExitCode, StartError } from "./start-error.ts";
-import { splitAddress } from "./host/tcp.ts";
+import { isPeerPort, splitAddress } from "./host/tcp.ts";
 import type { Dialling, Listener, TlsListener } from "./host/tcp.ts";
 
 export interface Ports {
   readonly listeners: readonly Listener[];
   readonly dialling: Dialling;
+  /** Of an ensemble. Not started yet. */
+  readonly addresses?: AddressBook;
 }
 
 const BIND_PAUSE_MS = 1000;
@@ -23,9 +26,10 @@ const TRANSIENT: readonly (string | undefined)[] = ["EADDRINUSE", "EADDRNOTAVAIL
 export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<Ports> {
   const { ensemble, where } = config;
   const clientTls = config.tls && (await import("./tls/context.ts")).tlsListener(config.tls, false, where, log);
+  const addresses = new AddressBook(ensemble?.hosts ?? [], log);
   const quorumTls =
     ensemble?.tls &&
-    (await import("./tls/quorum.ts")).quorumTls(ensemble.tls, ensemble.plainToo, ensemble.hosts, where, log);
+    (await import("./tls/quorum.ts")).quorumTls(ensemble.tls, ensemble.plainToo, addresses, where, log);
   const tlsOf = ({ port }: Listener): TlsListener | undefined => {
     if (port === "client") return config.portUnification ? { ...clientTls!, plainToo: true } : undefined;
     return port === "secureClient" ? clientTls : quorumTls?.listener;
@@ -33,7 +37,8 @@ export async function portsOf(config: ServeConfig, log?: Facts["log"]): Promise<
   const listeners = listenersOf(config).map((listener) => ({ ...listener, tls: tlsOf(listener) }));
   if (ensemble === undefined) return { listeners, dialling: {} };
   const tls = ensemble.tlsOut ? quorumTls?.dialler : undefined;
-  return { listeners, dialling: { keepAlive: ensemble.keepAlive, timeout: dialTimeout(config), tls } };
+  const dialling = { keepAlive: ensemble.keepAlive, timeout: dialTimeout(config), tls, lookup: addresses.lookup };
+  return { listeners, dialling, addresses };
 }
 
 /** The addresses that a server binds, without their TLS settings. */
@@ -103,10 +108,6 @@ export async function bindAndStart(
   }
   host.start();
   await Promise.all(required.map((run) => run()));
-}
-
-function isPeerPort({ port }: Listener): boolean {
-  return port === "quorum" || port === "election";
 }
 
 /** The servers' own deadlines are the tighter ones; this only ends what the system would keep trying for minutes. */

@@ -18,6 +18,8 @@ import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 
 const SLICE_BYTES = 256 * 1024;
+/** Transactions that are applied during the copy may take this much, or as much as the tree if that is more. */
+const MISSED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * An ordinary snapshot is fuzzy: without its log it may hold half of a multi. So this does what a learner does. It
@@ -31,17 +33,19 @@ export async function takeImage(
   const copy = new SnapshotStreamReader(() => emptyTree(config), config);
   const w = new Writer();
   const missed: Uint8Array[] = [];
+  let room = Math.max(MISSED_BYTES_MAX, tree.approximateDataSize);
   stats.onApplied = (header, txn) => {
     writeTxnHeader(w.clear(), header);
     writeTxn(w, txn);
     missed.push(w.bytes.slice(0, w.length));
+    room -= w.length;
   };
   try {
     for (let done = false; !done;) {
       await nextTurn();
       if (!isServing()) throw new Error("the server stopped serving during the snapshot");
-      w.clear();
-      while (!done && w.length < SLICE_BYTES) done = source.produce(w, 1);
+      if (room < 0) throw new Error("too much was written during the snapshot; take it under less load");
+      done = source.produce(w.clear(), Infinity, SLICE_BYTES);
       if (copy.accept(w.bytes.subarray(0, w.length)) === "malformed") throw new Error(copy.failure);
     }
   } finally {
@@ -50,10 +54,14 @@ export async function takeImage(
   }
   const image = { tree: copy.tree, sessions: new Map(sessions.committed()) };
   const [zxid, digest] = [tree.lastProcessedZxid, tree.treeDigest.to53()];
+  let inTurn = 0;
   for (const [i, bytes] of missed.entries()) {
     const { header, txn } = readTxnEntry(new Reader(bytes))!;
     copy.tree.apply(header, txn, NO_LISTENER);
-    if (i % SNAPSHOT_NODES_PER_EVENT === 0) await nextTurn();
+    inTurn += bytes.length;
+    if (i % SNAPSHOT_NODES_PER_EVENT !== 0 && inTurn < SLICE_BYTES) continue;
+    inTurn = 0;
+    await nextTurn();
   }
   if (copy.tree.treeDigest.to53() !== digest) throw new Error("the snapshot's digest differs from the tree's");
   copy.tree.lastProcessedZxid = zxid;

@@ -33,7 +33,7 @@ export interface QuorumPorts {
   readonly tlsOut: boolean;
   /** The ports take plain connections beside TLS. */
   readonly plainToo: boolean;
-  /** Hosts of all members, for certificates. */
+  /** Hosts of all members, for look-ups and certificates. */
   readonly hosts: readonly string[];
   /** Where the configuration file lies, when the server may change it. */
   readonly configDirectory: string | undefined;
@@ -278,12 +278,15 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
     tls: tlsWanted ? quorum.tls : undefined,
     tlsOut: quorum.tlsOn,
     plainToo: quorum.plainToo,
-    hosts: [
-      ...new Set(members.flatMap(({ quorumAddresses }) => quorumAddresses.map((each) => splitAddress(each).host))),
-    ],
+    hosts: hostsOf(members),
     configDirectory: changing === undefined ? undefined : path.dirname(changing),
     configMode: changing === undefined ? undefined : (fs.statSync(changing).mode & 0o777) | 0o600,
   };
+}
+
+export function hostsOf(members: readonly Member[]): string[] {
+  const addresses = members.flatMap((member) => [...member.quorumAddresses, ...member.electionAddresses]);
+  return [...new Set(addresses.map((address) => splitAddress(address).host))];
 }
 
 function warningsOf(config: QuorumConfig, key: string, { where }: ConfigSource): string[] {

@@ -314,7 +314,7 @@ const AUTH: readonly KeyRow[] = [
 const TLS: readonly KeyRow[] = [
   ...tlsRows(CLIENT_TLS),
   row("client.certReload", flag, false, "reload the stores when their files change", (d, v) => (d.tls.reload = v)),
-  only("netty.server.outstandingHandshake.limit", ["-1"], "handshakes are not limited"),
+  only("netty.server.outstandingHandshake.limit", ["-1"], "the limit is fixed at 4,096"),
   row(
     "fips-mode",
     flag,

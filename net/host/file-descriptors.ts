@@ -1,4 +1,4 @@
-/** How many files and connections this process may have open. Linux only: elsewhere nothing is known, and nothing is said. */
+/** How many files and connections this process may have open. Linux only: elsewhere nothing is reserved. */
 import fs from "node:fs";
 import type { Socket } from "node:net";
 import type { Millis } from "../../core/actor.ts";
@@ -6,10 +6,10 @@ import type { Millis } from "../../core/actor.ts";
 /** The limit may be changed from outside, but not from one connection to the next. */
 const LIMIT_KEPT: Millis = 1000;
 const WARNED_EVERY: Millis = 60_000;
-const FEW_LEFT = 0.9;
 
 /** The last that could be read: with no descriptor left, nothing can. */
 let limit: number | undefined;
+let refused = 0;
 
 /** -1: there is none. */
 function readLimit(): number | undefined {
@@ -33,32 +33,54 @@ export function fileDescriptors(): readonly [open: number, max: number] | undefi
   }
 }
 
+export type ConnectionKind = "client" | "http" | "peer";
+
 /**
- * Warns before descriptors run out: after that, libuv drops new connections silently and the log cannot say
- * why. The system gives the lowest free number, so that of a new connection tells how many are taken.
+ * The descriptor numbers below this one are open to accepted connections of `kind`. From the top of `max`, a share is
+ * kept for files and outgoing connections, the next for the quorum and election ports, and the next for HTTP probes.
  */
-export class DescriptorWatch {
+export function descriptorCeiling(max: number, kind: ConnectionKind): number {
+  const share = (part: number, most: number): number => Math.min(Math.ceil(max / part), most);
+  const peer = max - share(8, 64);
+  const http = peer - share(8, 320);
+  return { peer, http, client: http - share(16, 32) }[kind];
+}
+
+/** In this process. */
+export function refusedForDescriptors(): number {
+  return refused;
+}
+
+/**
+ * Refuses connections before descriptors run out, because a server that cannot open its next log file has to exit. The
+ * system gives the lowest free number, so that of a new connection shows that all below it are taken. That also counts
+ * lingering sockets, and whatever else the process has open.
+ */
+export class DescriptorReserve {
   readonly #warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
   #readAt: Millis = -Infinity;
-  #warnedAt: Millis = -Infinity;
+  readonly #warnedAt: Record<ConnectionKind, Millis> = { client: -Infinity, http: -Infinity, peer: -Infinity };
 
   constructor(warn: (message: string, fields: Readonly<Record<string, unknown>>) => void) {
     this.#warn = warn;
   }
 
-  accepted(socket: Socket): void {
+  /** False if the caller has to close `socket`, which it has just accepted. */
+  admits(socket: Socket, kind: ConnectionKind): boolean {
     const now = performance.now();
     if (now >= this.#readAt + LIMIT_KEPT) {
       this.#readAt = now;
       readLimit();
     }
-    // `_handle` is internal to Node. Without it there is no warning.
+    // `_handle` is internal to Node. Without it nothing is refused.
     const open = (socket as unknown as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
-    if (limit === undefined || limit < 0 || open < limit * FEW_LEFT || now < this.#warnedAt + WARNED_EVERY) return;
-    this.#warnedAt = now;
-    this.#warn("running out of file descriptors: new connections will be dropped; raise `ulimit -n`", {
-      open,
-      max: limit,
-    });
+    if (limit === undefined || limit < 0 || open < descriptorCeiling(limit, kind)) return true;
+    refused++;
+    if (now >= this.#warnedAt[kind] + WARNED_EVERY) {
+      this.#warnedAt[kind] = now;
+      const message = "running out of file descriptors: refusing new connections; raise `ulimit -n`";
+      this.#warn(message, { kind, from: socket.remoteAddress, open, max: limit, refused });
+    }
+    return false;
   }
 }

@@ -3,12 +3,13 @@
  * NIOServerCnxnFactory, ClientCnxnSocketNIO.
  */
 import net from "node:net";
-import type { Server, Socket } from "node:net";
+import type { LookupFunction, Server, Socket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { Address, ConnId, Millis, Port } from "../../core/actor.ts";
 import { bindAddress } from "./bind-address.ts";
 import { Chunks } from "./buffer-pool.ts";
-import { DescriptorWatch } from "./file-descriptors.ts";
+import { DescriptorReserve } from "./file-descriptors.ts";
+import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf } from "./connection.ts";
 import type { LinkEvents, TurnCounter } from "./connection.ts";
 
@@ -48,10 +49,12 @@ export interface Dialling {
   /** In place of `net.connect`. */
   readonly open?: ((host: string, port: number, options: net.SocketConstructorOpts) => Socket) | undefined;
   readonly tls?: TlsDialler | undefined;
+  /** In place of `dns.lookup`. */
+  readonly lookup?: LookupFunction | undefined;
 }
 export interface TlsDialler {
   /** Begins a connection that emits `secureConnect` once the other side is who it should be. */
-  readonly connect: (host: string, port: number) => TLSSocket;
+  readonly connect: (host: string, port: number, lookup?: LookupFunction) => TLSSocket;
 }
 
 export interface TcpEvents extends LinkEvents {
@@ -90,24 +93,29 @@ export class Tcp {
     this.#lingering.delete(link);
     if (this.#lingering.size === 0) this.#onQuiet?.();
   };
-  readonly #descriptors: DescriptorWatch;
+  readonly #descriptors: DescriptorReserve;
   /** Of clients. */
   failedHandshakes = 0;
-  /** Remote addresses of connections to a TLS port that are not established yet. */
-  readonly handshaking: Set<Address> = new Set();
+  readonly handshaking: Handshakes = new Handshakes();
+  /** What each name was last bound as, for a listener that moves while DNS is down. */
+  readonly #bound: Map<string | undefined, string | undefined> = new Map();
   #accepting = false;
   #onQuiet: (() => void) | undefined;
 
   constructor(events: TcpEvents, nextConn: () => ConnId, dialling: Dialling = {}) {
     this.#dialling = dialling;
     this.#events = events;
-    this.#descriptors = new DescriptorWatch((message, fields) => events.log("warn", message, fields));
+    this.#descriptors = new DescriptorReserve((message, fields) => events.log("warn", message, fields));
     this.#nextConn = nextConn;
   }
 
   /** Resolves with the port it got. Rejects with the system's error, e.g. EADDRINUSE. */
   async listen(listener: Listener): Promise<number> {
-    const host = await bindAddress(listener.host, listener.preferIPv6);
+    const host = await bindAddress(listener.host, listener.preferIPv6).catch((error: Error) => {
+      if (!this.#bound.has(listener.host)) throw error;
+      return this.#bound.get(listener.host);
+    });
+    const isPeer = isPeerPort(listener);
     const options = {
       allowHalfOpen: true,
       noDelay: true,
@@ -117,18 +125,17 @@ export class Tcp {
     const server = net.createServer(options);
     const startTls = listener.tls?.acceptor((tlsServer) => this.#handshakes(tlsServer, listener));
     server.on("connection", (socket) => {
-      this.#descriptors.accepted(socket);
-      if (!this.#accepting) return void socket.destroy();
+      if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
+        return void socket.destroy();
       if (startTls === undefined) return this.#acceptPlain(socket, listener.port);
       // Node keeps an address that was asked for, and `remoteAddressOf` wants it when the socket is closed.
       if (socket.remoteAddress === undefined) return void socket.destroy();
+      if (!this.handshaking.begin(socket, isPeer)) {
+        this.failedHandshakes++;
+        return void socket.destroy();
+      }
       this.#rawSockets.add(socket);
-      const from = addressOf(socket)!;
-      this.handshaking.add(from);
-      socket.once("close", () => {
-        this.#rawSockets.delete(socket);
-        this.handshaking.delete(from);
-      });
+      socket.once("close", () => this.#rawSockets.delete(socket));
       if (!listener.tls!.plainToo) return startTls(socket);
       detectTls(socket, listener.tls!.detectionTimeout, startTls, () =>
         this.#acceptStream(socket, listener.port, undefined),
@@ -140,6 +147,7 @@ export class Tcp {
       const backlog = listener.backlog === undefined || listener.backlog < 0 ? BACKLOG : listener.backlog;
       server.listen({ host, port: listener.tcpPort, backlog }, () => {
         server.off("error", reject);
+        this.#bound.set(listener.host, host);
         server.on("error", (error) => this.#events.log("warn", "accepting failed", { error: error.message }));
         resolve((server.address() as net.AddressInfo).port);
       });
@@ -148,12 +156,12 @@ export class Tcp {
 
   connect(conn: ConnId, to: Address): void {
     const { host, port } = splitAddress(to);
-    const { keepAlive = false, timeout, open, tls } = this.#dialling;
+    const { keepAlive = false, timeout, open, tls, lookup } = this.#dialling;
     const link: Link = this.#add(conn, true, (onread) => {
       try {
-        if (tls !== undefined) return tls.connect(host, port).setNoDelay(true).setKeepAlive(keepAlive);
+        if (tls !== undefined) return tls.connect(host, port, lookup).setNoDelay(true).setKeepAlive(keepAlive);
         const options = { noDelay: true, keepAlive, allowHalfOpen: true, onread };
-        return open === undefined ? net.connect({ ...options, host, port }) : open(host, port, options);
+        return open === undefined ? net.connect({ ...options, host, port, lookup }) : open(host, port, options);
       } catch (error) {
         // A port that cannot be: fails like a host that is not there, and as late.
         const socket = new net.Socket();
@@ -283,7 +291,7 @@ export class Tcp {
     const from = addressOf(socket);
     // A handshake may be over after the actor is.
     if (from === undefined || !this.#accepting) return void socket.destroy();
-    this.handshaking.delete(from);
+    this.handshaking.end(socket);
     const conn = this.#nextConn();
     const link = this.#add(conn, false, () => socket);
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
@@ -296,7 +304,7 @@ export class Tcp {
 
   #handshakes(server: TlsServer, { port, tls }: Listener): void {
     const failed = (socket: TLSSocket, error: string, isRefusal: boolean): void => {
-      const isServer = port === "quorum" || port === "election";
+      const isServer = isPeerPort({ port });
       if (!isServer) this.failedHandshakes++;
       // TCP health checks also end here.
       const level = isRefusal || isServer ? "warn" : "debug";
@@ -336,6 +344,10 @@ export class Tcp {
     link.listen(this.#gone);
     return link;
   }
+}
+
+export function isPeerPort({ port }: Pick<Listener, "port">): boolean {
+  return port === "quorum" || port === "election";
 }
 
 /** Port unification: hands the socket, paused, to `secure` or `plain` once its first byte has arrived. */

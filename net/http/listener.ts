@@ -4,6 +4,7 @@ import http from "node:http";
 import net from "node:net";
 import type { Facts, Millis } from "../../core/actor.ts";
 import { bindAddress } from "../host/bind-address.ts";
+import { DescriptorReserve } from "../host/file-descriptors.ts";
 import { detectTls } from "../host/tcp.ts";
 import type { TlsListener } from "../host/tcp.ts";
 
@@ -64,14 +65,22 @@ export async function listenHttp(options: HttpOptions, handle: Handler, facts: F
   const startTls = tls?.acceptor((server) =>
     server.on("secureConnection", serve).on("tlsClientError", (_, socket) => socket.destroy()),
   );
+  const descriptors = new DescriptorReserve((message, fields) => facts.log("warn", message, fields));
+  /** Idle connections must not lock out a probe. False if all are busy. */
+  const closeOneIdle = (): boolean => {
+    const idle = [...connections].find(([, { busy }]) => !busy);
+    if (idle === undefined) return false;
+    connections.delete(idle[0]);
+    idle[1].socket.destroy();
+    return true;
+  };
   const server = net.createServer({ noDelay: true }, (socket) => {
-    if (connections.size >= CONNECTIONS_MAX) {
-      // Idle connections must not lock out a probe.
-      const idle = [...connections].find(([, { busy }]) => !busy);
-      if (idle === undefined) return void socket.destroy();
-      connections.delete(idle[0]);
-      idle[1].socket.destroy();
+    if (!descriptors.admits(socket, "http")) {
+      // This one holds a reserved descriptor. The next attempt gets the one that is freed.
+      closeOneIdle();
+      return void socket.destroy();
     }
+    if (connections.size >= CONNECTIONS_MAX && !closeOneIdle()) return void socket.destroy();
     const key = keyOf(socket);
     connections.set(key, { socket, busy: false });
     socket.once("close", () => connections.delete(key));

@@ -5,8 +5,10 @@
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";
+import type { Socket } from "node:net";
 import path from "node:path";
 import { EMPTY_TOKEN, STEP_PENDING } from "../../core/protocol/sasl.ts";
+import { standardErrorQueue } from "../log-output.ts";
 import type { GssExchange, GssResult, GssRole } from "./gssapi-exchanges.ts";
 
 export interface HelperRequest {
@@ -77,8 +79,12 @@ class Helper {
     this.#child = fork(path.join(root, "dist/net/sasl/helper-main.js"), {
       execArgv: [],
       serialization: "advanced",
-      stdio: ["ignore", "ignore", "inherit", "ipc"],
+      // Inheriting a pipe makes it blocking for this process too, and with 2>&1 that is the log.
+      stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
+    const errors = this.#child.stderr as Socket | null;
+    errors?.setEncoding("utf8").on("data", (text: string) => standardErrorQueue().write(text));
+    errors?.unref();
     const fail = (why: string): void => {
       this.failure ??= { ok: false, reason: `the Kerberos helper process failed: ${why}` };
     };

@@ -5,6 +5,11 @@ import tls from "node:tls";
 
 /** Timeout of a reverse lookup. The peer reconnects after a refusal. */
 const NAME_SERVICE_MS = 2000;
+/** A lookup cannot be cancelled, and others wait behind it. Beyond this many, an address counts as having no name. */
+const REVERSE_LOOKUPS_MAX = 1024;
+
+/** In progress, by address. */
+const reverseLookups: Map<string, Promise<string | undefined>> = new Map();
 
 /** What is wrong with the certificate of a server that was dialled as `host`. An address will do as well, as in Java. */
 export function checkServer(
@@ -27,13 +32,21 @@ export async function matchesClient(
   const plain = address.startsWith("::ffff:") ? address.slice(7) : address;
   if (names(certificate, plain) || hosts.some((host) => names(certificate, host))) return true;
   if (!reverseDns) return false;
-  // Not the resolver of node:dns, which leaves out the first name of a line in /etc/hosts.
-  const named = lookupService(plain, 0).then(
-    ({ hostname }) => hostname,
-    () => undefined,
-  );
-  const found = await Promise.race([named, pause(NAME_SERVICE_MS, undefined, { ref: false })]);
+  const found = await Promise.race([nameOf(plain), pause(NAME_SERVICE_MS, undefined, { ref: false })]);
   return found !== undefined && names(certificate, found);
+}
+
+function nameOf(address: string): Promise<string | undefined> | undefined {
+  if (!reverseLookups.has(address) && reverseLookups.size < REVERSE_LOOKUPS_MAX) {
+    // Not the resolver of node:dns, which leaves out the first name of a line in /etc/hosts.
+    const named = lookupService(address, 0).then(
+      ({ hostname }) => hostname,
+      () => undefined,
+    );
+    reverseLookups.set(address, named);
+    void named.then(() => reverseLookups.delete(address));
+  }
+  return reverseLookups.get(address);
 }
 
 /** As in Java, the common name of a certificate without other names may be an address; Node takes it for hosts only. */

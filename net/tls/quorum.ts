@@ -15,11 +15,11 @@ export interface QuorumTls {
   readonly dialler: TlsDialler;
 }
 
-/** `hosts` are those of the configured members. Throws {@link StartError} when keys or certificates cannot be used. */
+/** `hosts` are the members', read at each handshake. Throws {@link StartError} if keys or certificates are unusable. */
 export function quorumTls(
   settings: TlsSettings,
   plainToo: boolean,
-  hosts: readonly string[],
+  hosts: Iterable<string>,
   where: TlsKeys["where"],
   log?: Facts["log"],
 ): QuorumTls {
@@ -35,17 +35,18 @@ export function quorumTls(
         if (!socket.authorized) return undefined;
         const known =
           !checkClients ||
-          (await matchesClient(certificate, socket.remoteAddress, hosts, settings.allowReverseDnsLookup ?? true));
+          (await matchesClient(certificate, socket.remoteAddress, [...hosts], settings.allowReverseDnsLookup ?? true));
         return known ? { subject: undefined } : undefined;
       },
     },
     dialler: {
-      connect(host, port) {
+      connect(host, port, lookup) {
         // The types do not know allowHalfOpen, which Node takes.
         const options: tls.ConnectionOptions & { readonly allowHalfOpen: boolean } = {
           ...context(),
           host,
           port,
+          lookup,
           allowHalfOpen: true,
           checkServerIdentity: (_name, certificate) =>
             checkServers ? checkServer(certificate, host, socket.remoteAddress) : undefined,

@@ -1,7 +1,8 @@
 /** A server in the foreground of a process of its own, until it is told to stop: what `vivarium serve` runs. */
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
-import { createLogger, loggingFacts } from "../../net/logger.ts";
+import { neverWaitForTerminal } from "../../net/log-output.ts";
+import { createLogger, loggingFacts, standardOutput } from "../../net/logger.ts";
 import type { Logger, LogLevel } from "../../net/logger.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
@@ -17,8 +18,12 @@ export interface ServeOptions {
   readonly listening: (logging: Facts) => Facts;
 }
 
+/** How long a process whose server has ended waits for the reader of its log. */
+const LOG_DRAIN_MS = 2000;
+
 /** Runs a server until it ends. Returns the exit code, ZooKeeper's. */
 export async function serve(configure: () => ServeConfig, options: ServeOptions): Promise<number> {
+  neverWaitForTerminal();
   const logger = createLogger(options.logLevel);
   let running: RunningServer | undefined;
   const detach = options.supervised ? stopWithStarter(() => running) : undefined;
@@ -38,7 +43,16 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
     return error.exitCode;
   } finally {
     detach?.();
+    setTimeout(exitDespiteBacklog, LOG_DRAIN_MS).unref();
   }
+}
+
+/** Unwritten lines would keep the process alive, and its supervisor would not start another. */
+function exitDespiteBacklog(): void {
+  const { log, audit } = standardOutput().waiting;
+  if (log + audit === 0) return;
+  process.stderr.write(`vivarium: standard output did not take the last ${log} log lines and ${audit} audit lines\n`);
+  process.exit();
 }
 
 /**
@@ -90,7 +104,7 @@ function printBanner(config: ServeConfig, server: RunningServer, logger: Logger)
   const host = config.clientPortAddress ?? "127.0.0.1";
   const address = `${host.includes(":") ? `[${host}]` : host}:${clientPort}`;
   const who = config.ensemble === undefined ? "A ZooKeeper" : `Server ${config.server.serverId} of an ensemble`;
-  process.stdout.write(`
+  standardOutput().write(`
   ${who} is listening on ${address}; its data is in ${dataDir}.
   In another terminal:   npx vivarium shell -server ${address}
   To stop it:            Ctrl-C

@@ -7,6 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { connect } from "../../net/client.ts";
 
 const COMMAND = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 
@@ -50,35 +51,58 @@ test("SIGQUIT is answered with a line, and the server goes on", { timeout: 30_00
   fs.rmSync(directory, { recursive: true });
 });
 
-test("before file descriptors run out a server warns, and counts them to the end", { timeout: 30_000 }, async () => {
+test("leaked connections leave descriptors for logs, snapshots and probes", { timeout: 30_000 }, async () => {
   // Elsewhere a server cannot know.
   if (!fs.existsSync("/proc/self/limits")) return;
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const file = path.join(directory, "zoo.cfg");
-  const lines = ["clientPort=0", "clientPortAddress=127.0.0.1", "4lw.commands.whitelist=mntr", "maxClientCnxns=0"];
-  fs.writeFileSync(file, [`dataDir=${directory}`, ...lines].join("\n"));
+  const lines = ["clientPort=0", "clientPortAddress=127.0.0.1", "maxClientCnxns=0", "snapCount=4"];
+  const admin = ["admin.serverAddress=127.0.0.1", "admin.serverPort=0"];
+  fs.writeFileSync(file, [`dataDir=${directory}`, ...lines, ...admin].join("\n"));
   const command = `ulimit -n 256; exec "${process.execPath}" "${COMMAND}" serve "${file}"`;
   const server = spawn("sh", ["-c", command], { stdio: "pipe" });
   const ended = new Promise((resolve) => server.on("close", resolve));
-  // It opens files of its own.
-  const settled = heard(server, "took a snapshot");
-  const port = Number(/"clientPort":(\d+)/.exec(await heard(server, '"listening"'))![1]);
-  await settled;
-  const warned = heard(server, "running out of file descriptors");
-  const asking = net.connect(port, "127.0.0.1");
-  await new Promise((resolve) => asking.once("connect", resolve));
-  const clients = Array.from({ length: 256 }, () => net.connect(port, "127.0.0.1").resume());
-  await new Promise((resolve) => {
-    for (const client of clients) client.once("close", resolve);
-  });
-  expect(await warned).toContain('"max":256');
-  let text = "";
-  asking.on("data", (bytes) => (text += bytes.toString())).write("mntr");
-  await new Promise((resolve) => asking.once("end", resolve));
-  expect(text).toContain("zk_open_file_descriptor_count\t256\nzk_max_file_descriptor_count\t256\n");
-  for (const client of clients) client.destroy();
+  const listening = await heard(server, '"listening"');
+  const portOf = (name: string): number => Number(new RegExp(`"${name}":(\\d+)`).exec(listening)![1]);
+  const zk = await connect(`127.0.0.1:${portOf("clientPort")}`);
+  const leaked: net.Socket[] = [];
+  const leak = async (port: number, kind: string): Promise<void> => {
+    const warned = heard(server, `"kind":"${kind}"`);
+    const sockets = Array.from({ length: 256 }, () => net.connect(port, "127.0.0.1").on("error", () => {}));
+    leaked.push(...sockets);
+    await new Promise((resolve) => sockets.at(-1)!.resume().once("close", resolve));
+    expect(await warned).toMatch(/"max":256.*running out of file descriptors/);
+  };
+  await leak(portOf("clientPort"), "client");
+  const monitor = await fetch(`http://127.0.0.1:${portOf("adminPort")}/commands/monitor`);
+  const metrics = (await monitor.json()) as Record<string, number>;
+  expect(metrics["descriptor_limit_rejected_count"]).toBeGreaterThan(80);
+  expect(metrics["open_file_descriptor_count"]).toBeLessThan(200);
+  for (let i = 0; i < 256; i++) leaked.push(net.connect(portOf("adminPort"), "127.0.0.1").on("error", () => {}));
+  await heard(server, '"kind":"http"');
+  for (let i = 0; i < 30; i++) await zk.setData("/", "x");
+  expect(fs.readdirSync(`${directory}/version-2`).filter((name) => name.startsWith("log.")).length).toBeGreaterThan(2);
+  await zk.close();
+  for (const socket of leaked) socket.destroy();
   server.kill("SIGTERM");
   expect(await ended).toBe(0);
+  fs.rmSync(directory, { recursive: true });
+});
+
+test("a server whose log is not read serves, stops, and says what was not written", { timeout: 30_000 }, async () => {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
+  const file = path.join(directory, "zoo.cfg");
+  fs.writeFileSync(file, `dataDir=${directory}\nclientPort=0\nclientPortAddress=127.0.0.1\naudit.enable=true`);
+  const server = spawn(process.execPath, [COMMAND, "serve", file], { stdio: "pipe", env: {} });
+  const exited = new Promise((resolve) => server.on("exit", resolve));
+  const port = /"clientPort":(\d+)/.exec(await heard(server, '"listening"'))![1];
+  server.stdout.pause();
+  const zk = await connect(`127.0.0.1:${port}`);
+  for (let i = 0; i < 20; i++) await zk.create(`/${i}${"n".repeat(100_000)}`);
+  await zk.close();
+  server.kill("SIGTERM");
+  expect((await server.stderr.toArray()).join("")).toMatch(/did not take the last \d+ log lines and [1-9]\d* audit/);
+  expect(await exited).toBe(0);
   fs.rmSync(directory, { recursive: true });
 });
 

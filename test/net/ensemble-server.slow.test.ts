@@ -1,9 +1,10 @@
 /** Members of an ensemble in this process, on real sockets and disks. */
+import dns from "node:dns";
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
@@ -102,6 +103,29 @@ test("a member has started when it has its data; three serve, one leads, and the
   const other = await client(all.filter((_, index) => index !== leader));
   await other.create("/b");
   expect(await other.getChildren("/")).toEqual(expect.arrayContaining(["a", "b", "zookeeper"]));
+});
+
+test.each([
+  ["fail", () => Promise.reject(new Error("EAI_AGAIN")), []],
+  ["hang", () => new Promise<never>(() => {}), [...TLS, "sslQuorum=true"]],
+])("a leader is replaced while look-ups %s, and the log names them", async (_, down, more) => {
+  const all = await places(() => more);
+  for (const { file } of all)
+    fs.writeFileSync(file, fs.readFileSync(file, "utf8").replaceAll(/^(server\.(\d))=127\.0\.0\.1/gm, "$1=zk$2.test"));
+  const lookup = vi.spyOn(dns.promises, "lookup").mockResolvedValue([{ address: "127.0.0.1", family: 4 }] as never);
+  onTestFinished(() => lookup.mockRestore());
+  const lines: string[] = [];
+  const log: Facts["log"] = (_level, message, fields) => lines.push(`${message} ${String(fields?.["host"])}`);
+  const servers = await Promise.all(all.map((place) => start(place, { ...NO_FACTS, log })));
+  const modes = await until("all serve", async () => {
+    const found = await Promise.all(all.map(modeOf));
+    return !found.includes(undefined) && found;
+  });
+  lookup.mockImplementation(down);
+  const leader = modes.indexOf("leader");
+  await servers[leader]!.kill();
+  await (await client(all.filter((_place, index) => index !== leader))).create("/a");
+  expect(lines.join("\n")).toMatch(/does not resolve; using its last known address zk\d\.test/);
 });
 
 test("servers talk with TLS, also while it is being introduced", async () => {

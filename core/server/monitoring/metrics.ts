@@ -149,6 +149,18 @@ export const METRICS: readonly Metric[] = [
     "failed TLS handshakes",
     ({ config }) => config.description.failedHandshakes?.() ?? 0,
   ),
+  counter(
+    "descriptor_limit_rejected_count",
+    "connections refused to keep file descriptors in reserve (not in Apache)",
+    ({ config }) => config.description.refusedForDescriptors?.() ?? 0,
+  ),
+  ...(["log", "audit"] as const).map((kind) =>
+    counter(
+      `${kind}_lines_dropped_count`,
+      `${kind} lines that standard output did not take (not in Apache)`,
+      ({ config }) => config.description.droppedLines?.(kind) ?? 0,
+    ),
+  ),
   counter("bytes_received_count", "bytes from clients", ({ stats }) => stats.totals.bytesReceived),
   counter("response_bytes", "bytes of replies", ({ stats }) => stats.totals.responseBytes),
   counter("watch_bytes", "bytes of watch events", ({ stats }) => stats.totals.watchBytes),

@@ -22,6 +22,8 @@ export function probeMetrics(bed: Testbed): void {
     fileDescriptors: () => [3, 4] as const,
     failedHandshakes: () => 5,
     pendingHandshakes: () => 6,
+    refusedForDescriptors: () => 7,
+    droppedLines: (kind: string) => (kind === "log" ? 8 : 9),
   };
   // Above 64 ms the histograms are approximate.
   bed.restart({ description, flushDelay: pick(bed.prng, [0, 66]) });
@@ -92,6 +94,9 @@ export function probeMetrics(bed: Testbed): void {
     max_file_descriptor_count: 4,
     unsuccessful_handshake: 5,
     outstanding_tls_handshake: 6,
+    descriptor_limit_rejected_count: 7,
+    log_lines_dropped_count: 8,
+    audit_lines_dropped_count: 9,
     connection_request_count: 1,
     global_sessions: 1,
     znode_count: 7,

@@ -1,0 +1,43 @@
+/** Connections to a TLS port that are not established yet. The actor's limits on connections do not see them. */
+import type { Socket } from "node:net";
+
+/** Further clients are refused. Closing the oldest would let none finish when many reconnect at once. */
+export const CLIENT_HANDSHAKES_MAX = 4096;
+/** On the quorum and election ports the oldest is closed, so that idle connections cannot lock out a member. */
+export const PEER_HANDSHAKES_MAX = 64;
+
+export class Handshakes {
+  /** By both ends' addresses, which a TLS socket shares with the socket below it. Oldest first. */
+  readonly #clients: Map<string, Socket> = new Map();
+  readonly #peers: Map<string, Socket> = new Map();
+
+  get size(): number {
+    return this.#clients.size + this.#peers.size;
+  }
+
+  /** False if there is no room for `socket`. */
+  begin(socket: Socket, isPeer: boolean): boolean {
+    const pending = isPeer ? this.#peers : this.#clients;
+    if (!isPeer && pending.size >= CLIENT_HANDSHAKES_MAX) return false;
+    if (isPeer && pending.size >= PEER_HANDSHAKES_MAX) {
+      const [key, oldest] = pending.entries().next().value!;
+      pending.delete(key);
+      oldest.destroy();
+    }
+    const key = keyOf(socket);
+    pending.set(key, socket);
+    socket.once("close", () => pending.get(key) === socket && pending.delete(key));
+    return true;
+  }
+
+  /** `socket` is established. It may be the TLS socket above the one that began. */
+  end(socket: Socket): void {
+    if (this.size === 0) return;
+    const key = keyOf(socket);
+    if (!this.#clients.delete(key)) this.#peers.delete(key);
+  }
+}
+
+function keyOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
+}
