@@ -7,7 +7,8 @@
  * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap; between epochs a snapshot whose zxid is in no log does.
  *
  * All logs are checked before the first txn is returned: what precedes a gap may never have been committed, and a
- * learner that has begun a DIFF cannot be sent a snapshot.
+ * learner that has begun a DIFF cannot be sent a snapshot. What follows a snapshot needs no such pass, because the
+ * leader has logged all of it since.
  */
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -33,6 +34,8 @@ export interface TailSizes {
 }
 
 export class LogTail {
+  /** Grows while a job reads, also through txns that it does not return. */
+  chunksRead = 0;
   readonly #config: LogTailConfig;
   readonly #lengthMax: number;
   readonly #from: Zxid;
@@ -61,6 +64,11 @@ export class LogTail {
     this.#logs = logsFrom(logs, this.#from);
     if (this.#logs.length === 0) throw new StorageError("there is no log");
     return { logBytes: this.#logs.reduce((sum, { size }) => sum + size, 0), snapshotBytes: snapshots[0]?.size ?? 0 };
+  }
+
+  /** After {@link open}, if this leader has logged everything that is asked for. */
+  skipFirstPass(): void {
+    this.#openLog(0);
   }
 
   /** The next txns, as views of the chunk read. None at the current end of the log; a later call may find more. */
@@ -116,6 +124,7 @@ export class LogTail {
     const { file } = this.#logs[this.#index]!;
     const name = displayName(file, this.#config.description);
     yield* explain(`${name} cannot be read`, reader.readMore(io, file));
+    this.chunksRead++;
     const batch: LoggedTxn[] = [];
     let step = reader.next();
     for (; step === "entry"; step = reader.next()) {

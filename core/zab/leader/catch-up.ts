@@ -57,6 +57,8 @@ export class CatchUp {
   #turnAt: Millis = Infinity;
   /** How often in a row the log on disk had nothing more. */
   #ends = 0;
+  #followsSnapshot = false;
+  #chunksSeen = 0;
 
   /** `onRead` is called after a read of the log on disk, which may have changed {@link state}. */
   constructor(host: CatchUpHost, table: LearnerTable, link: LearnerLink, onRead: (cx: Context) => void) {
@@ -83,6 +85,16 @@ export class CatchUp {
   /** For the limits on how many may be under way. */
   get isSnapshot(): boolean {
     return this.#tree !== undefined;
+  }
+
+  /**
+   * Whether the learner waits for a read of the log that has advanced since the last call. The txns after a snapshot may
+   * lie at the end of a file of gigabytes, which is read from its beginning.
+   */
+  takeReadProgress(): boolean {
+    const before = this.#chunksSeen;
+    this.#chunksSeen = this.#tail?.chunksRead ?? 0;
+    return this.#announced && this.#reading !== undefined && this.#chunksSeen > before;
   }
 
   start(cx: Context): void {
@@ -145,6 +157,7 @@ export class CatchUp {
     this.#closeTail();
     const zxid = state.tree.lastProcessedZxid;
     this.#sent = zxid;
+    this.#followsSnapshot = true;
     this.#announce(cx, "snap", zxid, why);
     writePacket(this.#w, PacketType.snap, zxid, null);
     this.#tree = new SnapshotStreamWriter(state.tree, state.sessions.committed());
@@ -161,6 +174,7 @@ export class CatchUp {
       cx,
       (io) => tail.open(io),
       (then, sizes) => {
+        if (this.#followsSnapshot) tail.skipFirstPass();
         if (!this.#announced && this.#isTooMuch(sizes)) this.#beginSnapshot(then, "a snapshot is smaller than the log");
         else this.#readBatch(then, tail);
       },

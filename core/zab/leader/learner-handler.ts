@@ -236,6 +236,11 @@ export class Learners {
   #checkTime(cx: Context, link: LearnerLink, lastProposed: Zxid): void {
     if (cx.queued(link.conn) > this.#host.ensemble.learnerQueueBytes)
       return this.drop(cx, link, "its send queue is full");
+    if (link.catchUp?.takeReadProgress() === true) {
+      // Neither side has anything else to say meanwhile, and each would give up on the other.
+      this.#extendWait(cx, link);
+      this.table.tell(cx, link, PacketType.ping, ZXID_NONE);
+    }
     if (cx.now > link.silentUntil) return this.drop(cx, link, "it timed out");
     if (link.state !== "synced" || link.observer) return;
     if (link.acknowledged >= link.awaited) {
