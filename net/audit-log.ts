@@ -8,7 +8,7 @@ import { makeDirectories } from "./directories.ts";
 import { standardOutput } from "./logger.ts";
 import { ExitCode, StartError } from "./start-error.ts";
 
-const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK = 0 } = fs.constants;
+const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = fs.constants;
 
 export class AuditLog {
   readonly user: string = userInfo().username;

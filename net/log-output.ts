@@ -17,9 +17,9 @@ const none = (): Counts => ({ log: 0, audit: 0 });
 
 export interface LossReports {
   /** The first line of a gap was dropped. */
-  began?(kind: LineKind): void;
+  began?: (kind: LineKind) => void;
   /** The stream takes lines again. */
-  ended?(kind: LineKind, lines: number): void;
+  ended?: (kind: LineKind, lines: number) => void;
 }
 
 export class LogOutputQueue {

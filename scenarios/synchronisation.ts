@@ -179,6 +179,32 @@ export const SYNCHRONISATION: readonly Story[] = [
   },
   {
     scenario: scenario({
+      name: "freed-tree-is-read-again",
+      about: "A follower frees its tree for a SNAP, and the leader dies before the new one is durable.",
+      sizes: { bytes: 200, nodes: 2, txns: 1 },
+      clients: [
+        clientAt("server2", [
+          { at: 300, op: "create", path: "/big", data: 3000 },
+          { at: 700, op: "create", path: "/a" },
+          { at: 750, op: "create", path: "/b" },
+          { at: 800, op: "create", path: "/c" },
+          { at: 3000, op: "reconnect", to: "server1" },
+          { at: 3100, op: "getChildren", path: "/" },
+        ]),
+      ],
+      faults: [
+        { when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
+        {
+          when: { host: "server1", disk: "append", name: "snapshot.100000005", nth: 1 },
+          fault: { kind: "crash", host: "server3", seed: 0, down: 3000 },
+        },
+      ],
+    }),
+    shows: ["SNAP", "synchronisation broken off"],
+    told: ["client1 getChildren /: a, b, big, c, zookeeper"],
+  },
+  {
+    scenario: scenario({
       name: "written-while-the-tree-was-sent",
       about: "Clients write during a SNAP. The learner loses power right after acknowledging NEWLEADER.",
       network: { ...FAST_NETWORK, window: 4000 },

@@ -7,7 +7,7 @@ const LIMITS = { log: 100_000, audit: 400_000 };
 const line = (i: number): string => `${String(i).padStart(99)}\n`;
 
 /** A reader that takes nothing until `resume`. */
-function stuck(): { out: LogOutputQueue; stream: Writable; taken: string[]; reports: string[]; resume(): void } {
+function stuck(): { out: LogOutputQueue; stream: Writable; taken: string[]; reports: string[]; resume: () => void } {
   const [taken, reports]: [string[], string[]] = [[], []];
   let held: (() => void) | undefined;
   let isStuck = true;

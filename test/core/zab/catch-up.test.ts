@@ -131,6 +131,34 @@ describe("synchronizing a learner", () => {
     expect(learner.history).toEqual([...stretch(1, 1, 2500), ...stretch(2, 1, 1200)]);
   });
 
+  test("the learner is kept and pinged for as long as a read of the log after the tree advances", () => {
+    const sizes = { batchBytes: 65_536, queueBytes: 1 << 20, snapshotNodes: 1000, committedTxns: 500 };
+    const bench = established({ history: stretch(1, 1, 200), bytesOfData: 10_000, config: { sizes } });
+    const one = bench.learners.values().next().value!;
+    const late = withHistory(bench, 2, []);
+    late.stalled = true;
+    late.announce(0);
+    late.promise(z("0:0"), 0);
+    for (let i = 1; i <= 520; i++) bench.create(`/z2:${i}`);
+    bench.run();
+    for (let i = 1; i <= 520; i++) one.ack(z(`2:${i}`));
+    bench.diskHeld = true;
+    late.resume();
+    bench.run();
+    const heard: string[] = [];
+    let ticks = 0;
+    for (; bench.pendingCount > 0; ticks++) {
+      bench.completeDisk();
+      one.ack(z("2:520"));
+      bench.pass(TICK);
+      heard.push(...late.takeHeard());
+    }
+    expect(ticks).toBeGreaterThan(bench.ensemble.initLimit + 5);
+    expect(heard.filter((packet) => packet === "PING -1").length).toBeGreaterThan(ticks - 5);
+    expect(heard).toContain("NEWLEADER 2:0");
+    expect(late.history.at(-1)).toBe(z("2:520"));
+  });
+
   test("at the pace of the network: what waits for a slow learner stays bounded", () => {
     const bench = established({ history: stretch(1, 1, 400), bytesOfData: 20_000 });
     const learner = withHistory(bench, 2, []);
