@@ -1,0 +1,102 @@
+/**
+ * `npm run bench:stalls`: the longest wait of a client of the leader while other clients ask for large things. Three
+ * servers, ours and then Apache's. Each gets a warm-up, then the loads at a tenth of their size and at full size.
+ */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { whole } from "../../cli/options/integer.ts";
+import { connect } from "../../net/client.ts";
+import { freePort } from "../../real/servers/free-port.ts";
+import { Ensemble } from "../../test/interop/support/ensemble.ts";
+import type { ServerKind } from "../../test/interop/support/servers.ts";
+import { script } from "../../test/support/script.ts";
+import type { Waits } from "./bystander.ts";
+import { runLoads } from "./loads.ts";
+
+/** Without a larger jute.maxbuffer, Apache's followers reject the txn that ends the session. */
+const JAVA_FLAGS = ["-Xmx3g", "-Djute.maxbuffer=33554432"];
+const SCALES = [0.1, 1];
+/** Work that a server does after its reply counts too. */
+const AFTERWARDS = 200;
+
+const options = script("bench:stalls", "a bystander's longest wait during large requests, against Apache's")
+  .option("--warm-up <seconds>", "reads and writes before the first load", whole(0), 30)
+  .option("--no-apache", "measure only Vivarium")
+  .parse()
+  .opts<{ warmUp: number; apache: boolean }>();
+
+const rows = new Map<string, Record<string, string | number>>();
+let isFaultless = true;
+
+async function warmUp(address: string): Promise<void> {
+  const zk = await connect(address);
+  const until = performance.now() + 1000 * options.warmUp;
+  const lane = async (_: unknown, i: number): Promise<void> => {
+    while (performance.now() < until) {
+      await zk.create(`/warm${i}`, "x", { mode: "ephemeral" });
+      await Promise.all([zk.exists(`/warm${i}`), zk.getChildren("/"), zk.delete(`/warm${i}`)]);
+    }
+  };
+  await Promise.all(Array.from({ length: 50 }, lane));
+  await zk.close();
+}
+
+async function run(kind: ServerKind): Promise<void> {
+  const ensemble = await Ensemble.prepare({ kinds: [kind, kind, kind], proxied: false, javaFlags: JAVA_FLAGS });
+  try {
+    const adminPorts = new Map<number, number>();
+    for (const member of ensemble.members) {
+      adminPorts.set(member.id, await freePort());
+      const admin = ["enableServer=true", "serverAddress=127.0.0.1", `serverPort=${adminPorts.get(member.id)}`];
+      admin.push("snapshot.enabled=true", "rateLimiterIntervalInMS=0");
+      fs.appendFileSync(member.configFile, admin.map((line) => `admin.${line}\n`).join(""));
+      member.launch();
+    }
+    await ensemble.awaitServing(60_000);
+    const leader = await ensemble.awaitLeader(60_000);
+    const address = `127.0.0.1:${leader.clientPort}`;
+    const elections = async (): Promise<string | undefined> =>
+      /looking_count\t\d+/.exec((await leader.word("mntr")) ?? "")?.[0];
+    const electionsBefore = await elections();
+    const bystander = fork(new URL("bystander.ts", import.meta.url), [address]);
+    const waits = async (): Promise<Waits> => {
+      bystander.send("report");
+      return ((await once(bystander, "message")) as [Waits])[0];
+    };
+    await once(bystander, "message");
+    await warmUp(address);
+    for (const scale of SCALES) {
+      const measure = async (name: string, work: () => Promise<unknown>): Promise<void> => {
+        await delay(AFTERWARDS);
+        await waits();
+        const began = performance.now();
+        const error = await work().then(() => undefined, String);
+        const took = Math.round(performance.now() - began);
+        await delay(AFTERWARDS);
+        const { longest, failures } = await waits();
+        const fault = error ?? (failures > 0 ? "the bystander was disconnected" : undefined);
+        if (fault !== undefined) console.log(`${kind}, ${name}, size ${scale}: ${fault}`);
+        isFaultless &&= fault === undefined || kind === "apache";
+        rows.set(name, { ...rows.get(name), [`${kind} × ${scale}`]: `${Math.round(longest)} (${took})` });
+      };
+      await runLoads({ port: leader.clientPort, adminPort: adminPorts.get(leader.id)!, scale, measure });
+    }
+    bystander.disconnect();
+    const keptLeader = electionsBefore === (await elections());
+    console.log(`${kind}: ${keptLeader ? "no election" : "there was an election"}`);
+    isFaultless &&= keptLeader || kind === "apache";
+  } catch (error) {
+    console.log(`${kind}: ${String(error)}\n${ensemble.tails()}`);
+    isFaultless = false;
+  } finally {
+    await ensemble.close();
+  }
+}
+
+await run("vivarium");
+if (options.apache) await run("apache");
+console.log("The bystander's longest wait in ms, and in parentheses how long the load took");
+console.table(Object.fromEntries(rows));
+process.exit(isFaultless ? 0 : 1);
