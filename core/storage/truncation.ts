@@ -15,6 +15,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import type { Mutants } from "../mutants.ts";
+import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { displayName, logsFrom } from "./files.ts";
@@ -103,6 +104,7 @@ function* planLogs(
     throw new StorageError(`there is no ${formatZxid(zxid)} here to go back to, ${formatZxid(last)} is the last`);
   }
   const [missing] = unlogged;
-  if (missing !== undefined) throw new StorageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
+  // Damage, so that a member whose start finds this TRUNC noted by an earlier release is repaired by its leader.
+  if (missing !== undefined) throw new DamageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
   return { last, cuts, logs: logs.filter((log) => log.zxid > zxid).slice(keepsNext && cuts.length === 0 ? 1 : 0) };
 }

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { DamageError } from "../../../core/storage/damage.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { finishRewrite, truncateHistory } from "../../../core/storage/history-rewrite.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
@@ -187,6 +188,11 @@ test("the only copy of an epoch's last txns is not removed, even if it is a snap
     /^untouched: .*may lack txns of the snapshot at 0x100000005/,
   );
   expect(storage.files()).toEqual(new SimStorage(files).files());
+  // An earlier release noted such a TRUNC. Only damage makes a member ask for a repair.
+  const noted = new SimStorage(new Map([...files, [REWRITE_NOTE, Buffer.from("truncate 200000002")]]));
+  const before = noted.files();
+  expect(runJob(noted, (io) => finishRewrite(io, configWith()))).toBeInstanceOf(DamageError);
+  expect(noted.files()).toEqual(before);
 });
 
 test("a hole before the zxid is noticed", () => {
