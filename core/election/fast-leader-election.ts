@@ -19,6 +19,7 @@ import { SplitVote } from "./additions/split-vote.ts";
 import { relayVote } from "./additions/vote-relay.ts";
 import { VoteReminders } from "./additions/vote-reminders.ts";
 import type { Election, ElectionHost } from "./election.ts";
+import { ROUND_MAX } from "./messenger.ts";
 import type { CastVote, Vote } from "./vote.ts";
 import { castOf, isLedBy, NO_VOTE, supporters } from "./vote.ts";
 
@@ -80,7 +81,7 @@ export class FastLeaderElection {
     this.received.clear();
     this.outOfElection.clear();
     this.#timeout = this.#host.ensemble.minNotificationInterval;
-    this.round++;
+    this.round = Math.min(this.round + 1, ROUND_MAX); // + messenger.ts
     this.proposal = this.own = this.initialVote();
     this.demotion = new Demotion(this.#election); // +
     this.#splitVote = new SplitVote(); // +
@@ -166,7 +167,8 @@ export class FastLeaderElection {
     }
     this.outOfElection.set(from, vote);
     if (this.#isEstablished(this.outOfElection, vote)) return this.decide(cx, vote);
-    if (isFollowedButUnreachable(cx, this.#election, vote)) return this.decide(cx, vote); // + direct-join
+    const heard = this.outOfElection.keys();
+    if (isFollowedButUnreachable(cx, this.#election, vote, heard)) return this.decide(cx, vote); // + direct-join
     this.checkQuorum(cx); // + early-decision
   }
 

@@ -8,8 +8,8 @@ import type { QuorumView } from "../quorum/view.ts";
 import type { Links } from "./links.ts";
 import type { Vote } from "./vote.ts";
 
-/** No ensemble reaches this round. Without a limit, one corrupt notification could exhaust the logical clock. */
-const ROUND_MAX = 2 ** 48;
+/** Only a corrupt notification leads to this round. The logical clock stops here, and later elections share the round. */
+export const ROUND_MAX: number = 2 ** 48;
 
 export class Messenger {
   readonly #view: QuorumView;

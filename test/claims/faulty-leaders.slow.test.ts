@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
+import { ROUND_MAX } from "../../core/election/messenger.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleOptions } from "../../sim/run/ensemble.ts";
 import { Ensemble } from "../../sim/run/ensemble.ts";
@@ -60,6 +61,47 @@ test.each(["server1", "server2"])(
     expect(ensemble.leader()).toBe(leader);
   },
 );
+
+test("R4: a wiped member does not join on the word of one follower that never listed it", () => {
+  let isLost = (_from, _to) => false;
+  class Deaf extends Peer {
+    screen(cx, from, n) {
+      return isLost(from, this.myId) ? "ignored" : super.screen(cx, from, n);
+    }
+  }
+  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Deaf(config, seed) });
+  const others = ["server1", "server3", "server4", "server5"];
+  ensemble.start(...others);
+  expect(ensemble.settle(10_000, others)).toBe(true);
+  isLost = (_from, to) => to === 1;
+  ensemble.start("server2");
+  expect(ensemble.settle(10_000)).toBe(true);
+  ensemble.until(() => false, 2000);
+  expect(ensemble.host("server1").actor.report().joined).not.toContain(2);
+  ensemble.strike({ kind: "refuse", host: ensemble.leader(), port: "election", how: "refused", lasts: Infinity });
+  isLost = (from, to) => (to === 1 && from !== 2) || (to === 2 && from !== 1);
+  ensemble.strike({ kind: "loseDisk", host: "server2", down: 100 });
+  ensemble.until(() => false, 300);
+  expect(ensemble.until(() => ensemble.host("server2").actor?.serving, 20_000)).toBe(false);
+});
+
+test("L3: a corrupt notification with the highest round does not stop later elections", () => {
+  let corrupts = true;
+  class Misled extends Peer {
+    screen(cx, from, n) {
+      if (corrupts) n.round = ROUND_MAX;
+      corrupts = false;
+      return super.screen(cx, from, n);
+    }
+  }
+  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Misled(config, seed) });
+  ensemble.start();
+  for (let i = 0; i < 5; i++) {
+    expect(ensemble.settle(12_000)).toBe(true);
+    ensemble.strike({ kind: "crash", host: ensemble.leader(), seed: 0, down: 50 });
+    ensemble.until(() => false, 100);
+  }
+});
 
 test("L3: two servers do not follow a dead leader in turn, each on the other's word", () => {
   const ensemble = new Ensemble({

@@ -18,9 +18,18 @@ export function isLeadersOwnClaim(cx: Context, election: Election, from: number,
   return !isJustLeft || election.host.isElectionOverdue(cx);
 }
 
-/** A follower names a leader whose election port is down. Without the wait, two servers could follow a dead leader in turn. */
-export function isFollowedButUnreachable(cx: Context, { host, links }: Election, { leader }: Vote): boolean {
-  return leader !== host.myId && links.isDown(leader) && host.isElectionOverdue(cx);
+/**
+ * A follower names a leader whose election port is down. Without the wait, two servers could follow a dead leader in turn.
+ * A server with no epoch may have lost its volume, and is sure to learn that only from a quorum: `heard` and itself.
+ */
+export function isFollowedButUnreachable(
+  cx: Context,
+  { host, links }: Election,
+  { leader }: Vote,
+  heard: Iterable<number>,
+): boolean {
+  if (leader === host.myId || !links.isDown(leader) || !host.isElectionOverdue(cx)) return false;
+  return host.currentEpoch() > 0 || hasAnyQuorum(host.view, new Set([host.myId, ...heard]));
 }
 
 /** One configuration suffices, because the ensemble may have dropped the one that is pending here. */

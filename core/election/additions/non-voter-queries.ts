@@ -8,6 +8,8 @@ import type { Millis } from "../../actor.ts";
 export const QUERY_INTERVAL_MAX: Millis = 2000;
 /** A non-voter whose round is ahead replies to every answer, so the answers are limited. */
 const ANSWER_INTERVAL_MIN: Millis = 100;
+/** Each connection of an observer without an id counts as another server. One that is forgotten asks again. */
+const REMEMBERED_MAX = 1024;
 
 export class NonVoterQueries {
   readonly #answeredAt: Map<number, Millis> = new Map();
@@ -15,6 +17,7 @@ export class NonVoterQueries {
   /** True if `id` is to be answered now. */
   admit(now: Millis, id: number): boolean {
     if (now - (this.#answeredAt.get(id) ?? -Infinity) < ANSWER_INTERVAL_MIN) return false;
+    if (this.#answeredAt.size >= REMEMBERED_MAX) this.#answeredAt.clear();
     this.#answeredAt.set(id, now);
     return true;
   }
