@@ -23,7 +23,7 @@ export const builtInCi: Plugin = {
 };
 
 /** Needs to be there before the testing kit is, which replaces what it looks at. */
-const FIRST = "test/testing/real-work.test.ts";
+const FIRST = "test/testing/runtime/real-work.test.ts";
 /** Campaigns, and tests that start many processes: `npm run test:slow`. */
 const SLOW = "test/**/*.slow.test.ts";
 

@@ -2,7 +2,7 @@
  * The boundary of every actor: what can happen to it ({@link Actor}) and what it may ask for ({@link Context}).
  *
  * A server is one actor, a client session is one actor. Two hosts run them: `sim` and `net`. Nothing crosses but
- * bytes, instants and outcomes. The numbered host contract is in docs/internals/core.md; `test/hosts/contract.test.ts` holds
+ * bytes, instants and outcomes. The numbered host contract is in docs/internals/core.md; `test/net/host/contract.test.ts` holds
  * both hosts to it.
  */
 declare const brand: unique symbol;

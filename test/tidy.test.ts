@@ -151,8 +151,23 @@ test("every source file is imported by another, or is an entry point", () => {
   expect(dead.filter((file) => !started.includes(file))).toEqual([]);
 });
 
+/** The folders of test/ that mirror no source folder. Their subfolders are free. */
+const SUITES = ["campaigns", "compat", "differential", "docs", "interop", "package", "properties", "support"];
+/** Folders of data, which may be anywhere. */
+const DATA = ["certificates", "fixtures"];
+
+test("every folder of tests mirrors a folder of the source, or is one of the suites", () => {
+  const folders = new Set(FILES.map((file) => dirname(file)));
+  const strays = [...folders].filter((folder) => {
+    const [top, ...below] = folder.split("/");
+    if (top !== "test" || below.length === 0 || SUITES.includes(below[0]!)) return false;
+    return !below.some((name) => DATA.includes(name)) && !folders.has(below.join("/"));
+  });
+  expect(strays).toEqual([]);
+});
+
 /** What not every machine has: zombies under /proc, and an address that is called localhost. */
-const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/quorum-tls.test.ts"];
+const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/tls/quorum-tls.test.ts"];
 
 test("nothing is left half done: no skipped or exclusive tests, no leftovers", () => {
   const wrong: string[] = [];

@@ -1,6 +1,6 @@
 /**
  * Runs one actor in the real world: one event at a time, its effects when the handler has returned. The contract is in
- * docs/internals/core.md, and `test/hosts/contract.test.ts` holds this host and the simulated one to it.
+ * docs/internals/core.md, and `test/net/host/contract.test.ts` holds this host and the simulated one to it.
  *
  * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the deadline is
  * looked at, appends go to the disk and sends to the sockets: one write per file and one per connection, however many

@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import type { AnyModel, Operation, RegisterInput, RegisterOutput } from "../../check/index.ts";
 import { findOrder, register, verifyOrder } from "../../check/index.ts";
-import { judge } from "../agreement/agreement.ts";
-import { busyRegisters } from "../agreement/speed.ts";
-import { FAULTS, run } from "../agreement/system.ts";
-import { WORKLOADS } from "../agreement/workloads.ts";
+import { judge } from "../campaigns/agreement/agreement.ts";
+import { busyRegisters } from "../campaigns/agreement/speed.ts";
+import { FAULTS, run } from "../campaigns/agreement/system.ts";
+import { WORKLOADS } from "../campaigns/agreement/workloads.ts";
 
 const HISTORIES = 3000;
 

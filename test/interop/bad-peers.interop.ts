@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
-import { Load } from "../chaos/load.ts";
+import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
 import { eventually, freePort, Process, temporaryDirectory } from "./support/processes.ts";
 import { RawClient } from "./support/raw-client.ts";

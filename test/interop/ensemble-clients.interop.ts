@@ -1,6 +1,6 @@
 /** Real clients keep their sessions and lose nothing while servers of their ensemble are killed, paused and cut off. */
 import { expect, test } from "vitest";
-import { CHAOS_ENSEMBLE, runRounds } from "../chaos/rounds.ts";
+import { CHAOS_ENSEMBLE, runRounds } from "../campaigns/chaos/rounds.ts";
 import { Ensemble } from "./support/ensemble.ts";
 import { serverUnderTest } from "./support/servers.ts";
 

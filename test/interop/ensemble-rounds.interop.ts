@@ -1,6 +1,6 @@
 /** The short version of `npm run chaos`: ensembles of real processes under load, killed, paused and cut apart. */
 import { expect, test } from "vitest";
-import { CHAOS_ENSEMBLE, runRounds } from "../chaos/rounds.ts";
+import { CHAOS_ENSEMBLE, runRounds } from "../campaigns/chaos/rounds.ts";
 import { Ensemble } from "./support/ensemble.ts";
 import { serverUnderTest } from "./support/servers.ts";
 

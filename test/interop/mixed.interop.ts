@@ -3,7 +3,7 @@
  * and what each takes over from the other when a leader dies.
  */
 import { afterEach, expect, test } from "vitest";
-import { Load, treeOf } from "../chaos/load.ts";
+import { Load, treeOf } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
 import { eventually } from "./support/processes.ts";
 import { RawClient } from "./support/raw-client.ts";

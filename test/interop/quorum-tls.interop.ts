@@ -1,7 +1,7 @@
 /** TLS between the servers of an ensemble, ours and Apache ZooKeeper 3.9's together, and the way there without a stop. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
-import { Load } from "../chaos/load.ts";
+import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { repositoryPath, type ServerKind } from "./support/servers.ts";
 

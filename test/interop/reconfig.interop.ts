@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
-import { Load } from "../chaos/load.ts";
+import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
 import { eventually } from "./support/processes.ts";
 import type { ServerKind } from "./support/servers.ts";

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { REPAIR_FINISHED } from "../../core/server/repair.ts";
 import { logsIn, snapshotsIn } from "../../core/storage/files.ts";
-import { Load } from "../chaos/load.ts";
+import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { eventually } from "./support/processes.ts";

@@ -18,7 +18,7 @@ import { parseNameRules } from "../../net/sasl/principals.ts";
 import { StartError } from "../../net/start-error.ts";
 import { decryptJksKey, readJks } from "../../net/tls/jks.ts";
 import { readPkcs12Certificates } from "../../net/tls/pkcs12.ts";
-import { mutate } from "../fuzz/mutate.ts";
+import { mutate } from "../campaigns/fuzz/mutate.ts";
 import { ADMIN, certificate, JAAS, PROMETHEUS } from "./site.ts";
 
 /** `accepts` must hold for `valid`, and fail for some mutation. */

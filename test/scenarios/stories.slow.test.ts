@@ -5,7 +5,7 @@ import type { Story } from "../../scenarios/catalogue.ts";
 import { runStory, STORIES, storyNamed } from "../../scenarios/catalogue.ts";
 import { readScenario, writeScenario } from "../../sim/index.ts";
 
-/** Historic bugs that are shown elsewhere (test/mutants): what they take is no story that anybody would tell. */
+/** Historic bugs that are shown elsewhere (test/campaigns/mutants): what they take is no story that anybody would tell. */
 const WITHOUT_A_STORY = [
   "votes-compared-strictly",
   "gossip-adopted-while-serving",

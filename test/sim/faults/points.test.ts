@@ -5,7 +5,7 @@ import * as zk from "../../../core/client/operations.ts";
 import { plain } from "../../../sim/scenario/schema.ts";
 import type { Fault, ScheduledFault, When } from "../../../sim/index.ts";
 import { scheduledFaultSchema, tellFault } from "../../../sim/faults/table.ts";
-import { Scene } from "../../claims/scene.ts";
+import { Scene } from "../../properties/scene.ts";
 
 const BREATH: Fault = { kind: "stepWall", host: "server1", by: 1 };
 

@@ -16,7 +16,7 @@ import { rounderThan } from "../../../sim/shrink/plainer.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
 import { writeTest } from "../../../sim/shrink/write-test.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
-import { BY_HAND } from "../../mutants/by-hand.ts";
+import { BY_HAND } from "../../campaigns/mutants/by-hand.ts";
 import { importsOf } from "../../support/tidy.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

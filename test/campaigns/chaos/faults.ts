@@ -1,0 +1,281 @@
+/** The rounds: sequences of fault records, and the progress expected in between. {@link settle} ends their faults. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { Ensemble, Member } from "../../interop/support/ensemble.ts";
+import { CLIENTS } from "../../interop/support/ensemble.ts";
+import type { ServerKind } from "../../interop/support/servers.ts";
+import type { Load } from "./load.ts";
+import { strike } from "./members.ts";
+
+export interface World {
+  readonly ensemble: Ensemble;
+  readonly load: Load;
+  readonly prng: Prng;
+  /** As what a member is started that was down. */
+  readonly kindOf: (member: Member) => ServerKind;
+  /** Within how long writes go on while a quorum is well connected, ms. */
+  readonly progress: number;
+}
+
+export interface Fault {
+  readonly name: string;
+  /** Fewer voters would not be left with a quorum. */
+  readonly votersMin?: number;
+  readonly run: (world: World) => Promise<void>;
+}
+
+const SERVE_TIMEOUT = 60_000;
+const HOLD_MIN = 500;
+const HOLD_MAX = 3000;
+const DELAY_MAX = 150;
+
+/** Everything runs, is connected, serves, and accepts writes. */
+export async function settle({ ensemble, load, kindOf, progress }: World): Promise<void> {
+  await strike(ensemble, { kind: "heal" });
+  for (const member of ensemble.members) {
+    if (!member.running) member.launch(kindOf(member));
+  }
+  await ensemble.awaitServing(SERVE_TIMEOUT);
+  await load.awaitProgress(progress);
+}
+
+const leaderOf = ({ ensemble }: World): Promise<Member> => ensemble.awaitLeader(SERVE_TIMEOUT);
+
+function pick<T>(prng: Prng, from: readonly T[]): T {
+  return from[prng.below(from.length)]!;
+}
+
+async function followerOf(world: World): Promise<Member> {
+  const leader = await leaderOf(world);
+  return pick(
+    world.prng,
+    world.ensemble.members.filter((member) => member !== leader && member.running),
+  );
+}
+
+const hold = ({ prng }: World): Promise<void> => delay(HOLD_MIN + prng.below(HOLD_MAX - HOLD_MIN));
+
+const progress = async (world: World): Promise<void> => void (await world.load.awaitProgress(world.progress));
+
+const lasts = Infinity;
+
+const kill = ({ ensemble }: World, ...members: readonly Member[]): Promise<void> =>
+  strike(ensemble, ...members.map(({ name }) => ({ kind: "crash", host: name, seed: 0, down: lasts }) as const));
+
+const pause = ({ ensemble }: World, { name }: Member): Promise<void> =>
+  strike(ensemble, { kind: "pause", host: name, lasts });
+
+const block = ({ ensemble }: World, from: string, to: string): Promise<void> =>
+  strike(ensemble, { kind: "block", from, to, lasts });
+
+const cut = ({ ensemble }: World, from: string, to: string): Promise<void> =>
+  strike(ensemble, { kind: "cut", from, to, how: "reset" });
+
+const partition = ({ ensemble }: World, one: string, ...others: readonly string[]): Promise<void> =>
+  strike(ensemble, { kind: "partition", groups: [[one], others], lasts });
+
+const isolate = (world: World, member: Member): Promise<void> =>
+  partition(world, member.name, ...othersOf(world, member).map(({ name }) => name));
+
+function othersOf({ ensemble }: World, member: Member): readonly Member[] {
+  return ensemble.members.filter((other) => other !== member);
+}
+
+const KILLS: readonly Fault[] = [
+  {
+    name: "kill the leader",
+    run: async (world) => {
+      await kill(world, await leaderOf(world));
+      await progress(world);
+    },
+  },
+  {
+    name: "kill a follower",
+    run: async (world) => {
+      await kill(world, await followerOf(world));
+      await progress(world);
+    },
+  },
+  {
+    name: "kill the leader, and the next one",
+    run: async (world) => {
+      const first = await leaderOf(world);
+      await kill(world, first);
+      const second = await world.ensemble.awaitLeader(SERVE_TIMEOUT, first);
+      first.launch(world.kindOf(first));
+      await delay(world.prng.below(500));
+      await kill(world, second);
+      await progress(world);
+    },
+  },
+  {
+    name: "kill leader and follower together",
+    votersMin: 5,
+    run: async (world) => {
+      const [leader, follower] = [await leaderOf(world), await followerOf(world)];
+      await kill(world, leader, follower);
+      await progress(world);
+    },
+  },
+  {
+    name: "kill a follower, and again while it catches up",
+    run: async (world) => {
+      const follower = await followerOf(world);
+      await kill(world, follower);
+      await progress(world);
+      follower.launch(world.kindOf(follower));
+      await delay(world.prng.below(600));
+      await kill(world, follower);
+      await progress(world);
+    },
+  },
+  { name: "kill all", run: (world) => kill(world, ...world.ensemble.members) },
+  {
+    name: "kill all but one",
+    run: async (world) => {
+      const spared = pick(world.prng, world.ensemble.members);
+      await kill(world, ...othersOf(world, spared));
+      await hold(world);
+    },
+  },
+  {
+    name: "stop the leader in good order",
+    run: async (world) => {
+      await strike(world.ensemble, { kind: "stop", host: (await leaderOf(world)).name });
+      await progress(world);
+    },
+  },
+];
+
+const PAUSES: readonly Fault[] = [
+  {
+    name: "pause the leader until there is another",
+    run: async (world) => {
+      await pause(world, await leaderOf(world));
+      await progress(world);
+      await delay(world.prng.below(1000));
+    },
+  },
+  {
+    name: "pause a follower",
+    run: async (world) => {
+      await pause(world, await followerOf(world));
+      await progress(world);
+      await hold(world);
+    },
+  },
+  {
+    name: "pause the leader for a moment",
+    run: async (world) => {
+      await pause(world, await leaderOf(world));
+      await hold(world);
+    },
+  },
+  {
+    name: "pause all for a moment",
+    run: async (world) => {
+      for (const member of world.ensemble.members) await pause(world, member);
+      await hold(world);
+    },
+  },
+];
+
+const CUTS: readonly Fault[] = [
+  {
+    name: "cut the leader off from all servers",
+    run: async (world) => {
+      await isolate(world, await leaderOf(world));
+      await progress(world);
+      await delay(world.prng.below(1000));
+    },
+  },
+  {
+    name: "cut a follower off from all servers",
+    run: async (world) => {
+      await isolate(world, await followerOf(world));
+      await progress(world);
+      await hold(world);
+    },
+  },
+  {
+    name: "cut the leader and one follower apart",
+    run: async (world) => {
+      await partition(world, (await leaderOf(world)).name, (await followerOf(world)).name);
+      await hold(world);
+    },
+  },
+  {
+    name: "cut two followers apart",
+    run: async (world) => {
+      const leader = await leaderOf(world);
+      const [a, b] = othersOf(world, leader) as [Member, Member];
+      await partition(world, a.name, b.name);
+      await hold(world);
+    },
+  },
+  {
+    name: "cut all servers apart",
+    run: async (world) => {
+      for (const member of world.ensemble.members) await isolate(world, member);
+      await hold(world);
+    },
+  },
+  {
+    name: "nothing from the leader arrives",
+    run: async (world) => {
+      const leader = await leaderOf(world);
+      for (const other of othersOf(world, leader)) await block(world, leader.name, other.name);
+      await hold(world);
+    },
+  },
+  {
+    name: "nothing arrives at the leader",
+    run: async (world) => {
+      const leader = await leaderOf(world);
+      for (const other of othersOf(world, leader)) await block(world, other.name, leader.name);
+      await hold(world);
+    },
+  },
+  {
+    name: "nothing from one follower arrives at the leader",
+    run: async (world) => {
+      await block(world, (await followerOf(world)).name, (await leaderOf(world)).name);
+      await hold(world);
+    },
+  },
+];
+
+const NETWORK: readonly Fault[] = [
+  {
+    name: "break connections of the leader",
+    run: async (world) => {
+      const leader = await leaderOf(world);
+      for (const other of othersOf(world, leader)) {
+        if (world.prng.chance(2, 3)) await cut(world, leader.name, other.name);
+      }
+    },
+  },
+  {
+    name: "delay everything",
+    run: async (world) => {
+      const { ensemble, prng } = world;
+      for (const a of ensemble.members) {
+        for (const b of othersOf(world, a))
+          await strike(ensemble, { kind: "slow", from: a.name, to: b.name, by: prng.below(DELAY_MAX), lasts });
+      }
+      await hold(world);
+    },
+  },
+  {
+    name: "cut clients off from one server",
+    run: async (world) => {
+      const { ensemble, prng } = world;
+      const member = pick(prng, ensemble.members);
+      await partition(world, CLIENTS, member.name);
+      await hold(world);
+      await cut(world, CLIENTS, member.name);
+    },
+  },
+];
+
+export const FAULTS: readonly Fault[] = [...KILLS, ...PAUSES, ...CUTS, ...NETWORK];

@@ -1,0 +1,174 @@
+/** `vivarium explore` as it is built: real threads, real signals. */
+import { spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, expect, test, vi } from "vitest";
+import type { CampaignReport } from "../../../sim/explore/report.ts";
+import { until } from "../../support/until.ts";
+
+const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
+afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
+
+// Each test starts several processes that compute: a busy machine takes its time.
+vi.setConfig({ testTimeout: 120_000 });
+
+interface Ended {
+  readonly code: number | null;
+  readonly out: string;
+  readonly err: string;
+}
+
+function start(...args: readonly string[]): { readonly child: ChildProcess; readonly ended: Promise<Ended> } {
+  const child = spawn(process.execPath, [COMMAND, ...args], { cwd: root, stdio: ["ignore", "pipe", "pipe"] });
+  let out = "";
+  let err = "";
+  child.stdout.on("data", (text: Buffer) => (out += text.toString()));
+  child.stderr.on("data", (text: Buffer) => (err += text.toString()));
+  return { child, ended: new Promise((resolve) => child.on("close", (code) => resolve({ code, out, err }))) };
+}
+const explore = (...args: readonly string[]): Promise<Ended> => start("explore", ...args).ended;
+const hashOf = ({ out }: Ended): string | undefined => /^hash ([0-9a-f]{16})$/m.exec(out)?.[1];
+const reportIn = (name: string): CampaignReport =>
+  JSON.parse(fs.readFileSync(path.join(root, name, "report.json"), "utf8")) as CampaignReport;
+
+test("threads come to what the main thread comes to", async () => {
+  const [threads, main] = await Promise.all([
+    explore("--seeds", "6", "--workers", "2"),
+    explore("--seeds", "6", "--workers", "0"),
+  ]);
+  expect(threads.code).toBe(0);
+  expect(threads.out).toMatch(/^6 seeds from 1 to 6 in .*: \d+ runs, [\d,]+ simulated seconds, [\d,]+ events\n/);
+  expect(threads.out).toMatch(/^(All invariants held|No violation of an invariant that was not waived;.*)$/m);
+  expect(hashOf(threads)).toMatch(/./);
+  expect(hashOf(main)).toBe(hashOf(threads));
+});
+
+test("a shard goes on where it stopped, and shards are joined", async () => {
+  const [whole] = await Promise.all([
+    explore("--seeds", "5", "--workers", "0"),
+    explore("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
+    explore("--seeds", "3", "--workers", "0", "--shard", "2/2", "--out", "two"),
+  ]);
+  const rest = await explore("--seeds", "5", "--workers", "0", "--shard", "2/2", "--out", "two");
+  expect(rest.out).toContain("2 seeds from 2 to 4 in");
+  const merged = await explore("merge", "one", "two", "--out", "both");
+  expect(merged).toMatchObject({ code: 0, err: "" });
+  expect(hashOf(merged)).toBe(hashOf(whole));
+  expect(reportIn("both").hash).toBe(hashOf(whole));
+  expect(fs.readFileSync(path.join(root, "both/junit.xml"), "utf8")).toContain("5 seeds passed");
+  expect((await explore("merge", "one", "two", "--out", "both")).code).toBe(0);
+  const again = await explore("--seeds", "5", "--shard", "2/2", "--out", "two");
+  expect(again.out).toContain("this campaign is already complete");
+});
+
+test("a failure is told, kept as a scenario, and replayed by the command that is printed", async () => {
+  const found = await explore(
+    "--mutant",
+    "commit-without-quorum",
+    "--only",
+    "crash",
+    "--out",
+    "found",
+    "--shrink-seconds",
+    "1",
+  );
+  expect(found.code).toBe(1);
+  expect(found.out).toMatch(
+    /^seed \d+ violates Q1 \(.*\) at \d+ ms: server\d committed .*\n {2}A transaction is committed only when/,
+  );
+  const [, command] = /^ {2}npx vivarium (replay .*)$/m.exec(found.out)!;
+  expect(command).toMatch(/^replay found\/commit-without-quorum-seed-\d+\.json$/);
+  const replayed = await start(...command!.split(" ")).ended;
+  expect(replayed.code).toBe(1);
+  expect(replayed.out).toContain("Q1");
+  expect(replayed.out).toMatch(/The recorded failure reproduced: Q1 .*\nThe run is identical/);
+  const [, shrunk, page] = /is violated[^]* became [^]*replay (.*shrunk.json)\nRun page: (.*)/.exec(found.out)!;
+  expect((await start("replay", shrunk!).ended).out).toContain("The run is identical");
+  expect(fs.readFileSync(path.join(root, page!), "utf8")).toContain("Q1 (commits need a quorum)");
+  expect(reportIn("found")).toMatchObject({ finished: false, failures: [{ invariant: "Q1", times: 1 }] });
+});
+
+test("with --keep-going the first of each kind is kept, and the others are counted", async () => {
+  const { code, out } = await explore(
+    "--mutant",
+    "commit-without-quorum",
+    "--keep-going",
+    "--seeds",
+    "6",
+    "--no-shrink",
+    "--no-html",
+    "--no-timeline",
+  );
+  expect(code).toBe(1);
+  expect(out).not.toMatch(/Shrinking|is violated|Run page/);
+  expect(out).toMatch(/\nviolated: .*Q1 .* in \d seeds: 1, \d/);
+  expect(out).toContain("6 seeds from 1 to 6");
+  expect(fs.existsSync(path.join(root, "data/failures/commit-without-quorum-seed-1.json"))).toBe(true);
+});
+
+test("Ctrl-C lets the seeds under way end, and keeps what was done", async () => {
+  const { child, ended } = start("explore", "--seeds", "1000000", "--out", "long");
+  await until("a report", () => fs.existsSync(path.join(root, "long/report.json")));
+  const clash = await explore("--seeds", "1000000", "--out", "long");
+  expect(clash).toMatchObject({ code: 2, out: "" });
+  expect(clash.err).toMatch(/^vivarium: --out: long is in use by process \d+; stop it or choose another directory\n$/);
+  child.kill("SIGINT");
+  const { code, out, err } = await ended;
+  expect(code).toBe(0);
+  expect(err).toContain("finishing the running seeds (SIGINT)\n");
+  const report = reportIn("long");
+  expect(report.finished).toBe(false);
+  expect(report.seeds[0]!.count).toBeGreaterThan(0);
+  expect(out).toMatch(/\nhash (.*)\nstopped after \d+ of 1000000 seeds; the same command resumes from there\n$/);
+  expect(out).toContain(`hash ${report.hash}\n`);
+  expect((await explore("merge", "long")).out).toMatch(/^not finished: long; rerun the original command to resume\n/);
+  expect(fs.readdirSync(path.join(root, "long")).toSorted((a, b) => (a < b ? -1 : 1))).toEqual([
+    "junit.xml",
+    "report.json",
+  ]);
+});
+
+const unusable: readonly (readonly [args: string, complaint: string])[] = [
+  ["--seeds abc", "argument 'abc' is invalid. Write a whole number, 1 or more."],
+  ["--shard 3/2", "argument '3/2' is invalid. Write i/n with i from 1 to n, e.g. 1/4 for the first of four."],
+  ["--seeds 5 --minutes 1", "option '-m, --minutes <m>' cannot be used with option '-n, --seeds <n>'"],
+  ["--minutes soon", "Write a number of minutes, e.g. 10 or 0.5."],
+  ["--servers 7..3", "Write a number from 1 to 9, or a range such as 3..7."],
+  ["--only crash,flood", 'Unknown fault kind "flood"; there are crash, '],
+  ["--set colour=red", 'no setting is "colour"; there are tickTime, '],
+  ["--set localSessionsEnabled=yes", "expected localSessionsEnabled to be a boolean."],
+  ["--mutant nobody", "There are ack-before-sync, "],
+  ["--out /dev/null/x", "vivarium: --out: /dev/null/x cannot be used (part of the path is a file)"],
+  ["--out other", "vivarium: --out: other is not empty and holds no campaign; choose another directory"],
+  ["--out torn", "vivarium: torn/report.json is not JSON, or only the beginning of it"],
+  ["--out small --only crash", "vivarium: --out: small holds another campaign, of seeds 1, 2, 3, … with the defaults"],
+  ["--seed 7", "To run one seed: vivarium replay 7"],
+  ["merge small nowhere", "vivarium: nowhere holds no report of a campaign"],
+  ["merge small --out small", "vivarium: --out: small holds a campaign of its own; choose another directory"],
+  ["--from 9007199254740991 -n 4", "Write a whole number from 0 to 4503599627370496."],
+  ["merge small small", "vivarium: small and small are not parts of one campaign: both have seed 1"],
+];
+test("what cannot be done is one sentence, exit code 2, and nothing is lost", async () => {
+  await explore("--seeds", "2", "--out", "small");
+  fs.cpSync(path.join(root, "small"), path.join(root, "torn"), { recursive: true });
+  fs.truncateSync(path.join(root, "torn/report.json"), 100);
+  fs.mkdirSync(path.join(root, "other"));
+  fs.writeFileSync(path.join(root, "other/thesis.txt"), "years of work");
+  const files = (): unknown[] =>
+    ["small", "torn", "other"].map((name) =>
+      fs.readdirSync(path.join(root, name)).map((file) => [file, fs.readFileSync(path.join(root, name, file), "utf8")]),
+    );
+  const before = files();
+  const answers = await Promise.all(unusable.map(([args]) => explore(...args.split(" "))));
+  unusable.forEach(([args, complaint], i) => {
+    const { code, out, err } = answers[i]!;
+    expect({ args, code, out }).toEqual({ args, code: 2, out: "" });
+    expect(err).toContain(complaint);
+    if (err.includes("error: ")) expect(err).toContain("(vivarium explore --help lists the options)");
+  });
+  expect(files()).toEqual(before);
+});

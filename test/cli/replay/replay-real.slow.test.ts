@@ -1,0 +1,117 @@
+/** `vivarium replay --real` as it is built: a scenario lived through by server processes on loopback. */
+import type { ChildProcess } from "node:child_process";
+import { spawn } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, expect, test } from "vitest";
+import { differencesOf } from "../../../real/world.ts";
+import { scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
+import { until } from "../../support/until.ts";
+
+const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-replay-real-"));
+afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
+
+const KILLED_PAUSED_PARTED = scenario({
+  name: "killed-paused-parted",
+  about: "Each server has its misfortune while two clients write.",
+  clients: [1, 2].map((client) => ({
+    steps: Array.from({ length: 40 }, (_, i) => ({ at: 60 * i, op: "create", path: `/${client}-${i}`, data: i })),
+  })),
+  faults: [
+    { when: { at: 200 }, fault: { kind: "pause", host: "server1", lasts: 300 } },
+    {
+      when: { host: "server3", fact: "proposed", nth: 30 },
+      fault: { kind: "crash", host: "server3", power: "nothing", seed: 1, down: 200 },
+    },
+    { when: { host: "server2", disk: "sync", nth: 5 }, fault: { kind: "stop", host: "server2" } },
+    {
+      when: { says: "create /1-30", nth: 1 },
+      fault: { kind: "partition", groups: [["server2"], ["server1", "server3"]], oneWay: false, lasts: 400 },
+    },
+    { when: { at: 1900 }, fault: { kind: "stepWall", host: "server1", by: 5000 } },
+  ],
+  calmAt: 2500,
+});
+
+interface Run {
+  readonly child: ChildProcess;
+  readonly ended: Promise<number | null>;
+  out: string;
+  err: string;
+}
+
+/** Its temporary files are in a directory of its own, which shows what it leaves behind. */
+function replay(temporary: string, ...args: readonly string[]): Run {
+  fs.mkdirSync(temporary);
+  const env = { ...process.env, TMPDIR: temporary };
+  const child = spawn(process.execPath, [COMMAND, "replay", ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
+  const run: Run = { child, ended, out: "", err: "" };
+  child.stdout!.on("data", (text: Buffer) => (run.out += text.toString()));
+  child.stderr!.on("data", (text: Buffer) => (run.err += text.toString()));
+  return run;
+}
+
+/** Processes that hold a data directory below `temporary`. */
+function serversIn(temporary: string): number[] {
+  const names = fs.readdirSync(temporary, { recursive: true, encoding: "utf8" }).join("\n");
+  return [...new Set(Array.from(names.matchAll(/\.vivarium\.(\d+)\.\d+\.\d+-\d+\.lock/g), ([, pid]) => Number(pid)))];
+}
+function isAlive(pid: number): boolean {
+  return fs.existsSync(`/proc/${pid}`);
+}
+
+// Slower than it says: a busy machine must not make servers take each other for dead.
+test("real servers are killed, paused and parted, and every promise is kept", { timeout: 90_000 }, async () => {
+  const file = path.join(root, "scenario.json");
+  fs.writeFileSync(file, writeScenario(KILLED_PAUSED_PARTED));
+  const temporary = path.join(root, "played");
+  const run = replay(temporary, file, "--real", "--slower", "2");
+  expect(await run.ended, run.err + run.out).toBe(0);
+  expect(run.out).toContain("left out: after the 5th sync on server2's disk, server2 is asked to stop");
+  expect(run.out).toMatch(/\d  server1 is paused for 600 ms\./);
+  expect(run.out).toMatch(/\d  server3 is killed and restarts after 400 ms\./);
+  expect(run.out).toMatch(/\d  server3 restarts with last zxid 1:1?[0-9a-f]\./);
+  expect(run.out).toMatch(/\d  Partition \{server2\} \| \{server1, server3\} for 800 ms\./);
+  expect(run.out).toMatch(/\nAll invariants held: \d+ events from 3 processes in /);
+  expect(fs.readdirSync(temporary)).toEqual([]);
+});
+
+test("Ctrl-C ends every process and takes everything away", async () => {
+  const temporary = path.join(root, "interrupted");
+  const run = replay(temporary, "write-of-a-leader-alone", "--real");
+  const pids = await until("three servers", () => {
+    const found = serversIn(temporary);
+    return found.length === 3 && found;
+  });
+  expect(pids.every(isAlive)).toBe(true);
+  run.child.kill("SIGINT");
+  expect(await run.ended).toBe(130);
+  expect(run.out).toMatch(/\nInterrupted; the server processes were stopped\.\n$/);
+  expect(pids.filter(isAlive)).toEqual([]);
+  expect(fs.readdirSync(temporary)).toEqual([]);
+});
+
+test("what real processes do not have is named, with the reason", () => {
+  expect(differencesOf({ ...KILLED_PAUSED_PARTED, faults: [], weights: [2], quorumSasl: true })).toEqual([
+    "left out: weights, quorumSasl (simulator only)",
+  ]);
+  expect(differencesOf({ ...KILLED_PAUSED_PARTED, trouble: "deaf" })).toEqual([
+    'left out: the final liveness check with a faulty leader, "deaf"',
+    'milder: as server3 reports "proposed" for the 30th time, server3 loses power (unsynced writes are lost) and restarts after 200 ms (server3 is killed and restarts after 200 ms)',
+    "left out: after the 5th sync on server2's disk, server2 is asked to stop (its trigger cannot be observed outside the process)",
+    "left out: at 1900 ms, server1's wall clock is set forward by 5000 ms (there is no such fault for real processes)",
+  ]);
+});
+
+test.each([
+  [["--transcript"], "--transcript is for the simulator; with --real there are --packets and --keep"],
+  [["--mutant", "diff-when-absent"], "--mutant is for the simulator: real servers have no planted bugs"],
+])("%j does not go with --real", async (args, reason) => {
+  const run = replay(path.join(root, args[0]!), "1", "--real", ...args);
+  expect(await run.ended).toBe(2);
+  expect(run.err).toBe(`vivarium: ${reason}\n`);
+});

@@ -1,0 +1,120 @@
+/** `vivarium shrink`: what it leaves behind, and what it says when there is nothing to do. */
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeEach, expect, test } from "vitest";
+import { replay } from "../../../cli/replay/command.ts";
+import { shrinkFailure } from "../../../cli/shrink/command.ts";
+import type { ShrinkCommandOptions } from "../../../cli/shrink/command.ts";
+import { drawScenario, writeScenario } from "../../../sim/index.ts";
+import { until } from "../../support/until.ts";
+
+const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
+
+const directory = mkdtempSync(path.join(tmpdir(), "vivarium-shrink-"));
+let out: string;
+let err: string;
+const terminal = {
+  print: (text: string) => void (out += `${text}\n`),
+  complain: (text: string) => void (err += text),
+};
+beforeEach(() => {
+  [out, err] = ["", ""];
+});
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function run(what: string, options: Partial<ShrinkCommandOptions> = {}) {
+  return shrinkFailure(what, { mutant: [], seconds: 1, out: directory, ...options }, terminal);
+}
+
+test("a failure is told, and written as a scenario that fails again and as a test", async () => {
+  const mutant = ["commit-without-quorum"];
+  const found = path.join(directory, "not", "there", "yet");
+  expect(await run("1", { mutant, out: found })).toBe(0);
+  expect(out).toMatch(/^q1-seed-1: 3 servers, /);
+  expect(out).toMatch(/\nQ1 \(commits need a quorum\) is violated: /);
+  expect(out).toMatch(/\n\d+ requests and \d+ faults? became \d and \d, in \d+ runs/);
+  expect(readdirSync(found).sort((a, b) => (a < b ? -1 : 1))).toEqual(["q1-seed-1.json", "q1-seed-1.test.ts"]);
+  expect(readFileSync(path.join(found, "q1-seed-1.test.ts"), "utf8")).toContain('from "vivarium/sim"');
+  const file = path.join(found, "q1-seed-1.json");
+  expect(await replay(file, { mutant: [] }, terminal)).toBe(1);
+  expect(await replay(file, { mutant: false }, terminal)).toBe(0);
+});
+
+test("a scenario may be called anything, and what cannot be written is printed", async () => {
+  const mutant = ["commit-without-quorum"];
+  const file = path.join(directory, "named.json");
+  const name = `my/two leaders, ${"again ".repeat(50)}`;
+  writeFileSync(file, writeScenario({ ...drawScenario(1), name }));
+  const found = path.join(directory, "named");
+  expect(await run(file, { mutant, out: found })).toBe(0);
+  const [scenario = ""] = readdirSync(found);
+  expect(scenario).toMatch(/^q1-my-two-leaders-again-[a-z-]+\.json$/);
+  rmSync(path.join(found, scenario));
+  mkdirSync(path.join(found, scenario));
+  out = "";
+  expect(await run(file, { mutant, out: found })).toBe(2);
+  expect(out).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*\n\{\n.* {2}"name": "q1-my\/two leaders/s);
+  expect(err).toContain("this scenario cannot be saved: EISDIR");
+  expect(readdirSync(found)).toHaveLength(2);
+});
+
+test("an output that cannot be written is a sentence, and no broken promise", () => {
+  const unwritable = openSync(COMMAND, "r");
+  const { status, stderr } = spawnSync(process.execPath, [COMMAND, "replay", "two-leaders"], {
+    stdio: ["ignore", unwritable, "pipe"],
+  });
+  closeSync(unwritable);
+  expect([status, stderr.toString()]).toEqual([
+    2,
+    expect.stringMatching(/^vivarium: the output cannot be written: E.*\n$/),
+  ]);
+});
+
+test("Ctrl-C ends the search, and what it has found is told and kept", async () => {
+  const found = path.join(directory, "stopped");
+  const args = ["shrink", "1", "--mutant", "commit-without-quorum", "--seconds", "1000", "--out", found];
+  const child = spawn(process.execPath, [COMMAND, ...args], { stdio: ["ignore", "pipe", "ignore"] });
+  let told = "";
+  child.stdout.on("data", (text: Buffer) => (told += text.toString()));
+  const ended = once(child, "close");
+  await until("the search has begun", () => existsSync(found));
+  // The directory is created just before the signal handler is installed.
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  child.kill("SIGINT");
+  expect(await ended).toEqual([0, null]);
+  expect(told).toMatch(/\nQ1 \(commits need a quorum\) is violated: .*; the search was cut short\./s);
+  expect(readdirSync(found)).toHaveLength(2);
+});
+
+test("--only takes kinds of fault that there are", () => {
+  const { status, stderr } = spawnSync(process.execPath, [COMMAND, "shrink", "1", "--only", "crash,parttion"]);
+  expect([status, stderr.toString()]).toEqual([2, expect.stringContaining('kind "parttion"; there are crash, ')]);
+});
+
+test.each([
+  ["write-of-a-leader-alone", {}, "all invariants hold in write-of-a-leader-alone: there is no failure"],
+  ["none.json", {}, "cannot read none.json"],
+  [
+    "1",
+    { mutant: ["commit-without-quorum"], out: "README.md/found" },
+    "--out: README.md/found cannot be used (part of",
+  ],
+])("%s %j cannot be shrunk, and it says why", async (what, options, reason) => {
+  expect(await run(what, options)).toBe(2);
+  expect(err).toContain(reason);
+  expect(out).toBe("");
+});

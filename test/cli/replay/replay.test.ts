@@ -1,0 +1,197 @@
+/** `vivarium replay`: what it takes, what it prints, and with which exit code. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeEach, expect, test } from "vitest";
+import { findOrder, readHistory, zookeeper } from "../../../check/index.ts";
+import type { History, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
+import { replay } from "../../../cli/replay/command.ts";
+import type { ReplayOptions } from "../../../cli/replay/command.ts";
+import { walk } from "../../../cli/replay/steps.ts";
+import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
+import { readScenario } from "../../../sim/scenario/scenario.ts";
+
+const directory = mkdtempSync(path.join(tmpdir(), "vivarium-replay-"));
+const file = path.join(directory, "failure.json");
+let out: string;
+let err: string;
+
+beforeEach(() => {
+  [out, err] = ["", ""];
+});
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function run(what: string, options: Partial<ReplayOptions> = {}): Promise<number> {
+  const terminal = {
+    print: (text: string) => void (out += `${text}\n`),
+    complain: (text: string) => void (err += text),
+  };
+  return replay(what, { mutant: [], ...options }, terminal);
+}
+
+test("a story of the catalogue is told, and ends well", async () => {
+  expect(await run("write-of-a-leader-alone")).toBe(0);
+  expect(out).toMatch(/^write-of-a-leader-alone: 3 servers, 2 clients, 1 fault\.\n/);
+  expect(out).toContain("All invariants held");
+});
+
+test("a bug that is put back is found in it: exit code 1, and the verdict says what must hold", async () => {
+  expect(await run("write-of-a-leader-alone", { mutant: ["diff-when-absent"] })).toBe(1);
+  expect(out).toMatch(/\nI6 \(total order\) is violated: .*\nInvariant: /);
+});
+
+test("a run of somebody's own test is lived through again by that test", async () => {
+  writeFileSync(file, '{\n  "test": "one at a time",\n  "property": "ann fails",\n  "seed": 1,\n  "faults": []\n}\n');
+  expect(await run(file)).toBe(2);
+  expect(err).toContain(`set VIVARIUM_REPLAY=${file} and run that test`);
+});
+
+test("a seed is drawn as explore draws it, can be saved, and the file tells the same story", async () => {
+  expect(await run("5", { servers: [3, 3], only: ["crash"], save: file })).toBe(0);
+  const drawn = drawScenario(5, { servers: 3, only: ["crash"] });
+  expect(readScenario(readFileSync(file, "utf8"))).toEqual(drawn);
+  const first = out;
+  out = "";
+  expect(await run(file)).toBe(0);
+  expect(out).toBe(first);
+});
+
+test("every event and every packet can be had instead, for some hosts and some time", async () => {
+  await run("write-of-a-leader-alone", { packets: true, only: ["server2"], from: 0.4, until: 1 });
+  expect(out).toContain("server2 -> server1  LEADERINFO epoch 2");
+  expect(out).not.toMatch(/server3 -> server1 /);
+  out = "";
+  await run("write-of-a-leader-alone", { transcript: true, until: 0.01 });
+  expect(out).toMatch(/^ +0 +0\.000000 {2}client1/m);
+});
+
+test("what clients were told can be checked by itself, here or by Jepsen's tools", async () => {
+  const history = path.join(directory, "history.json");
+  await run("write-of-a-leader-alone", { history });
+  const recorded = readHistory(readFileSync(history, "utf8"));
+  expect(recorded).toMatchObject({ model: "zookeeper", pipelined: true });
+  expect(findOrder(recorded as History<ZooKeeperInput, ZooKeeperOutput>, zookeeper).kind).toBe("linearizable");
+  const edn = path.join(directory, "history.edn");
+  await run("write-of-a-leader-alone", { history: edn });
+  expect(readHistory(readFileSync(edn, "utf8")).operations.length).toBe(recorded.operations.length);
+});
+
+test.each<[string, Partial<ReplayOptions>, string]>([
+  ["write-of-leader-alone", {}, "is it write-of-a-leader-alone?"],
+  ["1.5", {}, "is not a seed (a whole number), a file or a scenario name (vivarium scenarios lists them)"],
+  ["99999999999999999999", {}, "is too large for a seed"],
+  ["none.json", {}, "cannot read none.json: ENOENT"],
+  ["1", { mutant: ["diff-wen-absent"] }, "unknown planted bug diff-wen-absent; is it diff-when-absent?"],
+  ["1", { only: ["crush"] }, '--only: "crush" is neither a host, like server1, nor one of crash'],
+  ["1", { only: ["server9"] }, "--only: there is no server9; there are server1"],
+  ["two-leaders", { servers: [5, 5] }, "--servers, --set and fault kinds in --only apply to seeds"],
+  ["two-leaders", { only: ["crash"] }, "two-leaders defines its own"],
+  ["1", { slower: 2 }, "--slower is for --real"],
+  ["1", { keep: true }, "--keep is for --real"],
+  ["1", { from: 9, until: 2 }, "--from 9 comes after --until 2"],
+  ["1", { save: "/no/such/place.json" }, "cannot write /no/such/place.json"],
+])("%s %j cannot be replayed, and it says why", async (what, options, reason) => {
+  expect(await run(what, options)).toBe(2);
+  expect(err).toContain(reason);
+  expect(out).toBe("");
+});
+
+test("what is wrong with a scenario's file is said with the file's name", async () => {
+  writeFileSync(file, '{"faults": [{"when": {"at": 5}, "fault": {"kind": "crush"}}]');
+  expect(await run(file)).toBe(2);
+  expect(err).toContain(`${file}: this is not JSON`);
+  writeFileSync(file, '{"faults": [{"when": {"at": 5}, "fault": {"kind": "crush"}}]}');
+  expect(await run(file)).toBe(2);
+  expect(err).toContain(`${file}: faults.0.fault.kind: expected a kind of fault: crash`);
+});
+
+test("step by step: enter shows the next line, a number so many, q ends; servers are shown when they change", async () => {
+  const stops = ["one", "two", "three", "four", "five"].map((each, at) => ({ at, text: each }));
+  const [input, output] = [new PassThrough(), new PassThrough()];
+  input.end("\n2\nwhat\nq\n");
+  await walk(stops, (at) => (at < 3 ? ["looking"] : ["leading"]), input, output);
+  output.end();
+  const shown = (await text(output)).split("\n");
+  expect(shown.map((line) => line.trim())).toEqual([
+    "one",
+    "| looking",
+    "two",
+    "three",
+    "four",
+    "| leading",
+    "enter: next, a number: so many, q: end",
+    "",
+  ]);
+});
+
+test("a failure file says whether it reproduced, and why a run differs", async () => {
+  await run("history-before-epoch", { mutant: ["epoch-before-log"], save: file });
+  const saved = readFileSync(file, "utf8");
+  const again = async (content: string, options: Partial<ReplayOptions> = {}) => {
+    writeFileSync(file, content);
+    [out, err] = ["", ""];
+    return `${await run(file, options)} ${out}${err}`;
+  };
+  expect(await again(`// mine\n${saved.replace(/\}\n$/, ", /* end */ }")}`)).toMatch(
+    /^1 .*failure reproduced: D2.*is identical/s,
+  );
+  expect(await again(saved, { mutant: false })).toMatch(
+    /^0 .*NOT reproduce.*\): the planted bug is none, recorded with epoch-before-log\.\n.*--latencies/s,
+  );
+  expect(await again(saved.replace("/kept/too", "/kept/two"))).toContain("): the scenario or its seed was changed.");
+  const stale = saved.replace('"hash": "', '"hash": "0');
+  expect(await again(stale)).toContain("code has changed");
+  expect(await again(stale.replace(/"build": ".*"/, '"build": "0.0.1+a"'))).toContain("recorded with 0.0.1+a");
+  expect(await again(saved.replace('"version": 2', '"version": 3'))).toMatch(/^2 .*needs a newer Vivarium/);
+  expect(await again(saved, { html: file })).toMatch(/^2 .*is not an HTML page/s);
+  expect(readFileSync(file, "utf8")).toBe(saved);
+  expect(await again(saved.replace(/^ {2}"seed".*\n/m, ""), { latencies: 30 })).toMatch(
+    /^1 .*passes with its own seed 1; this is seed \d/s,
+  );
+});
+
+test("a version 1 failure keeps its exit code and names the missing planted bug", async () => {
+  writeFileSync(file, '{ "about": "Breaks Q1 with --mutant commit-without-quorum: server2 committed 1:1" }');
+  expect(await run(file)).toBe(0);
+  expect(out).toMatch(/did NOT reproduce: Q1.*add --mutant commit-without-quorum/s);
+});
+
+test("a file that PowerShell redirected as UTF-16 is read", async () => {
+  writeFileSync(file, '\uFEFF{ "name": "café" }', "utf16le");
+  expect(await run(file)).toBe(0);
+  expect(out).toMatch(/^café: /);
+});
+
+test("a run page replays with its planted bug, and a page without a scenario is refused", async () => {
+  const html = path.join(directory, "run.html");
+  expect(await run("write-of-a-leader-alone", { mutant: ["diff-when-absent"], html })).toBe(1);
+  expect(await run(html)).toBe(1);
+  expect(out).toContain("The recorded failure reproduced: I6 (total order).\nThe run is identical to the recorded one");
+  const page = readFileSync(html, "utf8");
+  writeFileSync(html, page.replace('"experiment":', '"other":'));
+  expect(await run(html)).toBe(2);
+  expect(err).toContain("this page has no scenario");
+  writeFileSync(html, page.slice(0, 1000));
+  expect(await run(html)).toBe(2);
+  expect(err).toContain("this is not a run page, or it is cut off");
+});
+
+test("--strict makes a waived loss a failure, which the saved file keeps", async () => {
+  const faults = [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "leader", down: 100 } }];
+  writeFileSync(file, JSON.stringify({ faults }));
+  expect(await run(file)).toBe(0);
+  expect(out).not.toContain("All invariants held");
+  expect(await run(file, { strict: true, save: file })).toBe(1);
+  expect(await run(file)).toBe(1);
+  expect(out).toContain("The recorded failure reproduced");
+  expect(await run(file, { real: true })).toBe(2);
+  expect(err).toContain("--real needs faults that name hosts");
+});
+
+test("a repeated key gets a warning", async () => {
+  writeFileSync(file, '{ "clients": [{ "pipeline": 1 }, { "pipeline": 2 }],\n "clients": [] }');
+  expect(await run(file)).toBe(0);
+  expect(err).toBe(`${file}: warning: line 2: "clients" is repeated, so its earlier value is ignored`);
+});

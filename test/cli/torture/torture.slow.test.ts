@@ -1,0 +1,108 @@
+/** `vivarium torture`: what it prints, for ours and for somebody else's client, and what it says to mistakes. */
+import { spawnSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { Command } from "commander";
+import { beforeEach, expect, test } from "vitest";
+import { tryClient } from "../../../cli/torture/trial.ts";
+import { register, runTorture } from "../../../cli/torture/command.ts";
+import { MODES } from "../../../torture/index.ts";
+
+const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
+const OTHERS = fileURLToPath(new URL("../../torture/node-zookeeper-client.mjs", import.meta.url));
+
+let out = "";
+let err = "";
+beforeEach(() => {
+  [out, err] = ["", ""];
+});
+
+function run(
+  numbers: readonly number[],
+  more: { readonly client?: string; readonly story?: true } = {},
+): Promise<number> {
+  const terminal = {
+    print: (text: string) => void (out += `${text}\n`),
+    complain: (text: string) => void (err += text),
+  };
+  const only = MODES.filter(({ number }) => numbers.includes(number));
+  return runTorture({ seeds: 2, from: 1, workers: 0, only, ...more }, terminal);
+}
+
+test("a naive client fails and ours does not: exit code 0", async () => {
+  expect(await run([1, 8])).toBe(0);
+  expect(out).toMatch(
+    /^ +a naive client +vivarium\n 1 .* fails, seed 1 +survives 2\n 8 .* fails, seed 1 +survives 2\n$/,
+  );
+});
+
+test("a story says how", async () => {
+  await run([1], { story: true });
+  expect(out).toMatch(/ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
+});
+
+test("node-zookeeper-client runs as it is, and is not told that its session is over", async () => {
+  expect(await run([3, 12], { client: OTHERS })).toBe(1);
+  expect(out).toMatch(/ 3 .* no recipe\n12 .* fails, seed 1 +fails, seed 1\n/);
+  expect(out).toContain("--only 12 --from 1 --seeds 1 --story\n");
+});
+
+test("what a client asked for is its own, also where it numbers requests from 0", async () => {
+  await run([1], { client: OTHERS, story: true });
+  expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:5;/);
+});
+
+test("what a client throws need not get from one thread to another", async () => {
+  const connect = (): Promise<never> => Promise.reject(Object.assign(new Error("no"), { cause: { retry() {} } }));
+  const verdict = await tryClient({ name: "bad", connect, recipes: {} }, 8, { seeds: 1, from: 1 });
+  expect(structuredClone(verdict)).toMatchObject({ careful: { seed: 1, violation: { what: "Error: no" } } });
+});
+
+test("an adapter that breaks at once does not pass for one whose naive users fail", async () => {
+  const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.cjs`);
+  writeFileSync(
+    file,
+    "module.exports = { adapter: { name: 'bad', recipes: {}, connect() { throw new Error('no'); } } }",
+  );
+  try {
+    expect(await run([16], { client: file })).toBe(1);
+    expect(out).toContain("16, a naive client: ann fails: Error: no\n");
+  } finally {
+    rmSync(file);
+  }
+});
+
+test("everything is printed before it ends, though the module goes on, and however slowly a pipe is read", () => {
+  const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.mjs`);
+  const long = "x".repeat(900_000);
+  writeFileSync(
+    file,
+    `setInterval(() => {}, 1000);
+    const connect = () => { throw new Error("${long}"); };
+    export const adapter = { name: "bad", recipes: {}, connect };`,
+  );
+  try {
+    const words = ["torture", "--only", "16", "--client", file];
+    const { status, stdout } = spawnSync(process.execPath, [COMMAND, ...words], { encoding: "utf8", timeout: 20_000 });
+    expect([status, stdout.includes(`${long}\n`)]).toEqual([1, true]);
+  } finally {
+    rmSync(file);
+  }
+});
+
+test("a module that is no adapter is named: exit code 2", async () => {
+  expect(await run([1], { client: "./missing.js" })).toBe(2);
+  expect(err).toContain("--client: ./missing.js cannot be loaded");
+  expect(
+    await run([1], { client: fileURLToPath(new URL("../../../dist/cli/options/integer.js", import.meta.url)) }),
+  ).toBe(2);
+  expect(err).toContain("integer.js exports no `adapter`");
+});
+
+test("a failure that does not exist is refused", async () => {
+  const command = new Command("torture").exitOverride().configureOutput({ writeErr: (text) => void (err += text) });
+  register(command);
+  await expect(command.parseAsync(["--only", "1,99"], { from: "user" })).rejects.toThrow('Unknown failure mode "99"');
+});

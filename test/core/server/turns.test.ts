@@ -1,0 +1,308 @@
+import { expect, test } from "vitest";
+import {
+  BACKLOG_MAX_BYTES,
+  BACKLOG_UNREAD_MAX,
+  EXPIRIES_PER_TURN,
+  ITEMS_PER_TURN,
+  SEND_QUEUE_HIGH_BYTES,
+  TURN_WORK,
+} from "../../../core/limits.ts";
+import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { createBody, isEvent, RawClient, requestFrame, setDataBody } from "../../support/raw-client.ts";
+import { ServerBench } from "../../support/server-bench.ts";
+
+const LONG = { timeout: 40_000 };
+const EPHEMERAL = 1;
+const RECURSIVE = 1;
+const SMALL_QUEUES = { batchBytes: 8192, queueBytes: 16_000, snapshotNodes: 1000, committedTxns: 9 };
+const SMALL_BACKLOG = (BACKLOG_MAX_BYTES / SEND_QUEUE_HIGH_BYTES) * SMALL_QUEUES.queueBytes;
+const read =
+  (path, watch = false) =>
+  (w) => (w.string(path), w.boolean(watch));
+
+/** The test ends each turn itself, and gets the bytes that the server sent in it. */
+class TurnBench extends ServerBench {
+  sent = 0;
+  constructor(config = {}) {
+    super({ maxClientCnxns: 0, fourLetterWords: ["*"], ...config });
+  }
+  send(conn, bytes, start, end) {
+    this.sent += end - start;
+    super.send(conn, bytes, start, end);
+  }
+  endTurn() {
+    this.event((cx) => this.server.onDeadline(cx));
+    this.settle();
+    const { sent } = this;
+    this.sent = 0;
+    return sent;
+  }
+  holdTurns() {
+    this.turnHeld = true;
+    this.endTurn();
+  }
+  /** The bytes of each turn, until the server has nothing more to do. */
+  turns() {
+    const sizes = [];
+    do sizes.push(this.endTurn());
+    while (this.server.deadline() <= this.now);
+    return sizes;
+  }
+}
+
+function fill(client, count, path, flags = 0) {
+  const batch = Math.min(count, Math.floor(500_000 / (path(0).length + 60)));
+  for (let from = 0; from < count; from += batch) {
+    const ops = Array.from({ length: Math.min(batch, count - from) }, (_, i) => ({
+      type: OpCode.create,
+      request: { path: path(from + i), data: null, acl: OPEN_ACL_UNSAFE, flags },
+    }));
+    expect(client.multi(ops).results).toHaveLength(ops.length);
+  }
+}
+
+function watchMany(client, count, path) {
+  client.peer.send(
+    Buffer.concat(Array.from({ length: count }, (_, i) => requestFrame(i + 1, OpCode.exists, read(path(i), true)))),
+  );
+  expect(client.take()).toHaveLength(count);
+}
+
+function herdOf(count, config = {}) {
+  const bench = new TurnBench(config);
+  const bystander = new RawClient(bench, LONG);
+  bystander.created("/queue");
+  fill(bystander, 5000, (i) => `/queue/task-${1_000_000_000 + i}`);
+  const herd = Array.from({ length: count }, () => new RawClient(bench, LONG));
+  bench.holdTurns();
+  return { bench, bystander, herd };
+}
+
+const write = (client) => client.send(OpCode.setData, setDataBody("/", "x", -1));
+const list = (client) => client.send(OpCode.getChildren, read("/queue"));
+
+test.each([
+  ["a listing", [list], {}],
+  ["a listing behind a write", [write, list], {}],
+  ["a listing between two writes", [write, list, list, write], {}],
+  ["a listing through the request throttle", [write, list], { requestThrottleLimit: 50 }],
+])("a herd that asks for %s is answered over many turns, in order", (_, requests, config) => {
+  const { bench, herd } = herdOf(100, config);
+  const xids = herd.map((client) => requests.map((request) => request(client)));
+  const turns = bench.turns();
+  expect(Math.max(...turns)).toBeLessThan(3 * TURN_WORK);
+  expect(herd.map((client) => client.take().map(({ xid }) => xid))).toEqual(xids);
+});
+
+test("small requests do not wait for the herd", () => {
+  const { bench, bystander, herd } = herdOf(100);
+  herd.forEach(list);
+  for (let turn = 0; turn < 5; turn++) {
+    for (let i = 0; i < 10; i++) bystander.send(OpCode.getData, read("/queue"));
+    bench.endTurn();
+    expect(bystander.take()).toHaveLength(10);
+  }
+  expect(herd.at(-1).take()).toEqual([]);
+});
+
+test("clients with long pipelines take turns", () => {
+  const bench = new TurnBench();
+  const clients = Array.from({ length: 8 }, () => new RawClient(bench, LONG));
+  bench.holdTurns();
+  const pipeline = Buffer.concat(Array.from({ length: 3000 }, (_, i) => requestFrame(i + 1, OpCode.exists, read("/"))));
+  for (const client of clients) client.peer.send(pipeline);
+  expect(clients.reduce((sum, client) => sum + client.take().length, 0)).toBeLessThan(2000);
+  bench.endTurn();
+  const answered = clients.map((client) => client.take().length);
+  expect(Math.min(...answered)).toBeGreaterThan(200);
+  expect(Math.max(...answered)).toBeLessThan(300);
+});
+
+test("a cached child list follows every change of the children", () => {
+  const bench = new TurnBench();
+  const client = new RawClient(bench, LONG);
+  const create = (path) => ({ type: OpCode.create, request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags: 0 } });
+  const remove = (path) => ({ type: OpCode.delete, request: { path, version: -1 } });
+  client.created("/p");
+  fill(client, 600, (i) => `/p/${i}`);
+  const names = new Set(client.children("/p"));
+  for (const [added, removed] of [["a"], [undefined, "1"], ["b", "2"]]) {
+    client.multi([...(added ? [create(`/p/${added}`)] : []), ...(removed ? [remove(`/p/${removed}`)] : [])]);
+    if (added) names.add(added);
+    names.delete(removed);
+    for (let i = 0; i < 2; i++) expect(new Set(client.children("/p"))).toEqual(names);
+  }
+});
+
+test("a client that reads gets every event of a transaction that exceeds the backlog's limit", () => {
+  const bench = new TurnBench({ sizes: SMALL_QUEUES });
+  const [owner, watcher] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
+  const count = (3 * SMALL_BACKLOG) / 1000;
+  fill(owner, count, (i) => `/${i}`.padEnd(1000, "x"), EPHEMERAL);
+  // These queues are smaller than the bench's high-water mark.
+  bench.drained(owner.peer);
+  watcher.addWatch("/", RECURSIVE);
+  watcher.peer.stopReading();
+  const xid = watcher.send(OpCode.exists, read("/"));
+  owner.closeSession();
+  watcher.send(OpCode.closeSession);
+  // Each read comes late, but within the limit.
+  for (let reads = 0; !watcher.closed && reads < 200; reads++) {
+    expect(watcher.peer.unreadBytes).toBeLessThan(2 * SMALL_QUEUES.queueBytes);
+    bench.pass(10_000);
+    watcher.send(OpCode.ping, undefined, -2);
+    watcher.peer.readAgain();
+    watcher.peer.stopReading();
+    bench.drained(watcher.peer);
+  }
+  watcher.peer.readAgain();
+  const received = watcher.take().map((packet) => (isEvent(packet) ? "event" : packet.xid));
+  expect(received).toEqual([xid, ...Array.from({ length: count }, () => "event"), xid + 1]);
+});
+
+test("the events of one transaction for many clients are sent over many turns", () => {
+  const bench = new TurnBench();
+  const owner = new RawClient(bench, LONG);
+  fill(owner, 2000, (i) => `/member-${i}`.padEnd(100, "x"), EPHEMERAL);
+  const watchers = Array.from({ length: 40 }, () => new RawClient(bench, LONG));
+  for (const watcher of watchers) watcher.addWatch("/", RECURSIVE);
+  bench.holdTurns();
+  owner.send(OpCode.closeSession);
+  expect(Math.max(...bench.turns())).toBeLessThan(3 * TURN_WORK);
+  expect(watchers.map((watcher) => watcher.takeEvents().length)).toEqual(watchers.map(() => 2000));
+});
+
+function deafWatcher() {
+  const bench = new TurnBench({ sizes: SMALL_QUEUES });
+  const [writer, deaf, good] = Array.from({ length: 3 }, () => new RawClient(bench, LONG));
+  const path = `/${"p".repeat(5000)}`;
+  writer.created(path);
+  for (const watcher of [deaf, good]) watcher.addWatch(path, 0);
+  deaf.peer.stopReading();
+  const change = () => {
+    writer.setData(path, "");
+    expect(good.takeEvents()).toHaveLength(1);
+  };
+  return { bench, deaf, change };
+}
+
+test("a client that falls too far behind its events is closed, and keeps its session", () => {
+  const { deaf, change } = deafWatcher();
+  let bytes = 0;
+  for (; !deaf.closed && bytes < 2 * SMALL_BACKLOG; bytes += 5000) change();
+  expect(Math.abs(bytes - SMALL_BACKLOG)).toBeLessThan(3 * SMALL_QUEUES.queueBytes);
+  expect(deaf.resume(LONG).welcome.timeOut).toBe(LONG.timeout);
+});
+
+test("a client that pings but does not read its backlog is closed in the end", () => {
+  const { bench, deaf, change } = deafWatcher();
+  for (let i = 0; i < 20; i++) change();
+  const since = bench.now;
+  while (!deaf.closed && bench.now < since + 2 * BACKLOG_UNREAD_MAX) {
+    deaf.send(OpCode.ping, undefined, -2);
+    bench.pass(1000);
+  }
+  expect(Math.abs(bench.now - since - BACKLOG_UNREAD_MAX)).toBeLessThan(3000);
+});
+
+test.each([
+  ["wchc", 20_000],
+  ["wchp", 20_000],
+  ["dump", 10_000],
+])("%s is produced in slices, and lists what stays while the server changes", (word, lines) => {
+  const bench = new TurnBench();
+  const [stays, leaves] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
+  for (const [name, client] of Object.entries({ leaves, stays })) {
+    watchMany(client, 20_000, (i) => `/${name}-watch-${i}`.padEnd(40, "x"));
+    fill(client, 10_000, (i) => `/${name}-node-${i}`.padEnd(40, "x"), EPHEMERAL);
+  }
+  bench.holdTurns();
+  const asking = bench.accept();
+  asking.send(Buffer.from(word));
+  expect([asking.closed, asking.paused]).toEqual([false, true]);
+  leaves.send(OpCode.closeSession);
+  expect(Math.max(...bench.turns())).toBeLessThan(TURN_WORK / 2);
+  expect(asking.closed).toBe(true);
+  expect(
+    new Set(
+      Buffer.from(asking.takeBytes())
+        .toString()
+        .match(/\/stays-.*/g),
+    ).size,
+  ).toBe(lines);
+});
+
+test("the watches of a closed connection are removed in slices, and fire no more", () => {
+  const bench = new TurnBench();
+  const [client, other] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
+  watchMany(client, 4 * ITEMS_PER_TURN, (i) => `/${i}`);
+  other.exists("/19999", true);
+  bench.holdTurns();
+  client.peer.cut();
+  expect(bench.state.watches.count).toBeGreaterThan(3 * ITEMS_PER_TURN);
+  other.send(OpCode.create, createBody("/19999", "", 0, OPEN_ACL_UNSAFE));
+  expect(bench.turns().length).toBeGreaterThan(3);
+  expect([bench.state.watches.count, bench.state.watches.dataWatchers]).toEqual([0, 0]);
+  expect(other.take().filter(isEvent)).toHaveLength(1);
+});
+
+test("sessions expire in slices", () => {
+  const bench = new TurnBench();
+  for (let i = 0; i < 3 * EXPIRIES_PER_TURN; i++) new RawClient(bench, { timeout: 6000 }).peer.cut();
+  bench.pass(bench.state.sessions.earliest() - bench.now - 1);
+  bench.holdTurns();
+  bench.advance(1);
+  bench.endTurn();
+  expect(bench.state.stats.counters.get("stale_sessions_expired")).toBe(EXPIRIES_PER_TURN);
+  bench.turns();
+  expect(bench.state.sessions.size).toBe(0);
+});
+
+test("containers are examined in slices, while others are deleted", () => {
+  const sizes = { ...SMALL_QUEUES, snapshotNodes: 2 };
+  const bench = new TurnBench({ sizes, containerCheckInterval: 1000 });
+  const client = new RawClient(bench, LONG);
+  for (let i = 0; i < 10; i++) {
+    client.createContainer(`/c${i}`);
+    client.delete(client.created(`/c${i}/child`));
+  }
+  bench.turnHeld = true;
+  bench.advance(1000);
+  bench.endTurn();
+  for (const path of ["/c7", "/c6", "/c5"]) client.send(OpCode.delete, (w) => (w.string(path), w.int(-1)));
+  expect(bench.turns().length).toBeGreaterThan(3);
+  bench.turnHeld = false;
+  bench.pass(500);
+  client.take();
+  expect(client.children("/")).toEqual(["zookeeper"]);
+});
+
+test("a stall of the server does not count towards timeouts, and a dead session still expires", () => {
+  const bench = new TurnBench();
+  const [alive, dead] = [new RawClient(bench, { timeout: 6000 }), new RawClient(bench, { timeout: 6000 })];
+  dead.created("/dead", "", EPHEMERAL);
+  for (const stall of [60_000, 5500]) {
+    bench.advance(stall);
+    bench.pass(500);
+    expect(alive.stat("/dead")).toBeDefined();
+  }
+  for (let i = 0; i < 6; i++) {
+    bench.pass(1000);
+    alive.ping();
+  }
+  expect(alive.stat("/dead")).toBeUndefined();
+});
+
+test("a session lives on while the server does not read its connection", () => {
+  const bench = new TurnBench({ globalOutstandingLimit: 5 });
+  const client = new RawClient(bench, { timeout: 6000 });
+  bench.diskHeld = true;
+  for (let i = 0; i < 20; i++) client.send(OpCode.setData, setDataBody("/", "x".repeat(10_000), -1));
+  expect(client.peer.paused).toBe(true);
+  bench.pass(30_000);
+  bench.diskHeld = false;
+  bench.settle();
+  expect(client.take().map(({ err }) => err)).toEqual(Array.from({ length: 20 }, () => 0));
+  expect(client.closed).toBe(false);
+});

@@ -1,0 +1,326 @@
+/** Who may use the AdminServer: ACLs, Host and Origin, the audit log, and settings that are not met. */
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import { buffer } from "node:stream/consumers";
+import { describe, expect, test } from "vitest";
+import { digestId } from "../../../core/auth/providers.ts";
+import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from "../../../core/protocol/data.ts";
+import type { Acl } from "../../../core/protocol/data.ts";
+import { readConfigFile } from "../../../net/config/file.ts";
+import { ADMIN_DEFAULTS } from "../../../net/config/monitoring-keys.ts";
+import { diagnose } from "../../../net/doctor/doctor.ts";
+import { crossOriginCheck } from "../../../net/http/cross-origin.ts";
+import { ADMIN, certificate, eventually, Site, threeSites } from "../site.ts";
+
+type Headers = Record<string, string>;
+const NOBODY = { authorization: "ip" };
+const BOB = { authorization: "digest bob:hunter2" };
+const SUPER = { authorization: "digest root:hunter3" };
+const AS_SUPER = { auth: [{ scheme: "digest", auth: "root:hunter3" }] };
+const world = (perms: number): Acl => ({ perms, scheme: "world", id: "anyone" });
+const bob = (perms: number): Acl => ({ perms, scheme: "digest", id: digestId("bob:hunter2", "SHA1") });
+const NO_ADMIN = Perms.ALL & ~Perms.ADMIN;
+
+const newSite = (...lines: string[]) =>
+  new Site(
+    ...ADMIN,
+    "forceSync=no",
+    "admin.rateLimiterIntervalInMS=0",
+    `DigestAuthenticationProvider.superDigest=${digestId("root:hunter3", "SHA1")}`,
+    ...lines,
+  );
+
+/** Not `fetch`, which overwrites Host. */
+function open(site: Site, command: string, headers: Headers, method = "GET") {
+  const path = command.startsWith("/") ? command : `/commands/${command}`;
+  const request = http.request({ host: "127.0.0.1", port: site.server.adminPort, path, headers, method });
+  const reply = (once(request, "response") as Promise<[http.IncomingMessage]>).then(async ([response]) => ({
+    status: response.statusCode!,
+    body: await buffer(response),
+  }));
+  return { request, reply };
+}
+function send(site: Site, command: string, headers: Headers, body?: Uint8Array) {
+  const { request, reply } = open(site, command, headers, body === undefined ? "GET" : "POST");
+  request.end(body);
+  return reply;
+}
+const statusOf = async (...args: Parameters<typeof send>) => (await send(...args)).status;
+async function backup(site: Site) {
+  const { status, body } = await send(site, "snapshot", SUPER);
+  expect(status).toBe(200);
+  return body;
+}
+
+describe("with an open root", () => {
+  const address = (id: string): Acl => ({ perms: Perms.ALL, scheme: "ip", id });
+  test.each<[string, readonly Acl[], Headers, number, number]>([
+    ["an open node", OPEN_ACL_UNSAFE, NOBODY, 200, 200],
+    ["another user's node", [bob(Perms.ALL)], NOBODY, 403, 403],
+    ["a wrong password", [bob(Perms.ALL)], { authorization: "digest bob:guess" }, 403, 403],
+    ["the caller's own node", [bob(Perms.ALL)], BOB, 200, 200],
+    ["the super user", [bob(Perms.READ)], SUPER, 200, 200],
+    ["a node with the ACL of /zookeeper/config", READ_ACL_UNSAFE, NOBODY, 200, 403],
+    ["a node that denies READ", [world(Perms.ALL & ~Perms.READ)], NOBODY, 403, 403],
+    ["a node that denies DELETE", [world(Perms.ALL & ~Perms.DELETE)], NOBODY, 200, 403],
+    ["a hash that getACL hides", [world(NO_ADMIN), bob(Perms.ALL)], NOBODY, 403, 403],
+    ["a hash that getACL shows", [world(Perms.ALL), bob(Perms.ALL)], NOBODY, 200, 200],
+    ["the caller's own hash", [bob(Perms.READ)], BOB, 200, 403],
+    ["a node for the caller's address", [address("127.0.0.1")], BOB, 200, 200],
+    ["a node for another address", [address("192.0.2.1")], NOBODY, 403, 403],
+  ])("%s", async (_, acl, headers, snapshot, restore) => {
+    const site = await newSite().start();
+    const empty = await backup(site);
+    await (await site.connect()).create("/vault", "protected value", { acl });
+    const { status, body } = await send(site, "snapshot", headers);
+    expect([status, body.includes("protected value")]).toEqual([snapshot, snapshot === 200]);
+    expect(body.includes("vault")).toBe(snapshot === 200);
+    expect(await statusOf(site, "restore", headers, empty)).toBe(restore);
+    expect((await (await site.connect()).getChildren("/")).includes("vault")).toBe(restore === 403);
+  });
+
+  test("ACLs count after a restart, and stop counting when their node is gone", async () => {
+    const site = await newSite().start();
+    await (await site.connect()).create("/a", "", { acl: READ_ACL_UNSAFE });
+    const bytes = await backup(site);
+    expect(await statusOf(site, "restore", SUPER, bytes)).toBe(200);
+    await site.server.stop();
+    await site.start();
+    expect(await statusOf(site, "restore", NOBODY, bytes)).toBe(403);
+    await (await site.connect()).delete("/a");
+    expect(await statusOf(site, "restore", NOBODY, bytes)).toBe(200);
+  });
+
+  test("one closed ACL among thousands is found", async () => {
+    const site = await newSite().start();
+    const [zk, empty] = [await site.connect(), await backup(site)];
+    await Promise.all(
+      Array.from({ length: 3000 }, (_, i) =>
+        zk.create(`/${i}`, "", { acl: [world(Perms.ALL), { ...bob(Perms.ALL), id: `user${i}:hash` }] }),
+      ),
+    );
+    expect(await statusOf(site, "snapshot", NOBODY)).toBe(200);
+    await zk.create("/vault", "", { acl: [bob(Perms.ALL)] });
+    expect([await statusOf(site, "snapshot", NOBODY), await statusOf(site, "restore", NOBODY, empty)]).toEqual([
+      403, 403,
+    ]);
+  });
+
+  test("a node that is protected during the copy is not sent", async () => {
+    const site = await newSite().start();
+    const zk = await site.connect();
+    await Promise.all(Array.from({ length: 30 }, (_, i) => zk.create(`/${i}`, new Uint8Array(500_000))));
+    // Repeated until the create falls between the first check and the end of the copy.
+    while (!site.log.includes("snapshot failed")) {
+      const { request, reply } = open(site, "snapshot", NOBODY);
+      await once(request.end(), "finish");
+      await zk.create("/vault", "protected value", { acl: [bob(Perms.ALL)] });
+      expect((await reply).body.includes("protected value")).toBe(false);
+      await zk.delete("/vault");
+    }
+    expect(site.log).toMatch(/snapshot failed .*denies the caller READ/);
+  });
+
+  test.each(["/", "/a"])("an ACL that is set on %s during the upload stops the restore", async (path) => {
+    const site = await newSite().start();
+    const [zk, empty] = [await site.connect(AS_SUPER), await backup(site)];
+    await zk.create("/a", "");
+    const { request, reply } = open(site, "restore", { ...NOBODY, expect: "100-continue" }, "POST");
+    await once(request, "continue");
+    await zk.setACL(path, [bob(Perms.ALL)]);
+    request.end(empty);
+    expect((await reply).status).toBe(403);
+    expect(await zk.getChildren("/")).toContain("a");
+  });
+
+  test.each(["ACL", "children"])("a restore cannot change the %s of /zookeeper/config", async (part) => {
+    const [source, site] = [await newSite().start(), await newSite().start()];
+    const zk = await source.connect(AS_SUPER);
+    if (part === "ACL") await zk.setACL("/zookeeper/config", OPEN_ACL_UNSAFE);
+    else await zk.create("/zookeeper/config/a", "");
+    const bytes = await backup(source);
+    const { status, body } = await send(site, "restore", NOBODY, bytes);
+    expect([status, String(body)]).toEqual([403, expect.stringContaining("/zookeeper/config")]);
+    expect(await statusOf(source, "restore", NOBODY, bytes)).toBe(part === "ACL" ? 200 : 403);
+    expect(await statusOf(site, "restore", SUPER, bytes)).toBe(200);
+  });
+
+  test("streaming=false sends no node, so it needs only /", async () => {
+    const site = await newSite().start();
+    await (await site.connect()).create("/vault", "", { acl: [bob(Perms.ALL)] });
+    expect(await statusOf(site, "snapshot?streaming=false", NOBODY)).toBe(200);
+  });
+});
+
+test.each([
+  ["a restricted root", "skipACL=no", [world(NO_ADMIN), bob(Perms.ADMIN)], BOB],
+  ["skipACL", "skipACL=yes", OPEN_ACL_UNSAFE, NOBODY],
+])("with %s, the ACLs of other nodes do not count", async (_, line, acl, headers) => {
+  const site = await newSite(line).start();
+  const zk = await site.connect();
+  await zk.create("/vault", "protected value", { acl: [{ perms: Perms.ALL, scheme: "digest", id: "ann:hash" }] });
+  await zk.setACL("/", acl);
+  const { body } = await send(site, "snapshot", headers);
+  expect(body.includes("protected value")).toBe(true);
+  expect(await statusOf(site, "restore", headers, body)).toBe(200);
+});
+
+describe("the warning about an open root", () => {
+  const WARNING = /any client can set the ACL of \/.*/g;
+  const inLog = (site: Site) => site.log.match(WARNING) ?? [];
+  const inDoctor = async (site: Site) =>
+    (await diagnose(site.file, {})).findings.filter(({ message }) => message.match(WARNING)).map((f) => f.severity);
+
+  test("follows the ADMIN permission on /", async () => {
+    const site = await newSite().start();
+    expect([inLog(site).length, await inDoctor(site)]).toEqual([1, ["warning"]]);
+    await (await site.connect()).setACL("/", [world(NO_ADMIN), bob(Perms.ADMIN)]);
+    await site.server.stop();
+    site.log = "";
+    expect([await inDoctor(site), inLog(await site.start())]).toEqual([[], []]);
+    await (await site.connect(AS_SUPER)).setACL("/", [world(Perms.ADMIN)]);
+    await eventually(() => expect(inLog(site)).toHaveLength(1));
+  });
+
+  test("is given by doctor for a member of an ensemble", async () => {
+    const [site] = await threeSites(ADMIN);
+    expect(await inDoctor(site!)).toEqual(["warning"]);
+  });
+
+  test("names the settings that end it", async () => {
+    const site = await newSite("admin.snapshot.enabled=false").start();
+    const advice = inLog(site)[0]!.match(/admin\.\S+=false/g)!;
+    expect(advice).toEqual(["admin.restore.enabled=false"]);
+    const fixed = await newSite("admin.snapshot.enabled=false", ...advice).start();
+    expect([inLog(fixed), await inDoctor(fixed), await inDoctor(new Site())]).toEqual([[], [], []]);
+  });
+});
+
+describe("a loopback port", () => {
+  const READS = ["/", "/ready", "/commands", "ruok", "status", "dump"];
+  const PRIVILEGED = ["snapshot", "snap", "srst", "crst", "orst", "set_trace_mask?traceMask=4"];
+  /** The distinct statuses of the reading and of the privileged commands. */
+  async function statuses(site: Site, headers: Headers) {
+    const result: number[] = [];
+    for (const commands of [READS, PRIVILEGED]) {
+      const seen = new Set<number>();
+      for (const command of commands) seen.add(await statusOf(site, command, { ...SUPER, ...headers }));
+      result.push(...seen);
+    }
+    return result;
+  }
+
+  test.each(["127.0.0.1", "localhost"])("on %s refuses other sites and serves scripts and probes", async (address) => {
+    const site = await newSite(`admin.serverAddress=${address}`).start();
+    const port = site.server.adminPort!;
+    for (const [headers, ...expected] of [
+      [{}, 200, 200],
+      [{ host: "LOCALHOST.:1" }, 200, 200],
+      [{ host: `[::1]:${port}` }, 200, 200],
+      [{ origin: `http://localhost:${port}`, "sec-fetch-site": "same-origin" }, 200, 200],
+      [{ host: "localhost:1", origin: "http://localhost:1" }, 200, 200],
+      [{ "sec-fetch-site": "none" }, 200, 200],
+      [{ "sec-fetch-site": "cross-site" }, 200, 403],
+      [{ "sec-fetch-site": "same-site" }, 200, 403],
+      [{ host: "page.example", "x-forwarded-host": "localhost" }, 200, 403],
+      [{ host: "127.0.0.1.page.example" }, 200, 403],
+      [{ host: "page.example@localhost" }, 200, 403],
+      [{ host: "[" }, 200, 403],
+      [{ host: `page.example:${port}`, origin: `http://page.example:${port}` }, 403, 403],
+      [{ origin: "https://page.example" }, 403, 403],
+      [{ origin: "http://localhost:1" }, 403, 403],
+      [{ origin: "null" }, 403, 403],
+    ] as [Headers, number, number][])
+      expect(await statuses(site, headers), JSON.stringify(headers)).toEqual(expected);
+  });
+
+  test("changes nothing for a foreign Host, and names the setting", async () => {
+    const site = await newSite().start();
+    const [empty, mask] = [await backup(site), await send(site, "gtmk", {})];
+    await (await site.connect()).create("/a", "");
+    const headers = { ...SUPER, host: "proxy.example" };
+    const { status, body } = await send(site, "restore", headers, empty);
+    expect([status, JSON.parse(String(body))]).toEqual([
+      403,
+      { command: "restore", error: expect.stringMatching(/Host "proxy.example".*admin\.allowedHosts/) },
+    ]);
+    await send(site, "stmk?traceMask=1", headers);
+    expect(await send(site, "gtmk", {})).toEqual(mask);
+    expect(await (await site.connect()).getChildren("/")).toContain("a");
+  });
+
+  test("admits the names in admin.allowedHosts", async () => {
+    const site = await newSite("admin.allowedHosts=Proxy.example, 2001:db8:0::1").start();
+    expect(await statuses(site, { host: "proxy.example:8443" })).toEqual([200, 200]);
+    expect(await statuses(site, { host: "[2001:db8::1]" })).toEqual([200, 200]);
+    expect(await statuses(site, { origin: "https://proxy.example" })).toEqual([200, 200]);
+    expect(await statuses(site, { host: "a.proxy.example" })).toEqual([200, 403]);
+    expect(await statuses(site, { host: "proxy.example", origin: "https://page.example" })).toEqual([403, 403]);
+  });
+});
+
+test.each([undefined, "0.0.0.0", "192.0.2.1"])("a port on %s is checked only with admin.allowedHosts", (address) => {
+  const refuses = (allowedHosts: string[], host: string) => {
+    const request = { headers: { host }, socket: { localAddress: "192.0.2.1" } } as http.IncomingMessage;
+    return crossOriginCheck({ ...ADMIN_DEFAULTS, allowedHosts }, address)(request, true) !== undefined;
+  };
+  expect(refuses([], "page.example")).toBe(false);
+  expect(["page.example", "zk", "192.0.2.1:8080"].map((host) => refuses(["zk"], host))).toEqual([true, false, false]);
+});
+
+test("snapshot and restore are audited with the user and without the password", async () => {
+  const site = await newSite("audit.enable=true", "log.dir=./logs").start();
+  const bytes = await backup(site);
+  await (await site.connect()).create("/vault", "", { acl: [bob(Perms.ALL)] });
+  await send(site, "ruok", BOB);
+  await send(site, "snap", {});
+  await send(site, "snapshot", { authorization: "digest hunter2" });
+  await send(site, "snapshot", { authorization: "bob:hunter2" });
+  await send(site, "snapshot", { authorization: "digest a\tresult=success:hunter2" });
+  await send(site, "snapshot", { ...BOB, host: "page.example" });
+  await send(site, "restore", NOBODY, bytes);
+  await send(site, "restore", BOB, bytes.subarray(0, 100));
+  await send(site, "rest", SUPER, bytes);
+  const text = fs.readFileSync(site.path("logs/zookeeper_audit.log"), "utf8");
+  const line = (user: string, operation: string, result: string) =>
+    `user=127.0.0.1${user}\tip=127.0.0.1\toperation=${operation}\tresult=${result}`;
+  expect(text.match(/(?<=Logger: )user=127.*/g)).toEqual([
+    line(",root", "snapshot", "success"),
+    line("", "snapshot", "failure"),
+    line("", "snapshot", "failure"),
+    line("", "snapshot", "failure"),
+    line(",a\\u0009result=success", "snapshot", "failure"),
+    line(",bob", "snapshot", "failure"),
+    line("", "restore", "failure"),
+    line(",bob", "restore", "failure"),
+    line(",root", "restore", "invoked"),
+    line(",root", "restore", "success"),
+  ]);
+  expect(text + site.log).not.toContain("hunter");
+});
+
+describe("an admin setting that is not met", () => {
+  const STORES = [
+    `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
+    `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
+  ];
+  test.each([
+    [["admin.needClientAuth=true"], "admin.needClientAuth: has no effect on plain HTTP"],
+    [["admin.needClientAuth=true", "admin.portUnification=true"], "admin.needClientAuth: admin.portUnification also"],
+    [["admin.forceHttps=true", "admin.portUnification=true"], "admin.portUnification: has no effect"],
+    [["admin.restore.enable=false"], "admin.restore.enable: unknown key; did you mean admin.restore.enabled?"],
+    [["admin.allowedHosts=proxy:443"], 'admin.allowedHosts: "proxy:443" is not a comma-separated list of host names'],
+    [["admin.allowedHosts=*"], 'admin.allowedHosts: "*" is not'],
+    [["admin.enableServer=false"], "admin.serverPort has no effect: the AdminServer is off"],
+  ])("is named by the server and by doctor: %j", async (lines, message) => {
+    const site = await newSite(...STORES, ...lines).start();
+    expect(site.log).toContain(message);
+    expect((await diagnose(site.file, {})).findings.map((each) => each.message).join("\n")).toContain(message);
+  });
+
+  test("is not reported when it is met", () => {
+    const site = newSite(...STORES, "admin.needClientAuth=true", "admin.forceHttps=true", "admin.httpVersion=11");
+    expect(readConfigFile(site.file).warnings).toEqual([]);
+  });
+});

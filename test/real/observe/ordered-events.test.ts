@@ -1,0 +1,77 @@
+/** What real servers told is held against itself: the judge of `vivarium replay --real` can say no. */
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { Logs } from "../../../real/observe/txn-logs.ts";
+import { slowed } from "../../../real/pace.ts";
+import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
+import type { FactName } from "../../../sim/kernel/facts.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
+import { ClientHistory } from "../../../sim/workload/history.ts";
+
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));
+afterAll(() => fs.rmSync(root, { recursive: true }));
+
+/** Facts as processes told them: `at` is when, their order is that in which they came in. */
+function judged(...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]) {
+  const testimony = new OrderedEvents();
+  for (const [at, host, name, a, b = 0] of facts) testimony.add(at, (listener) => listener.fact(host, name, a, b));
+  const blamed: string[] = [];
+  const history = new ClientHistory(
+    () => 0,
+    () => 0,
+  );
+  testimony.judge({
+    scenario: scenario({}),
+    history,
+    logs: new Logs(root),
+    began: 100,
+    tip: 0,
+    blame: (invariant, what) => void blamed.push(`${invariant}: ${what}`),
+  });
+  return blamed;
+}
+
+const EPOCH = 0x1_0000_0000;
+
+test("two leaders of one epoch are found, and trees that differ after the same transaction", () => {
+  expect(judged([1, "server1", "established", 1], [2, "server2", "established", 1])).toEqual([
+    "I2: server2 leads epoch 1, which server1 has led",
+  ]);
+  expect(judged([1, "server1", "applied", EPOCH + 1, 0xa], [2, "server2", "applied", EPOCH + 1, 0xb])).toEqual([
+    "D6: after 1:1 server2 has the digest b, server1 a",
+  ]);
+});
+
+test("what came in late is heard when it was decided", () => {
+  expect(judged([5, "server1", "proposed", EPOCH + 1], [1, "server1", "established", 1])).toEqual([]);
+  expect(judged([1, "server1", "proposed", EPOCH + 1], [5, "server1", "established", 1])).toEqual([
+    "I1: server1 proposed 1:1, but that epoch has no leader yet",
+  ]);
+});
+
+test("a slower scenario takes longer in everything, and is the same in all else", () => {
+  const quick = scenario({
+    config: { tickTime: 100, snapCount: 7, purgeInterval: 0 },
+    ensemble: { syncLimit: 5, maxTimeToWaitForEpoch: -1 },
+    clients: [{ steps: [{ at: 10, op: "setData", path: "/", data: 3, version: 2 }] }],
+    faults: [
+      { when: { at: 20 }, fault: { kind: "pause", host: "server1", lasts: Infinity } },
+      { when: { at: 30 }, fault: { kind: "narrow", from: "server1", to: "server2", bytesPerMilli: 30, lasts: 5 } },
+    ],
+    calmAt: 1000,
+  });
+  expect(slowed(quick, 3)).toEqual({
+    ...quick,
+    config: { tickTime: 300, snapCount: 7, purgeInterval: 0 },
+    clients: [
+      { ...quick.clients[0], sessionTimeout: 3000, steps: [{ at: 30, op: "setData", path: "/", data: 3, version: 2 }] },
+    ],
+    faults: [
+      { when: { at: 60 }, fault: { kind: "pause", host: "server1", lasts: Infinity } },
+      { when: { at: 90 }, fault: { kind: "narrow", from: "server1", to: "server2", bytesPerMilli: 10, lasts: 15 } },
+    ],
+    calmAt: 3000,
+  });
+});

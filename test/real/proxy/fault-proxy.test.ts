@@ -1,0 +1,174 @@
+/** The network of `vivarium replay --real`: what goes wrong with it, seen by sockets at both ends. */
+import net from "node:net";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { CutProxy } from "../../../real/proxy/fault-proxy.ts";
+import { freePort } from "../../../real/servers/free-port.ts";
+import type { Address } from "../../../core/actor.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { readGreeting, writeGreeting } from "../../../core/protocol/election-messages.ts";
+import { until } from "../../support/until.ts";
+
+/** One end of a connection and what it has heard. */
+class End {
+  readonly socket: net.Socket;
+  heard: Buffer = Buffer.alloc(0);
+  error = "";
+  closed = false;
+
+  constructor(socket: net.Socket) {
+    this.socket = socket;
+    socket.on("data", (bytes: Buffer) => (this.heard = Buffer.concat([this.heard, bytes])));
+    socket.on("error", (error: NodeJS.ErrnoException) => (this.error = error.code ?? ""));
+    socket.on("close", () => (this.closed = true));
+  }
+  get text(): string {
+    return this.heard.toString("latin1");
+  }
+}
+
+let proxy: CutProxy;
+let server: net.Server;
+let target: number;
+let port: number;
+const accepted: End[] = [];
+const ends: End[] = [];
+
+beforeEach(async () => {
+  proxy = new CutProxy();
+  target = await freePort();
+  server = net.createServer((socket) => void accepted.push(new End(socket)));
+  await new Promise<void>((resolve) => server.listen(target, "127.0.0.1", resolve));
+  port = await proxy.open({ from: "client1", to: "server1", port: "client", target });
+});
+afterEach(() => {
+  for (const { socket } of [...ends.splice(0), ...accepted.splice(0)]) socket.destroy();
+  proxy.close();
+  server.close();
+});
+
+function dial(): End {
+  const end = new End(net.connect(port, "127.0.0.1"));
+  ends.push(end);
+  return end;
+}
+async function connected(): Promise<[client: End, server: End]> {
+  const client = dial();
+  client.socket.write("hello");
+  const other = await until("the server hears it", () => accepted.find(({ text }) => text === "hello"));
+  other.heard = Buffer.alloc(0);
+  return [client, other];
+}
+
+test("nothing passes while a way is blocked, as often as it was blocked, and then all of it; the way back is open", async () => {
+  const [client, other] = await connected();
+  proxy.block("client1", "server1");
+  proxy.block("client1", "server1");
+  client.socket.write("one");
+  other.socket.write("back");
+  await until("the way back is open", () => client.text === "back");
+  proxy.unblock("client1", "server1");
+  client.socket.write("two");
+  other.socket.write("again");
+  await until("a round trip", () => client.text === "backagain");
+  expect(other.text).toBe("");
+  proxy.unblock("client1", "server1");
+  await until("it is mended", () => other.text === "onetwo");
+});
+
+test("while a way is blocked not even the end of a connection is told", async () => {
+  const [client, other] = await connected();
+  proxy.block("client1", "server1");
+  client.socket.destroy();
+  await until("its own socket closes", () => client.closed);
+  other.socket.write("still there?");
+  proxy.heal();
+  await until("it is told after all", () => other.closed);
+});
+
+test("a connection breaks for both, or for one of them until the other speaks", async () => {
+  const [client, other] = await connected();
+  expect(proxy.cut("server1", "client1")).toBe(1);
+  await until("both see it", () => client.closed && other.closed);
+  const [losing, unaware] = await connected();
+  proxy.cut("client1", "server1", "half");
+  await until("one sees it", () => losing.closed);
+  expect([losing.error, unaware.closed]).toEqual(["ECONNRESET", false]);
+  unaware.socket.write("hello?");
+  await until("the other learns when it speaks", () => unaware.closed);
+});
+
+test("a host that is not there, or refuses, turns connections down; those that stand go on", async () => {
+  const [client, other] = await connected();
+  const end = proxy.refuse({ host: "server1", port: "client", how: "refused" });
+  const refused = dial();
+  await until("it is refused", () => refused.closed);
+  expect(refused.error).toBe("ECONNREFUSED");
+  client.socket.write("go on");
+  await until("the old one goes on", () => other.text === "go on");
+  end();
+  await connected();
+  proxy.setPresent("server1", false);
+  const absent = dial();
+  await until("nobody is there", () => absent.closed);
+  expect(absent.error).toBe("ECONNREFUSED");
+});
+
+test("what is slow or narrow comes late, and in order", async () => {
+  const [client, other] = await connected();
+  const [endSlow, endNarrow] = [
+    proxy.impair("client1", "server1", { by: 40_000 }),
+    proxy.impair("client1", "server1", { bytesPerMilli: 100 }),
+  ];
+  const began = performance.now();
+  client.socket.write("a".repeat(10_000));
+  await until("the beginning has come", () => other.heard.length > 0);
+  endSlow();
+  endNarrow();
+  client.socket.write("b");
+  await until("all of it has come", () => other.heard.length === 10_001);
+  expect(other.text).toBe(`${"a".repeat(10_000)}b`);
+  // 40 ms on its way, and 100 for so many bytes. In how many pieces they are read is up to the reader.
+  expect(performance.now() - began).toBeGreaterThanOrEqual(139);
+});
+
+test("a byte can arrive as another", async () => {
+  const [client, other] = await connected();
+  proxy.garble("client1", "server1", 1);
+  client.socket.write("abc");
+  await until("it came", () => other.heard.length === 3);
+  expect([...other.heard]).toEqual([0x61, 0x62 ^ 0xff, 0x63]);
+});
+
+test("who reads along hears a message before anything can happen to it, and can have it lost", async () => {
+  const [client, other] = await connected();
+  const heard: string[] = [];
+  const end = proxy.overhear((from, to, bytes, start, stop) => {
+    heard.push(`${from.host.name} to ${to} on ${from.to}: ${Buffer.from(bytes.subarray(start, stop)).toString()}`);
+    proxy.cut("client1", "server1");
+  });
+  expect([...proxy.standing()].map(({ host }) => host.name)).toEqual(["client1", "server1"]);
+  client.socket.write("unheard-of");
+  await until("both lose the connection", () => client.closed && other.closed);
+  expect(heard).toEqual(["client1 to server1 on server1:2181: unheard-of"]);
+  expect(other.text).toBe("");
+  end();
+  await connected();
+  expect(heard.length).toBe(1);
+});
+
+test("who greets on an election port is called back through the proxy", async () => {
+  const there = { from: "server2", to: "server1", port: "election", target } as const;
+  const back = { from: "server1", to: "server2", port: "election", target } as const;
+  const [at, callback] = [await proxy.open(there), await proxy.open(back)];
+  const greeting = new Writer();
+  writeGreeting(greeting, 2, "127.0.0.1:3888" as Address);
+  const bytes = Buffer.from(greeting.bytes.subarray(0, greeting.length));
+  const socket = net.connect({ port: at, host: "127.0.0.1", noDelay: true });
+  ends.push(new End(socket));
+  // In two pieces, the second with what follows.
+  socket.write(bytes.subarray(0, 15));
+  socket.write(Buffer.concat([bytes.subarray(15), Buffer.from("more")]));
+  const heard = await until("all of it", () => accepted.find(({ text }) => text.endsWith("more"))?.heard);
+  const read = readGreeting(heard);
+  expect(read).toMatchObject({ id: 2, addresses: [`127.0.0.1:${callback}`] });
+});

@@ -1,0 +1,23 @@
+/** Ports of servers that are down: nobody else is given them. */
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import { expect, test } from "vitest";
+
+const MODULE = new URL("../../../dist/real/servers/free-port.js", import.meta.url).href;
+const ASKS = `import(${JSON.stringify(MODULE)}).then(async ({ freePort }) => {
+  const ports = [];
+  for (let i = 0; i < 50; i++) ports.push(await freePort());
+  const { parentPort } = require("node:worker_threads");
+  parentPort.on("message", () => parentPort.close());
+  parentPort.postMessage(ports);
+})`;
+
+test("threads of one process are given different ports, though nobody listens there", async () => {
+  const threads = [1, 2, 3].map(() => new Worker(ASKS, { eval: true }));
+  const given = await Promise.all(threads.map(async (thread) => (await once(thread, "message"))[0] as number[]));
+  expect(new Set(given.flat()).size).toBe(150);
+  const gone = threads.map((thread) => once(thread, "exit"));
+  // What they hold does not keep them.
+  for (const thread of threads) thread.postMessage("end");
+  await Promise.all(gone);
+});

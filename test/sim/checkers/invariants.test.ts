@@ -1,0 +1,26 @@
+/** Reports explain every invariant that anybody can be blamed for. */
+import { readdirSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { INVARIANTS } from "../../../sim/checkers/invariants.ts";
+
+const SIM = fileURLToPath(new URL("../../../sim/", import.meta.url));
+/** The `expect` of the standalone run takes no id. */
+const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter(
+  (name) => name.endsWith(".ts") && !name.endsWith("standalone.ts"),
+);
+
+test("every invariant that somebody is blamed for has a sentence, and every sentence somebody to blame", () => {
+  const blamed = new Set<string>();
+  for (const file of files) {
+    const text = readFileSync(SIM + file, "utf8");
+    for (const [, id] of text.matchAll(/(?:blame|expect)\(\s*"([^"]+)"/g)) blamed.add(id!);
+  }
+  expect([...blamed].filter((id) => !INVARIANTS.some((one) => one.id === id))).toEqual([]);
+  expect(INVARIANTS.map(({ id }) => id).filter((id) => !blamed.has(id))).toEqual([]);
+});
+
+test("the manual lists every invariant as reports print it", () => {
+  const page = readFileSync(`${SIM}../docs/invariants.md`, "utf8").replace(/ +/g, " ");
+  for (const { id, name, holds } of INVARIANTS) expect(page).toContain(`| ${id} | ${name} | ${holds} |`);
+});

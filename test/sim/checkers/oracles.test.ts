@@ -1,0 +1,125 @@
+/** Each oracle fails on a server with a bug of its kind. The bugs replace one method or setting, and are not in core. */
+import { afterEach, expect, test, vi } from "vitest";
+import { AuthProviders } from "../../../core/auth/providers.ts";
+import { Demotion } from "../../../core/election/additions/demotion.ts";
+import { QuotaLog } from "../../../core/pipeline/quota-log.ts";
+import { ServerStats } from "../../../core/pipeline/stats.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import { ClientLink } from "../../../core/server/clients/connection.ts";
+import { DynamicConfigFiles } from "../../../core/server/dynamic-config.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { Repair } from "../../../core/server/repair.ts";
+import { LocalSessions } from "../../../core/session/local-sessions.ts";
+import { SessionTracker } from "../../../core/session/tracker.ts";
+import { DiskIo } from "../../../core/storage/disk-runner.ts";
+import { recover } from "../../../core/storage/recovery.ts";
+import { TxnLog } from "../../../core/storage/txn-log.ts";
+import { PrepareStage } from "../../../core/pipeline/prepare.ts";
+import { DigestLog } from "../../../core/tree/digest-log.ts";
+import { CommittedLog } from "../../../core/zab/committed-log.ts";
+import { LeaderLink } from "../../../core/zab/learner/leader-link.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
+import type { ConformanceName } from "../../../sim/probes/conformance/table.ts";
+import { CONFORMANCE_NAMES } from "../../../sim/probes/conformance/table.ts";
+import { storyOf } from "../../../sim/timeline/timeline.ts";
+import { ClientAuth } from "../../../core/server/clients/auth.ts";
+import { Discovery } from "../../../core/zab/leader/discovery.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+const returning = (owner, method: string, value?: unknown) => () =>
+  vi.spyOn(owner.prototype, method).mockReturnValue(value);
+/** `change` gets the original method, bound, then the instance and the arguments. */
+const around = (owner, method: string, change) => () => {
+  const original = owner.prototype[method];
+  vi.spyOn(owner.prototype, method).mockImplementation(function (this: unknown, ...args) {
+    return change(original.bind(this), this, ...args);
+  });
+};
+const misconfigured = (wrong: object) =>
+  around(Ensemble, "configure", (configure, _, { config, ensemble }) =>
+    configure({ config: { ...config, ...wrong }, ensemble }),
+  );
+const neverRepairs = around(Repair, "recover", (_, __, io) =>
+  recover(io, { ...DEFAULT_SERVER_CONFIG, extendedTypesEnabled: true }),
+);
+
+const PROBE_BUGS: Record<ConformanceName, () => unknown> = {
+  requests: returning(PrepareStage, "check", Code.NONODE),
+  identities: returning(AuthProviders, "matches", true),
+  sasl: around(ClientAuth, "onSasl", (onSasl, _, cx, link, ...args) =>
+    onSasl(cx, Object.assign(link, { sasl: undefined }), ...args),
+  ),
+  followers: around(Discovery, "promise", (promise, _, id, epoch, zxid) => promise(id, epoch, Math.max(0, zxid))),
+  limits: misconfigured({ maxCnxns: 0, throttledOpWaitTime: 0, globalOutstandingLimit: 9, largeRequestThreshold: -1 }),
+  handover: returning(LocalSessions, "earliest", Infinity),
+  quotas: returning(QuotaLog, "note"),
+  bulk: returning(DigestLog, "record"),
+  metrics: returning(ServerStats, "watchesFired"),
+  reports: returning(ClientLink, "resetStats"),
+  files: around(TxnLog, "append", (append, log, ...args) => [append(...args), log.roll()]),
+  damage: neverRepairs,
+  isolation: misconfigured({ tickTime: 400 }),
+  reconfig: returning(DynamicConfigFiles, "activate"),
+  voter: around(Demotion, "isBetter", (_, __, vote, than) => vote.leader > than.leader),
+  leader: around(LeaderLink, "onClosed", (onClosed, _, ...args) => onClosed(...args) ?? "no retry"),
+  learner: returning(CommittedLog, "has", false),
+};
+
+test.each(CONFORMANCE_NAMES)("the probe %s passes, and fails on a server with a bug", (name) => {
+  const given = scenario({ probes: [name], calmAt: 100, config: { reconfigEnabled: name === "reconfig" } });
+  const run = (seed: number) => runScenario({ ...given, seed }, { brief: true });
+  expect(run(1)).toMatchObject({ violation: undefined, conformance: [{ name }] });
+  PROBE_BUGS[name]();
+  const { violation } = run([1, 2, 3].find((seed) => run(seed).violation !== undefined) ?? 4);
+  expect(violation).toMatchObject({ invariant: "P1", what: expect.stringContaining(`"${name}"`) });
+});
+
+const clients = [
+  { steps: Array.from({ length: 30 }, (_, i) => ({ at: 50 + 10 * i, op: "create" as const, path: `/n${i}` })) },
+];
+const purging = { config: { snapCount: 4, purgeInterval: 200, snapRetainCount: 5 } };
+const crash = { when: { at: 200 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } } as const;
+const rot = { when: { at: 200 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 } } as const;
+
+test.each([
+  ["F1", purging, misconfigured({ snapRetainCount: 3 })],
+  ["F2", purging, misconfigured({ snapRetainCount: 6 })],
+  [
+    "F4",
+    { ensemble: { forceSnapshotSync: true }, faults: [crash] },
+    around(DiskIo, "remove", (remove, _, files) =>
+      remove(files.filter((file: string) => !file.endsWith("snapshot.0"))),
+    ),
+  ],
+  ["R3", { faults: [rot, crash] }, neverRepairs],
+  ["E3", {}, () => vi.spyOn(SessionTracker.prototype, "checkOwner").mockReturnValueOnce(Code.SESSIONMOVED)],
+  [
+    "L5",
+    {},
+    around(Peer, "onDeadline", (onDeadline, peer, cx) =>
+      Math.floor(cx.now / 100) === 200 && peer.role?.epoch === 1 ? peer.leave(cx, "a bug") : onDeadline(cx),
+    ),
+  ],
+  [
+    "L6",
+    {},
+    around(Peer, "onDeadline", (onDeadline, peer, cx) => (cx.now > 1500 || cx.now > peer.deadline()) && onDeadline(cx)),
+  ],
+])("%s holds, and is violated by a server with a bug", (invariant, more, plant) => {
+  const given = scenario({ clients, calmAt: 500, ...more });
+  expect(runScenario(given).violation).toBeUndefined();
+  plant();
+  expect(runScenario(given).violation).toMatchObject({ invariant });
+});
+
+test("a timeline names the probes that passed or did not apply, and leaves out their restarts", () => {
+  const { lines, verdict } = storyOf(scenario({ probes: ["quotas", "reconfig"], calmAt: 100 }), { brief: true });
+  expect(verdict.slice(1)).toEqual([
+    "Conformance probes that passed: quotas.",
+    "Conformance probes that do not apply to this run: reconfig.",
+  ]);
+  expect(lines.filter(({ text }) => text.includes("stops"))).toEqual([]);
+});

@@ -1,0 +1,61 @@
+/** Q2 and R3 follow the configuration in force. Each planted bug replaces one method. */
+import { afterEach, expect, test, vi } from "vitest";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { Repair } from "../../../core/server/repair.ts";
+import { recover } from "../../../core/storage/recovery.ts";
+import { Discovery } from "../../../core/zab/leader/discovery.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import type { Scenario, Step } from "../../../sim/index.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
+import { memberLine } from "../../../sim/run/ensemble.ts";
+import type { Fault } from "../../../sim/faults/table.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+/** The servers of `joining` get a vote, or lose it. Then ten writes follow, and the faults strike at 800 ms. */
+function reconfigured(shape: Partial<Scenario>, joining: readonly string[], faults: readonly Fault[]): Scenario {
+  const writes = Array.from({ length: 10 }, (_, i): Step => ({ at: 600 + i, op: "create", path: `/n${i}` }));
+  return scenario({
+    ...shape,
+    config: { reconfigEnabled: true, skipAcl: true },
+    ensemble: { standaloneEnabled: false },
+    clients: [clientAt("server3", [{ at: 300, op: "reconfig", joining: joining.join(","), expect: "OK" }, ...writes])],
+    faults: faults.map((fault) => ({ when: { at: 800 }, fault })),
+    calmAt: 1500,
+    phases: [],
+  });
+}
+const crash = (host: string): Fault => ({ kind: "crash", host, seed: 0, down: 500 });
+const damage = (host: string): Fault[] => [{ kind: "rot", host, name: "/log.", offset: 40, mask: 1 }, crash(host)];
+const demoted = (...ids: number[]): string[] => ids.map((id) => memberLine(id, false));
+
+test("a leader that takes its own promise for a quorum of the new voters violates Q2", () => {
+  // The two that stay up are a quorum of the new voters, but not of the first five.
+  const given = reconfigured({ voters: 5 }, demoted(1, 2), ["server1", "server2", "server5"].map(crash));
+  expect(runScenario(given).violation).toBeUndefined();
+  const propose = Reflect.get(Discovery.prototype, "propose");
+  const promise = Reflect.get(Discovery.prototype, "promise");
+  const attach = (world: { now: number }): void => {
+    const voters = (id: number): number[] => (world.now > 800_000 ? [3, 4, 5] : [id]);
+    vi.spyOn(Discovery.prototype, "propose").mockImplementation(function (this: Discovery, id, accepted) {
+      for (const voter of voters(id)) propose.call(this, voter, accepted);
+    });
+    vi.spyOn(Discovery.prototype, "promise").mockImplementation(function (this: Discovery, id, ...rest) {
+      return voters(id).map((voter) => promise.call(this, voter, ...rest))[0]!;
+    });
+  };
+  expect(runScenario(given, { attach }).violation).toMatchObject({ invariant: "Q2" });
+});
+
+test("a damaged server that does not repair itself after a reconfiguration violates R3", () => {
+  const given = reconfigured({ voters: 4 }, demoted(1), damage("server2"));
+  expect(runScenario(given).violation).toBeUndefined();
+  vi.spyOn(Repair.prototype, "recover").mockImplementation((io) => recover(io, DEFAULT_SERVER_CONFIG));
+  expect(runScenario(given).violation).toMatchObject({ invariant: "R3" });
+});
+
+test("a damaged server that has become the only voter may refuse to start", () => {
+  const { violation, marks } = runScenario(reconfigured({}, demoted(1, 2), damage("server3")));
+  expect(violation).toBeUndefined();
+  expect(marks.get("too many damaged to repair")).toBe(1);
+});

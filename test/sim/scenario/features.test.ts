@@ -1,0 +1,83 @@
+/** Optional scenario features, probes, and waivers that follow what happened. */
+import { expect, test } from "vitest";
+import type { ScheduledFault } from "../../../sim/index.ts";
+import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
+import { Waivers } from "../../../sim/faults/waivers.ts";
+import { PROBE_NAMES } from "../../../sim/probes/run-probes.ts";
+
+const brief = true;
+const sizes = { bytes: 200, nodes: 1, txns: 2 };
+
+test.each([
+  { weights: [3, 1, 1], quorumSasl: true },
+  { standalone: true, voters: 1 },
+])("all probes pass with %j", (more) => {
+  const given = scenario({ ...more, sizes, probes: PROBE_NAMES, calmAt: 100 });
+  expect(readScenario(writeScenario(given))).toEqual(given);
+  expect(runScenario(given, { brief }).violation).toBeUndefined();
+});
+
+test("a probe fails on a server that accepts a client from the future", () => {
+  const { violation } = runScenario(scenario({ probes: ["resume"], calmAt: 100 }), {
+    mutants: new Set(["newer-clients-accepted"]),
+  });
+  expect(violation).toMatchObject({ invariant: "P1", what: expect.stringContaining("a zxid from the future") });
+});
+
+test("a throttled write keeps its body when the reads before it wait for a slow client", () => {
+  const given = scenario({ config: { requestThrottleLimit: 1 }, sizes, probes: ["flood"], calmAt: 100 });
+  for (const seed of [1, 2, 3, 4]) expect(runScenario({ ...given, seed }, { brief }).violation).toBeUndefined();
+});
+
+const host = "server1";
+const at = (time: number, fault: ScheduledFault["fault"]): ScheduledFault => ({ when: { at: time }, fault });
+const powerLoss = at(500, { kind: "crash", host, power: "nothing", seed: 0, down: 10 });
+const rot = at(200, { kind: "rot", host, name: "/currentEpoch", offset: 0, mask: 64 });
+
+test.each([
+  ["a corrupt epoch file that is never read", [rot], false],
+  ["a corrupt epoch file at a restart", [rot, powerLoss], true],
+  ["ignored syncs that end before a power loss", [at(0, { kind: "lyingSync", host, lasts: 100 }), powerLoss], false],
+  ["ignored syncs at a power loss", [at(0, { kind: "lyingSync", host, lasts: 900 }), powerLoss], true],
+])("waiver for %s", (_, faults, isWaived) => {
+  const { waived, violation } = runScenario(scenario({ faults, calmAt: 1000 }), { brief });
+  expect(violation).toBeUndefined();
+  expect(waived!.givesUp.length > 0).toBe(isWaived);
+});
+
+test("an observer's lost disk excuses that observer only", () => {
+  const loss = at(0, { kind: "loseDisk", host: "server4", down: 1 });
+  const waivers = new Waivers(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
+  expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
+  waivers.struck(loss.fault);
+  expect(waivers.excuses("D4", "server4 recovered less")).toBe(true);
+  expect(waivers.excuses("D4", "server1 recovered less")).toBe(false);
+  expect(waivers.excuses("Q1", "server1 committed alone")).toBe(false);
+});
+
+test.each([
+  ["rejoins under the same leader", [], false],
+  ["elects a server that has every commit", [at(500, { kind: "crash", host: "server3", seed: 0, down: 400 })], false],
+  [
+    "returns beside a server that lacks a commit",
+    [
+      at(100, { kind: "crash", host: "server2", seed: 0, down: 410 }),
+      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
+    ],
+    false,
+  ],
+  [
+    "elects a server that never learned that it had joined",
+    [
+      at(0, { kind: "crash", host: "server2", seed: 0, down: 510 }),
+      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
+    ],
+    true,
+  ],
+])("the durability waiver when a voter loses its disk and %s", (_, others, isWaived) => {
+  const faults = [...others, at(500, { kind: "loseDisk", host, down: 10 })];
+  const clients = [{ steps: [{ at: 300, op: "create" as const, path: "/a" }] }];
+  const { waived, violation } = runScenario(scenario({ faults, clients, calmAt: 1000 }), { brief });
+  expect(violation).toBeUndefined();
+  expect(waived!.givesUp.map(({ what }) => what)).toEqual(isWaived ? ["memory", "durability"] : ["memory"]);
+});

@@ -1,0 +1,43 @@
+/** The JSON Schema that the build generates accepts and refuses what the validator does. */
+import { readFileSync } from "node:fs";
+import { Ajv } from "ajv";
+import { expect, test } from "vitest";
+import { STORIES } from "../../../scenarios/catalogue.ts";
+import { drawScenario, FAULT_KINDS, readScenario, writeScenario } from "../../../sim/index.ts";
+
+const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
+const isValid = new Ajv({ strictTuples: false }).compile(JSON.parse(read("dist/scenario.schema.json")));
+
+test("the catalogue, generated scenarios, the manual's examples and old failure files are valid", () => {
+  const files = [
+    ...STORIES.map(({ scenario }) => writeScenario(scenario)),
+    ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),
+    ...Array.from(read("docs/scenarios.md").matchAll(/```json\n([^`]*)```/g), ([, json]) => json!),
+    JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),
+    read("test/compat/fixtures/ed0b5ce/failed-campaign/commit-without-quorum-seed-1.json"),
+  ];
+  for (const file of files) {
+    readScenario(file);
+    isValid(JSON.parse(file));
+    expect(isValid.errors, file).toBeNull();
+  }
+});
+
+test.each([
+  { calm: 5 },
+  { seed: 1.5 },
+  { voters: 10 },
+  { config: { tickTme: 100 } },
+  { config: { tickTime: 0 } },
+  { config: { snapshotCompression: "zip" } },
+  { ensemble: { syncLimit: "5" } },
+  { faults: [{ when: { at: -1 }, fault: { kind: "heal" } }] },
+  { faults: [{ when: { at: 1 }, fault: { kind: "crash", host: "leader" } }] },
+  { faults: [{ when: { at: 1 }, fault: { kind: "pause", host: "leader", lasts: "long" } }] },
+  { clients: [{ steps: [{ at: 1, op: "creat", path: "/a" }] }] },
+  { clients: [{ steps: [{ at: 1, op: "create", path: "a" }] }] },
+  { clients: [{ steps: [{ at: 1, op: "create", path: "/a", expect: "FINE" }] }] },
+])("%j is refused by both", (file) => {
+  expect(isValid(file)).toBe(false);
+  expect(() => readScenario(JSON.stringify(file))).toThrow(/: /);
+});

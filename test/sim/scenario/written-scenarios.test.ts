@@ -1,0 +1,160 @@
+/** Scenarios as people write them: roles, expected results, values without effect, and waivers. */
+import { describe, expect, test } from "vitest";
+import type { Story } from "../../../sim/index.ts";
+import { formatStory, readScenario, storyOf, writeScenario } from "../../../sim/index.ts";
+
+const run = (file: object, full = false): Story =>
+  storyOf(readScenario(writeScenario(readScenario(JSON.stringify(file)))), { brief: true, full });
+const tell = (file: object, full = false): string => formatStory(run(file, full), Infinity);
+const at = (time: number, fault: object): object => ({ when: { at: time }, fault });
+
+describe("roles", () => {
+  const kill = { kind: "crash", host: "leader", down: 500 };
+
+  test("a role is resolved when its fault strikes, and a vacant one is waited for", () => {
+    const text = tell({ faults: [at(500, kill), at(501, kill)] });
+    expect(text).toMatch(/0\.500 +server3 is killed[^]*server2 leads epoch 2[^]*server2 is killed/);
+    expect(text).not.toContain("never triggered");
+  });
+
+  test("a role stands for several servers, and one that stays vacant is reported", () => {
+    const text = tell({
+      faults: [
+        at(100, { kind: "pause", host: "follower", lasts: 10 }),
+        at(200, { kind: "partition", groups: [["leader"], ["followers"]], lasts: 10 }),
+        at(500, { kind: "crash", host: "servers", down: "forever" }),
+        at(600, kill),
+      ],
+    });
+    expect(text).toMatch(/server1 is paused[^]*Partition \{server3\} \| \{server1, server2\}/);
+    expect(text).toContain("1 fault never triggered: at 600 ms, leader is killed");
+  });
+
+  test.each([
+    [{ host: "server3", fact: "proposed", nth: 1 }, kill],
+    [{ at: 500 }, { kind: "loseDisk", host: "leader", down: 100 }],
+  ])("at %j a role gives the run and the waivers of its server", (when, fault) => {
+    const { report } = run({ faults: [{ when, fault }] });
+    expect(report).toEqual(run({ faults: [{ when, fault: { ...fault, host: "server3" } }] }).report);
+    expect(report.violation).toBeUndefined();
+  });
+
+  test("a trigger names no role", () => {
+    const faults = [{ when: { host: "leader", fact: "proposed", nth: 1 }, fault: kill }];
+    expect(() => run({ faults })).toThrow("faults.0.when: a trigger names a host");
+  });
+});
+
+describe("expected results", () => {
+  const create = { at: 300, op: "create", path: "/a", data: "é" };
+  const after = (step: object, more: object = {}): Story =>
+    run({ clients: [{ steps: [create, { at: 400, path: "/a", ...step }] }], ...more });
+
+  test("results that are as expected pass, and are all listed", () => {
+    const steps = [
+      { ...create, expect: "OK" },
+      { ...create, expect: ["OK", "NODEEXISTS"] },
+      { ...create, path: "/a/", mode: "persistentSequential", expect: { path: "/a/0000000000" } },
+      { at: 300, op: "getData", path: "/a", expect: { data: "é", version: 0 } },
+      { at: 300, op: "setData", path: "/a", expect: { version: 1 } },
+      { at: 300, op: "getData", path: "/a", expect: { data: null } },
+      { at: 300, op: "getChildren", path: "/", expect: { children: ["zookeeper", "a"] } },
+      { at: 300, op: "multi", ops: [{ op: "delete", path: "/b" }], expect: "NONODE" },
+    ];
+    const { report, lines } = run({ clients: [{ steps }] });
+    expect(report.violation).toBeUndefined();
+    expect(lines.filter(({ weight }) => weight === "key")).toHaveLength(steps.length);
+  });
+
+  test.each([
+    [{ op: "exists", expect: "NONODE" }, {}, "calls exists on /a and gets OK, but the step expects NONODE"],
+    [{ op: "getData", expect: { data: "x" } }, {}, 'gets {"data":"é","version":0}, but the step expects {"data":"x"}'],
+    [{ op: "exists", path: "/b", expect: {} }, { voters: 1, standalone: true }, "gets NONODE"],
+    [
+      { op: "sync", expect: "OK" },
+      { faults: [at(399, { kind: "pause", host: "servers", lasts: 2000 })] },
+      "CONNECTIONLOSS",
+    ],
+  ])("%j fails the run", (step, more, what) => {
+    const { violation } = after(step, more).report;
+    expect(violation).toMatchObject({ invariant: "unexpected result", what: expect.stringContaining(what) });
+  });
+
+  test.each([
+    [{ op: "exists", expect: "NoNode" }, "expect: expected one of OK, "],
+    [{ op: "exists", expect: { data: "x" } }, "expect.data: there is no such key; there are version"],
+    [{ op: "exists", expect: [] }, "expected one result or more"],
+    [{ op: "abandon", path: undefined, expect: "OK" }, "expect: there is no such key"],
+  ])("%j is refused", (step, complaint) => {
+    expect(() => after(step)).toThrow(complaint);
+  });
+
+  test("a step after the faults heal is not counted among the requests of the final checks", () => {
+    expect(formatStory(after({ at: 4000, op: "exists", path: "/b" }))).toContain("client1 calls exists on /b: NONODE");
+  });
+});
+
+test("a timeline names the values that the run changes or ignores", () => {
+  const steps = [{ at: 300, op: "create", path: "/a", ttl: 5 }];
+  const clients = [{ sessionTimeout: 30_000, steps }, { sessionTimeout: 100 }];
+  expect(run({ config: { commitLogCount: 3 }, clocks: [{}, {}, {}, {}], clients }).opening.slice(1)).toEqual([
+    "config.maxSessionTimeout lowers the session timeout of client1 (30000 ms) to 2000 ms.",
+    "config.minSessionTimeout raises the session timeout of client2 (100 ms) to 200 ms.",
+    "config.commitLogCount is raised to 500; sizes.txns can be lower.",
+    "Entries of clocks after the first 3 are ignored: there is one per server.",
+    'ttl is ignored without a mode that ends in "WithTtl": clients.0.steps.0.',
+  ]);
+});
+
+describe("waivers", () => {
+  const wipe = (host: string): object => at(600, { kind: "loseDisk", host, down: 50 });
+  const create = { op: "create", path: "/controller" };
+  const groups = [
+    ["server3", "client1"],
+    ["server1", "server2", "client2"],
+  ];
+  const twoDisksLost = {
+    clients: [
+      { steps: [{ at: 300, ...create }] },
+      {
+        steps: [
+          { at: 1500, op: "abandon" },
+          { at: 1600, op: "reconnect", to: "server1" },
+          { at: 2000, ...create },
+        ],
+      },
+    ],
+    faults: [at(600, { kind: "partition", groups, lasts: 2000 }), wipe("server1"), wipe("server2")],
+  };
+
+  test("the verdict says what was lost and what was not checked", () => {
+    const { report, verdict } = run(twoDisksLost);
+    expect(report.violation).toBeUndefined();
+    expect(verdict[0]).toMatch(/^Passed only with waivers: /);
+    expect(verdict[1]).toMatch(/^D1 \(committed writes survive\) was violated and waived: .* 1:3 /);
+    expect(verdict.join()).toContain("once the faults took effect: every invariant except D9 and L2.");
+  });
+
+  test("a strict run fails with what the ensemble lost, or else with what a server lost", () => {
+    expect(run({ ...twoDisksLost, strict: true }).report.violation?.invariant).toBe("D1");
+    expect(run({ faults: [wipe("server1")], strict: true }).report.violation?.invariant).toBe("D3");
+    expect(run({ strict: true }).verdict[0]).toMatch(/^All invariants held/);
+  });
+
+  test("no waiver covers an expected result, and one that was not reached is reported", () => {
+    const withStep = (step: object): object => ({
+      ...twoDisksLost,
+      clients: twoDisksLost.clients.with(1, {
+        steps: [...twoDisksLost.clients[1]!.steps, { ...create, ...step }],
+      } as never),
+    });
+    expect(run(withStep({ at: 2000, expect: "OK" })).report.violation?.invariant).toBe("unexpected result");
+    expect(tell(withStep({ at: 20_000, expect: "OK" }))).toContain('Not checked: "expect" of 1 step');
+  });
+
+  test("a reused zxid is labelled with its own request", () => {
+    const text = tell(twoDisksLost, true);
+    expect(text.match(/client1 creates \/controller/g)).toHaveLength(1);
+    expect(text).toContain("client2 creates /controller: OK, as 1:4");
+  });
+});

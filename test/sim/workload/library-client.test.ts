@@ -1,0 +1,172 @@
+/** Scenario clients that use core/client, and the checks of what their caller sees. Each planted bug replaces one method. */
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { Prng } from "../../../core/base/prng.ts";
+import { Calls } from "../../../core/client/calls.ts";
+import { CredentialStore } from "../../../core/client/credentials.ts";
+import { PacketWriter } from "../../../core/client/packets.ts";
+import { Chroot } from "../../../core/client/paths.ts";
+import { SessionTimes } from "../../../core/client/session-times.ts";
+import { Watching } from "../../../core/client/watching.ts";
+import { clientAt } from "../../../scenarios/client-at.ts";
+import { READS } from "../../../scenarios/reads.ts";
+import { withOwnClient } from "../../../sim/explore/draw-own-client.ts";
+import type { Scenario, Step } from "../../../sim/index.ts";
+import { runScenario, scenario } from "../../../sim/index.ts";
+import { readScenario, writeScenario } from "../../../sim/scenario/scenario.ts";
+import { storyOf } from "../../../sim/timeline/timeline.ts";
+import type { Act } from "../../../sim/workload/steps.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+const at = (time: number, ...acts: readonly Act[]): Step[] => acts.map((act) => ({ ...act, at: time }));
+const path = "/a";
+const STANDALONE = { standalone: true, voters: 1 };
+
+/** client1 uses the library and begins at server1. client2 takes the steps of `other` at server3. */
+function plan(steps: readonly Step[], other: readonly Step[] = [], more: Partial<Scenario> = {}): Scenario {
+  const clients = [
+    clientAt("server1", steps, { library: true, pipeline: 8 }),
+    more.standalone === true ? { steps: other } : clientAt("server3", other),
+  ];
+  return scenario({ clients, calmAt: 900, ...(more.standalone !== true && { phases: [] }), ...more });
+}
+
+const away = { when: { at: 400 }, fault: { kind: "pause", host: "client1", lasts: 100 } } as const;
+/** The node changes while client1 has no connection. */
+const missesChange = (watch: Act, more: Partial<Scenario> = {}): Scenario =>
+  plan(
+    [...at(300, { op: "create", path }, watch), ...at(399, { op: "reconnect" }), ...at(700, { op: "exists", path })],
+    at(450, { op: "setData", path }),
+    { faults: [away], ...more },
+  );
+const watchedRead = { op: "getData", path, watch: true } as const;
+const deposed = READS.find(({ scenario: { name } }) => name === "never-back-in-time")!.scenario;
+const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
+const returning = (owner, method: string, value?: unknown) => () =>
+  vi.spyOn(owner.prototype, method).mockReturnValue(value);
+const forgetsWatches = returning(Watching, "batches", []);
+
+test.each<[string, string, Scenario, () => unknown]>([
+  ["does not set its watches again", "K2", missesChange(watchedRead), forgetsWatches],
+  ["does not set them again on a standalone server", "K2", missesChange(watchedRead, STANDALONE), forgetsWatches],
+  ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "tellOfGap")],
+  [
+    "does not tell watches of the session's end",
+    "K2",
+    plan(at(300, { op: "exists", path, watch: true }, { op: "closeSession" })),
+    returning(Watching, "tellOfEnd"),
+  ],
+  [
+    "does not send its last zxid",
+    "C3",
+    { ...deposed, phases: [], clients: deposed.clients.map((client) => ({ ...client, library: true })) },
+    () => {
+      const connect = Reflect.get(PacketWriter.prototype, "connect");
+      vi.spyOn(PacketWriter.prototype, "connect").mockImplementation(function (this: PacketWriter, _zxid, ...rest) {
+        return connect.call(this, 0, ...rest);
+      });
+    },
+  ],
+  [
+    "does not authenticate again",
+    "C4",
+    plan([
+      ...at(300, { op: "addAuth", user: "alice" }, { op: "create", path, acl: "alice" }),
+      ...at(400, { op: "reconnect" }, { op: "getData", path }),
+    ]),
+    returning(CredentialStore, "startOver", []),
+  ],
+  ["leaves calls unsettled when it loses its connection", "K1", interrupted, returning(Calls, "failInFlight")],
+  ["returns a wrong path", "K1", plan(at(300, { op: "create", path })), returning(Chroot, "toClient", "/b")],
+  [
+    "gives up a live session",
+    "K3",
+    interrupted,
+    () => vi.spyOn(SessionTimes.prototype, "expireAt", "get").mockReturnValue(0),
+  ],
+])("a library that %s violates %s", (_, invariant, given, plant) => {
+  expect(runScenario(given).violation).toBeUndefined();
+  plant();
+  expect(runScenario(given).violation).toMatchObject({ invariant });
+});
+
+describe("one-shot and persistent watches on one path", () => {
+  const create = { op: "create", path } as const;
+  const write = { op: "setData", path } as const;
+  const persistent = { op: "addWatch", path } as const;
+  const remove = { op: "removeWatches", path, type: "persistent" } as const;
+  const read = { op: "exists", path } as const;
+  const children = { op: "getChildren", path, watch: true } as const;
+  test.each<[string, Step[]]>([
+    [
+      "a getChildren that fails causes no nodeDeleted",
+      at(300, { ...persistent, recursive: true }, persistent, children),
+    ],
+    ["a change is not reported again to a later watch", at(300, create, persistent, watchedRead, write, watchedRead)],
+    [
+      "a watch fires before later results when the persistent one is removed",
+      [...at(300, create, persistent), ...at(350, watchedRead), ...at(400, remove, write, read)],
+    ],
+    [
+      "so does a watch that is set during the removal",
+      [...at(300, create, persistent), ...at(400, remove, watchedRead, write, read)],
+    ],
+    [
+      "so does a watch that waits for a connection during the removal",
+      [...at(300, create, persistent), ...at(400, { op: "reconnect" }, watchedRead, remove, write, read)],
+    ],
+  ])("%s", (_, steps) => {
+    expect(runScenario(plan(steps, [], STANDALONE)).violation).toBeUndefined();
+  });
+});
+
+test("library clients pass every phase, with steps or a recipe", () => {
+  const plays = { recipe: "lock", times: 2, holds: 50, from: 100 } as const;
+  const given = scenario({
+    clients: [{ steps: at(100, { op: "abandon" }, { op: "whoAmI" }) }, { plays }, { plays }].map((one) => ({
+      ...one,
+      library: true,
+    })),
+    faults: [{ when: { at: 150 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } }],
+    calmAt: 500,
+  });
+  const { violation, premises } = runScenario(given, { brief: true });
+  expect(violation).toBeUndefined();
+  expect(premises.get("K2")).toBeGreaterThanOrEqual(3);
+});
+
+test("timelines show a library client's requests, and its steps can expect results", () => {
+  const steps: Step[] = [
+    { at: 300, op: "create", path, expect: { path } },
+    { at: 300, op: "removeWatches", path, type: "any", expect: "NOWATCHER" },
+  ];
+  expect(storyOf(plan(steps)).lines.map(({ text }) => text)).toContainEqual(
+    expect.stringMatching(/^client1 creates \/a/),
+  );
+  const wrong = plan([{ ...steps[1]!, expect: "OK" }]);
+  expect(runScenario(wrong).violation).toMatchObject({ invariant: "unexpected result" });
+});
+
+const INEXPRESSIBLE: readonly [Act, string][] = [
+  [{ op: "checkWatches", path, type: "any" }, "has no checkWatches"],
+  [{ op: "delete", path: "/a/" }, "refuses it with BADARGUMENTS"],
+  [{ op: "create", path, mode: "persistentWithTtl" }, "refuses it with BADARGUMENTS"],
+  [{ op: "multi", ops: [{ op: "create", path, stat: true }] }, "cannot ask for the stat"],
+];
+
+test.each(INEXPRESSIBLE)("a file is refused if a library client has the step %j", (act, why) => {
+  const file = writeScenario(scenario({ clients: [{ library: true, steps: at(0, act) }] }));
+  expect(() => readScenario(file)).toThrow(`clients.0.steps.0: the client library ${why}`);
+});
+
+test("a file is refused if a library client accepts read-only servers", () => {
+  expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
+});
+
+test("withOwnClient keeps the steps that the library can take, and its result can be saved", () => {
+  const steps = INEXPRESSIBLE.flatMap(([act]) => at(0, act));
+  const converted = withOwnClient(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
+  expect(converted.clients).toMatchObject([{ steps }, { library: true }]);
+  expect(converted.clients[1]!.steps).toEqual(at(0, { op: "multi", ops: [{ op: "create", path }] }));
+  expect(readScenario(writeScenario(converted))).toEqual(converted);
+});

@@ -1,0 +1,123 @@
+/** One test, with simulated servers and with real ones: whoever wrote it need not know which. */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import http from "node:http";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { always, exclusive, noOrphans, simulate, SimulationError } from "../../../testing/index.ts";
+import { makeRunDirectory } from "../../../real/servers/run-directory.ts";
+import { misfortunes } from "../../support/misfortunes.ts";
+
+afterEach(() => vi.unstubAllEnvs());
+
+test("answers are lost, servers and processes die: simulated ones", async () => {
+  await simulate({ runs: 5, faults: [] }, misfortunes);
+});
+
+test("and real ones", async () => {
+  await simulate({ real: "vivarium", faults: [] }, misfortunes);
+}, 60_000);
+
+test("processes call each other beside real servers, through the same faults", () =>
+  simulate({ real: "vivarium", servers: 1, faults: [] }, async (world) => {
+    const listen = () => once(http.createServer((_, response) => response.end("up")).listen(80), "listening");
+    const api = world.process("api", listen);
+    await api.done;
+    expect(await (await fetch("http://api/")).text()).toBe("up");
+    world.partition([["api"], ["test"]], Infinity);
+    await expect(fetch("http://api/", { signal: AbortSignal.timeout(200) })).rejects.toThrow("timeout");
+    world.heal();
+    api.crash();
+    await expect(fetch("http://api/")).rejects.toThrow("fetch failed");
+  }));
+
+test("what goes wrong with real servers is a story too", async () => {
+  const failed = simulate({ name: "naive", real: "vivarium", faults: [] }, (world) => {
+    const lock = exclusive(world, "the lock");
+    for (const name of ["ann", "bob"]) {
+      world.process(name, async ({ connect, log, sleep }) => {
+        const zk = await connect({ sessionTimeout: 1000 });
+        const isMine = (): Promise<boolean> =>
+          zk.create("/lock", null, { mode: "ephemeral" }).then(
+            () => true,
+            () => false,
+          );
+        while (!(await isMine())) await sleep(20);
+        log("has it");
+        world.partition([[name], world.servers], Infinity);
+        await lock.run(() => sleep(60_000));
+      });
+    }
+  });
+  const error: unknown = await failed.catch((reason: unknown) => reason);
+  expect(error).toBeInstanceOf(SimulationError);
+  const { message, violation } = error as SimulationError;
+  expect(violation.property).toBe("one at a time: the lock");
+  expect(message).toMatch(/(ann|bob) creates \/lock \(ephemeral\)/);
+  expect(message).toMatch(/(ann|bob): has it/);
+  expect(message).toMatch(/partition \{(ann|bob)\}/i);
+}, 60_000);
+
+test("whoever asks for servers that there are not is told what there is", async () => {
+  const nothing = (): void => {};
+  vi.stubEnv("VIVARIUM_REAL", "yes");
+  await expect(simulate({}, nothing)).rejects.toThrow(
+    "VIVARIUM_REAL is yes: expected 1 for servers of this package, or apache",
+  );
+  vi.stubEnv("VIVARIUM_REAL", "apache");
+  vi.stubEnv("VIVARIUM_APACHE", "/nowhere");
+  await expect(simulate({}, nothing)).rejects.toThrow(
+    "VIVARIUM_APACHE has to name the directory of an unpacked release",
+  );
+});
+
+test("what servers have is not forgotten while they are down, and a process may die before it begins", async () => {
+  const failed = simulate({ real: "vivarium", faults: [] }, async (world) => {
+    let isThere = false;
+    always(world, "/left stays", () => !isThere || world.tree("/left").has("/left"));
+    noOrphans(world, "/", 500);
+    const ann = world.process("ann", async ({ connect, now }) => {
+      const began = now();
+      await (await connect()).create("/left");
+      isThere = true;
+      return began;
+    });
+    const began = performance.now();
+    ann.crash(500);
+    expect((await ann.done) - began).toBeGreaterThan(490);
+    for (const server of world.servers) world.crash(server, 1000);
+    await world.sleep(100);
+  });
+  await expect(failed).rejects.toThrow("no orphans below /: /left is still there");
+}, 60_000);
+
+test("a fault for somebody who is not there strikes nobody, and is no test", async () => {
+  const fault = { kind: "pause", host: "an", lasts: 5 } as const;
+  const failed = simulate({ real: "vivarium", servers: 1, faults: [{ when: { at: 5 }, fault }] }, (world) => {
+    world.process("ann", ({ sleep }) => sleep(50));
+  });
+  await expect(failed).rejects.toThrow("there is no an; there are server1, ann");
+}, 60_000);
+
+test("what killed tests have left behind is removed, and nothing else", () => {
+  const own = makeRunDirectory();
+  const { pid: gone } = spawnSync(process.execPath, ["--version"]);
+  const left = own.replace(`-${process.pid}-`, `-${gone}-`);
+  mkdirSync(left);
+  writeFileSync(path.join(left, "zoo.cfg"), "");
+  const next = makeRunDirectory();
+  expect([own, left, next].map((directory) => existsSync(directory))).toEqual([true, false, true]);
+  for (const directory of [own, next]) rmSync(directory, { recursive: true });
+});
+
+test("what another one of several workers lives through is not lived through here", async () => {
+  vi.stubEnv("VIVARIUM_SHARD", "2/2");
+  await simulate({ real: "vivarium" }, () => expect.unreachable());
+});
+
+test("servers that cannot start say why", async () => {
+  vi.stubEnv("NODE_OPTIONS", "--nonsense");
+  const failed = simulate({ real: "vivarium" }, () => {});
+  await expect(failed).rejects.toThrow(/^server\d ended \(exit code 9\): .*--nonsense is not allowed/);
+}, 60_000);

@@ -1,0 +1,240 @@
+/** Processes and runs share nothing unnoticed: files, descriptors, promises, the environment and the exit code. */
+import "../../../testing/register.ts";
+import fs from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import type * as Undici from "undici";
+import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Environment, Main, World } from "../../../testing/index.ts";
+import { simulate } from "../../../testing/index.ts";
+import { wrap } from "../../../testing/runtime/patch.ts";
+import { failureOf, ONCE } from "../failure.ts";
+
+const folder = fs.mkdtempSync(path.join(tmpdir(), "vivarium-isolation-"));
+afterAll(() => fs.rmSync(folder, { recursive: true }));
+beforeEach(() => void vi.spyOn(console, "warn").mockReturnValue());
+afterEach(() => void vi.restoreAllMocks());
+
+const warningsOf = async (body: (world: World) => unknown, runs = 1) =>
+  (await simulate({ ...ONCE, servers: 1, runs }, body)).warnings.join("\n");
+const ann = (main: Main) => (world: World) => void world.process("ann", main);
+
+test("a directory is empty in each run, survives restarts, and is removed", async () => {
+  const directories: string[] = [];
+  const warnings = await warningsOf(async (world) => {
+    const directory = world.directory("../ann");
+    directories.push(directory);
+    const main = ({ run }: Environment) => {
+      fs.writeFileSync(path.join(directory, `start-${run}`), "");
+      return run === 1 ? process.exit(1) : fs.readdirSync(directory);
+    };
+    expect(await world.process("../ann", main, { restartAfter: 1 }).done).toEqual(["start-1", "start-2"]);
+  }, 2);
+  expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual(["", [false, false]]);
+});
+
+test("reading the file of an earlier run is named with its line; logs and files that are written first are not", async () => {
+  const file = (name: string) => path.join(folder, name);
+  const marker = () => fs.existsSync(file("migrated")) || fs.writeFileSync(file("migrated"), "");
+  expect(await warningsOf(ann(marker), 2)).toMatch(
+    /reads \S+migrated, which an earlier run wrote, at \S+isolation\.test\.ts:\d+/,
+  );
+  const sound = async () => {
+    if (fs.existsSync(file("log"))) fs.statSync(file("log"));
+    fs.appendFileSync(file("log"), "started\n");
+    await fs.promises.writeFile(file("scratch"), "a");
+    await fs.promises.readFile(file("scratch"));
+  };
+  expect(await warningsOf(ann(sound), 3)).toBe("");
+});
+
+/** Another thread may have been given the same number since. */
+function inodeOf(descriptor: number) {
+  try {
+    return fs.fstatSync(descriptor).ino;
+  } catch {
+    return undefined;
+  }
+}
+
+test("a process's files are closed when it ends", async () => {
+  const file = path.join(folder, "open");
+  let opened: [number, fs.WriteStream, fs.promises.FileHandle] | undefined;
+  await simulate(ONCE, async (world) => {
+    const main = async ({ sleep }: Environment) => {
+      opened = [fs.openSync(file, "a"), fs.createWriteStream(file), await fs.promises.open(file)];
+      await sleep(Infinity);
+    };
+    const process = world.process("ann", main);
+    await world.sleep(10);
+    process.crash();
+  });
+  const [descriptor, stream, handle] = opened!;
+  expect(handle.fd).toBe(-1);
+  for (const fd of [descriptor, Reflect.get(stream, "fd")]) expect(inodeOf(fd)).not.toBe(fs.statSync(file).ino);
+});
+
+test("a shared logger that opened its file in an earlier run writes to that file, and to no other", async () => {
+  const [log, orders] = [path.join(folder, "shared.log"), path.join(folder, "orders")];
+  let descriptor: number | undefined;
+  const main = () => {
+    const own = descriptor === undefined ? undefined : fs.openSync(orders, "w");
+    fs.writeSync((descriptor ??= fs.openSync(log, "a")), "line\n");
+    if (own !== undefined) fs.writeSync(own, "order\n");
+  };
+  expect(await warningsOf(ann(main), 3)).toBe("");
+  expect([fs.readFileSync(log, "utf8"), fs.readFileSync(orders, "utf8")]).toEqual(["line\n".repeat(3), "order\n"]);
+});
+
+test("what the body resets is not left over", async () => {
+  const work = path.join(folder, "work");
+  const file = path.join(work, "state");
+  const body = (world: World) => {
+    fs.rmSync(work, { recursive: true, force: true });
+    fs.mkdirSync(work);
+    fs.appendFileSync(file, "0");
+    world.process("ann", () => fs.writeFileSync(file, fs.readFileSync(file)));
+  };
+  expect(await warningsOf(body, 2)).toBe("");
+});
+
+test("under vitest, the file calls at a module's top level count, and strict holds in a shard", async () => {
+  const [module, marker] = [path.join(folder, "top.mjs"), JSON.stringify(path.join(folder, "top"))];
+  fs.writeFileSync(module, `import fs from "node:fs"; if (!fs.existsSync(${marker})) fs.writeFileSync(${marker}, "");`);
+  vi.stubEnv("VIVARIUM_SHARD", "1/2");
+  const run = simulate({ ...ONCE, runs: 4, strict: true }, (world) => world.process("ann", module));
+  expect((await failureOf(run.finally(vi.unstubAllEnvs))).message).toContain("top, which an earlier run wrote");
+});
+
+test.each(["crash", "pause"] as const)("a process changes no file after a %s", (kind) =>
+  simulate(ONCE, async (world) => {
+    const file = (name: string) => path.join(world.directory("ann"), name);
+    const fault = kind === "crash" ? { kind, host: "ann", seed: 0, down: Infinity } : { kind, host: "ann", lasts: 100 };
+    world.arm({ process: "ann", nth: 1, passes: "writeFile b" }, fault);
+    const main = async () => {
+      fs.writeFileSync(file("a"), "");
+      fs.writeFile(file("b"), "", () => {});
+      await fs.promises.writeFile(file("c"), "");
+    };
+    world.process("ann", main, { daemon: true });
+    await world.sleep(50);
+    expect(fs.readdirSync(file(""))).toEqual(["a"]);
+    await world.sleep(100);
+    expect(fs.readdirSync(file(""))).toHaveLength(kind === "crash" ? 1 : 3);
+  }),
+);
+
+test.each([
+  ["down", (world: World) => world.crash("bob", 2000)],
+  ["paused", (world: World) => world.pause("bob", 2000)],
+])("a promise through which a process goes on while it is %s is named", async (state, stop) => {
+  const body =
+    (
+      wait: (
+        world: World,
+        ann: { done: Promise<unknown> },
+        shared: Promise<unknown>[],
+        waiters: (() => void)[],
+      ) => unknown,
+    ) =>
+    async (world: World) => {
+      const [shared, waiters]: [Promise<unknown>[], (() => void)[]] = [[], []];
+      const first = world.process("ann", async ({ sleep }) => {
+        shared.push(sleep(500));
+        await shared[0];
+        for (const wake of waiters) wake();
+      });
+      const bob = async ({ sleep }: Environment) => {
+        await sleep(10);
+        await wait(world, first, shared, waiters);
+        wentOnAt.push(world.now);
+      };
+      world.process("bob", bob, { daemon: true });
+      await world.sleep(100);
+      stop(world);
+    };
+  const wentOnAt: number[] = [];
+  const named = new RegExp(`bob went on while it was ${state}: .*promise.* at \\S+isolation\\.test\\.ts:\\d+`);
+  expect(await warningsOf(body((_world, _ann, shared) => shared[0]))).toMatch(named);
+  expect(
+    await warningsOf(body((_world, _ann, _shared, waiters) => new Promise<void>((wake) => waiters.push(wake)))),
+  ).toMatch(named);
+  // The kit's own promises wait for the process.
+  wentOnAt.length = 0;
+  expect(await warningsOf(body((_world, { done }) => done))).toBe("");
+  expect(await warningsOf(body((world) => world.sleep(500)))).toBe("");
+  expect(Math.min(...wentOnAt)).toBeGreaterThan(2000);
+});
+
+test("state that outlives a run is noticed when the first seed is repeated", async () => {
+  let isInitialized = false;
+  const main = async ({ connect }: Environment) => {
+    if (!isInitialized) await (await connect()).create("/schema");
+    isInitialized = true;
+  };
+  const { warnings } = await simulate({ runs: 10, faults: ["drift"], servers: 1 }, ann(main));
+  expect(warnings.join()).toContain("Seed 1 behaved differently when repeated");
+});
+
+test("the timer of an earlier run is named", async () => {
+  let timer: NodeJS.Timeout | undefined;
+  const main = () => void (timer?.refresh() ?? (timer = setTimeout(() => {}, 10)));
+  expect(await warningsOf(ann(main), 2)).toMatch(
+    /restarts a timer of a process that has ended, at \S+isolation\.test\.ts/,
+  );
+});
+
+test("process.exitCode belongs to the process", async () => {
+  const before = process.exitCode;
+  const main = async ({ run }: Environment) => {
+    expect(process.exitCode).toBeUndefined();
+    if (run === 1) process.exitCode = 3;
+  };
+  expect((await failureOf(simulate(ONCE, ann(main)))).message).toContain("process.exit(3)");
+  expect(await simulate(ONCE, (world) => world.process("ann", main, { restartAfter: 1 }))).toMatchObject({
+    restarts: 1,
+  });
+  const late = () => void setTimeout(() => (process.exitCode = 4), 10);
+  expect((await failureOf(simulate(ONCE, ann(late)))).message).toContain("process.exit(4)");
+  const inListener = () => process.on("exit", () => (process.exitCode = 5)).exit(0);
+  expect((await failureOf(simulate(ONCE, ann(inListener)))).message).toContain("process.exit(5)");
+  expect(process.exitCode).toBe(before);
+});
+
+test("the named imports of node:process belong to the process", async () => {
+  const { env, argv } = await import("node:process");
+  await simulate(ONCE, async (world) => {
+    const { done } = world.process("ann", () => [{ ...env }["ZONE"], argv.slice(2)], {
+      env: { ZONE: "east" },
+      args: ["-v"],
+    });
+    expect(await done).toEqual(["east", ["-v"]]);
+  });
+  expect([env["ZONE"], env["PATH"]]).toEqual([undefined, process.env["PATH"]]);
+});
+
+test("each process has its own undici, whose global dispatcher applies to fetch", () =>
+  simulate({ ...ONCE, runs: 2, strict: true, troubleFor: 100, servers: 1 }, async (world) => {
+    await world.process("mute", () => createServer(() => {}).listen(80), { daemon: true }).done;
+    const timedOut = { code: "UND_ERR_HEADERS_TIMEOUT" };
+    world.process("ann", async ({ load }) => {
+      const { request, Agent, setGlobalDispatcher } = await load<typeof Undici>("undici");
+      await expect(request("http://mute/", { headersTimeout: 1500 })).rejects.toMatchObject(timedOut);
+      setGlobalDispatcher(new Agent({ headersTimeout: 1500 }));
+      // From undici 8 on, Node's fetch ignores the dispatchers of version 6.
+      const isIgnored = Number.parseInt(process.versions["undici"]!) >= 8;
+      const fetched = fetch("http://mute/", { signal: AbortSignal.timeout(5000) });
+      await expect(fetched).rejects.toMatchObject(isIgnored ? { name: "TimeoutError" } : { cause: timedOut });
+    });
+    world.process("bob", async ({ sleep }) => {
+      await sleep(3000);
+      await expect(fetch("http://mute/", { signal: AbortSignal.timeout(4000) })).rejects.toMatchObject({
+        name: "TimeoutError",
+      });
+    });
+  }));
+
+test("a missing internal of Node is an error", () => {
+  expect(() => wrap({}, "_storeHeader", () => {})).toThrow(/does not support Node v\d+.*_storeHeader/);
+});

@@ -1,0 +1,217 @@
+/** Generated faults reach the points that the code passes, and everyday events happen by default. */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { createServer } from "node:http";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { LeaderLatch, Mutex, Sessions } from "../../../recipes/index.ts";
+import type { Environment, SimulationError, World } from "../../../testing/index.ts";
+import { eventually, exclusive, simulate } from "../../../testing/index.ts";
+import { kindOfText } from "../../../testing/runtime/points.ts";
+import { failureOf, ONCE } from "../failure.ts";
+
+const DAEMON = { daemon: true, restartAfter: 100 };
+const DEFAULTS = { shrinkFor: 0 };
+const messageOf = async (test: Promise<unknown>) => (await failureOf(test)).message;
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+function unfenced(world: World) {
+  const invoices: string[] = [];
+  const store = () =>
+    createServer(({ method, url }, response) => {
+      const [, number, by] = url!.split("/");
+      if (method === "POST" && (invoices[Number(number)] ??= by!) !== by)
+        world.blame("unique numbers", `${number} is used twice`);
+      response.end(String(invoices.length));
+    }).listen(80);
+  world.process("store", store, DAEMON);
+  const main = async ({ connect, sleep, name }: Environment) => {
+    const latch = new LeaderLatch(new Sessions(connect), "/leader");
+    const bill = async () =>
+      fetch(`http://store/${await (await fetch("http://store/")).text()}/${name}`, { method: "POST" });
+    for (;;) {
+      await sleep(200);
+      if (latch.leads) await bill().catch(() => {});
+    }
+  };
+  for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
+}
+
+test("an unfenced leader is paused between two HTTP calls, and the saved run replays", async () => {
+  const found = (await simulate(DEFAULTS, unfenced).catch((error: unknown) => error)) as SimulationError;
+  expect(found.violation.property).toBe("unique numbers");
+  expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
+  vi.stubEnv("VIVARIUM_REPLAY", found.file);
+  expect(await messageOf(simulate(DEFAULTS, unfenced))).toContain("The run is identical to the recorded one");
+  await failureOf(Promise.reject(found));
+});
+
+test("a SIGTERM handler that releases its lock before it drains is found", async () => {
+  const run = simulate(DEFAULTS, (world) => {
+    const work = exclusive(world, "the work");
+    const main = async ({ connect, sleep }: Environment) => {
+      const lock = await new Mutex(await connect(), "/lock").acquire();
+      if (!lock.held) process.exit(1);
+      lock.signal.addEventListener("abort", () => process.exit(1));
+      work.enter();
+      process.on(
+        "SIGTERM",
+        () =>
+          void lock
+            .release()
+            .then(() => sleep(500))
+            .then(() => process.exit(0)),
+      );
+    };
+    for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
+  });
+  expect(await messageOf(run)).toMatch(/both in.*is asked to stop/s);
+});
+
+test("after a generated SIGTERM a process restarts, however it ends, and is killed if it does not", async () => {
+  const handlers = { exits: () => process.exit(3), ignores: () => {} };
+  const stopped = new Set<string>();
+  await simulate({ runs: 10, faults: ["stop", "crash"] }, (world) => {
+    const up = new Set<string>();
+    for (const [name, handler] of Object.entries(handlers)) {
+      const main = () => {
+        up.add(name);
+        setInterval(() => {}, 1000);
+        process.on("SIGTERM", () => (stopped.add(name), up.delete(name), handler()));
+      };
+      world.process(name, main, { daemon: true });
+    }
+    eventually(world, "both are up", () => up.size === 2, 0);
+  });
+  expect(stopped.size).toBe(2);
+});
+
+test("with only the kind stop, no process is stopped", async () => {
+  const main = ({ run, sleep }: Environment) => (assert.equal(run, 1), sleep(2000));
+  const { faultsByKind } = await simulate({ runs: 10, faults: ["stop"] }, (world) => world.process("ann", main));
+  expect(Object.keys(faultsByKind)).toEqual(["stop"]);
+});
+
+test("an empty container is removed, unless the test sets the interval or writes its faults", async () => {
+  const body = (world: World) => {
+    const main = async ({ connect, sleep }: Environment) => {
+      const zk = await connect({ retry: true });
+      await zk.create("/busy", null, { mode: "container" });
+      await zk.delete(await zk.create("/busy/job"));
+      await sleep(1500);
+      assert.ok(await zk.exists("/busy"), "the parent is gone");
+    };
+    world.process("ann", main);
+  };
+  const calm = { runs: 3, faults: ["drift"], shrinkFor: 0 };
+  expect(await messageOf(simulate(calm, body))).toContain("the parent is gone");
+  await simulate({ ...calm, config: { containerCheckInterval: 60_000 } }, body);
+  await simulate(ONCE, body);
+});
+
+test("all servers are down for longer than a session in some run", async () => {
+  let longest = 0;
+  await simulate({ runs: 13, faults: ["crash"] }, async (world) => {
+    world.process("ann", ({ connect }) => connect(), DAEMON);
+    for (let since = 0; world.now < 3000; await world.sleep(50)) {
+      if (world.leader !== undefined) since = world.now;
+      longest = Math.max(longest, world.now - since);
+    }
+  });
+  expect(longest).toBeGreaterThan(2000);
+});
+
+test("a process that starts late is a target, and one that starts after the faults is named", async () => {
+  const startAt = (time: number) =>
+    simulate({ ...DEFAULTS, runs: 20, faults: ["cut"], strict: true }, async (world) => {
+      world.process("ann", () => {});
+      await world.sleep(time);
+      world.process("bob", async ({ connect }) => (await connect()).create("/a"));
+    });
+  expect(await messageOf(startAt(1500))).toMatch(/^bob fails: .*CONNECTIONLOSS/);
+  expect(await messageOf(startAt(3500))).toContain("bob started after the fault period");
+});
+
+/** Saves in two steps, so that a crash between them loses the total. */
+function saver(world: World, isAtomic: boolean) {
+  const file = path.join(world.directory("ann"), "total");
+  fs.writeFileSync(file, "0");
+  const main = async ({ connect }: Environment) => {
+    const zk = await connect({ retry: true });
+    assert.ok(fs.existsSync(file), "the total is lost");
+    await zk.exists("/");
+    await fs.promises.writeFile(`${file}.new`, "1");
+    if (!isAtomic) fs.unlinkSync(file);
+    fs.renameSync(`${file}.new`, file);
+  };
+  world.process("ann", main, { restartAfter: 100 });
+}
+
+test("an exhaustive search tries every fault at every point, file calls included", async () => {
+  expect(await messageOf(simulate({ ...DEFAULTS, exhaustive: true }, (world) => saver(world, false)))).toContain(
+    "the total is lost",
+  );
+  const { runs, faultPoints } = await simulate({ exhaustive: true, strict: true }, (world) => saver(world, true));
+  expect(faultPoints).toEqual({ seen: runs - 1, tried: runs - 1, untried: [] });
+});
+
+test("an exhaustive search also crashes inside writeFile", async () => {
+  const run = simulate({ ...DEFAULTS, exhaustive: true, faults: ["crash"] }, (world) => {
+    const file = path.join(world.directory("ann"), "state.json");
+    fs.writeFileSync(file, "{}");
+    world.process("ann", () => fs.writeFileSync(file, JSON.stringify(JSON.parse(fs.readFileSync(file, "utf8")))));
+  });
+  expect(await messageOf(run)).toMatch(/^ann fails: SyntaxError.*ends inside writeFileSync/s);
+});
+
+test("every pair of a short process is tried, also those at its last point", async () => {
+  const main = async ({ connect }: Environment) => (await connect({ retry: true })).exists("/");
+  const { faultPoints } = await simulate({ runs: 20 }, (world) => world.process("ann", main, { restartAfter: 100 }));
+  expect(faultPoints.untried.filter((pair) => pair.includes("exists"))).toEqual([]);
+});
+
+test("runs bounds an exhaustive search, which then says what it left", async () => {
+  vi.spyOn(console, "warn").mockReturnValue();
+  const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4 }, (world) => saver(world, true));
+  expect([runs, faultPoints.tried]).toEqual([4, 3]);
+  expect(faultPoints.untried).toContain('crash at "ann: rename total"');
+  expect(warnings).toEqual([`The exhaustive search stopped after 4 runs. It needs runs: ${faultPoints.seen + 1}.`]);
+  await expect(simulate({ exhaustive: true, faults: [] }, () => {})).rejects.toThrow("exhaustive generates the faults");
+});
+
+test("the body runs as often as the test says, and only the last run repeats a seed", async () => {
+  const seedsOf = async (options: object) => {
+    const seeds: number[] = [];
+    const { runs } = await simulate({ servers: 1, ...options }, ({ seed }) => void seeds.push(seed));
+    expect(seeds).toHaveLength(runs);
+    return seeds.join();
+  };
+  vi.spyOn(console, "warn").mockReturnValue();
+  expect(await seedsOf({ runs: 10 })).toBe("1,2,3,4,5,6,7,8,9,1");
+  expect(await seedsOf({ runs: 10, faults: [] })).toBe("1,2,3,4,5,6,7,8,9,10");
+  vi.stubEnv("VIVARIUM_SHARD", "2/3");
+  expect(await seedsOf({ runs: 8 })).toBe("2,5,8");
+});
+
+test("a fault can be armed at a point by hand", () =>
+  simulate({ ...ONCE, servers: 1 }, (world) => {
+    world.arm(
+      { process: "ann", nth: 2, passes: "reply to create /job-*" },
+      { kind: "cut", from: "ann", to: "server1", how: "reset" },
+    );
+    world.process("ann", async ({ connect }) => {
+      const zk = await connect();
+      await zk.create("/job-1");
+      await assert.rejects(zk.create("/job-2"), { code: "CONNECTIONLOSS" });
+      assert.ok(await zk.exists("/job-2"));
+    });
+  }));
+
+test("kinds of point have no ids", () => {
+  expect(kindOfText("create /a/_c_0b7e5f6a-1c2d-4e3f-8a9b-0c1d2e3f4a5b-lock-0000000012")).toBe("create /a/_c_*-lock-*");
+  expect(kindOfText("GET /feed/deadbeef01/facade")).toBe("GET /feed/*/facade");
+});
