@@ -98,6 +98,8 @@ export class LogReplay {
   /** Holes inside epochs, and the one of which no digest has told yet whether txns are missing. */
   #holes = 0;
   #suspectGap: SuspectGap | undefined;
+  /** The digest of a replayed txn has matched. */
+  #hasMatched = false;
 
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
@@ -266,8 +268,11 @@ export class LogReplay {
   /** The tree has the digest that it had then, or not. */
   #onDigest(zxid: Zxid, same: boolean): void {
     const doubt = this.#suspectGap;
-    if (same) this.#suspectGap = undefined;
-    else if (doubt !== undefined && this.digestMismatches === 0) throw doubt.report;
+    if (same) {
+      this.#suspectGap = undefined;
+      // A snapshot from a leader is fuzzy and does not record how far. Its tree is right from the first match on.
+      if (!this.#hasMatched && this.txnsReplayed > 0) [this.#hasMatched, this.digestMismatches] = [true, 0];
+    } else if (doubt !== undefined && this.digestMismatches === 0) throw doubt.report;
     else if (this.digestMismatches++ === 0) this.firstMismatchAt = zxid;
   }
 
