@@ -100,7 +100,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   faults: "the schedule: each entry has `when` and `fault`",
   calmAt: "the time in milliseconds at which all faults heal",
   sizes:
-    "small internal sizes: `bytes` of batches, file reads and the TCP window, `nodes` per snapshot slice, committed `txns` in memory",
+    "small internal sizes: `bytes` of turns, batches, file reads and the TCP window, `nodes` per slice, committed `txns` in memory",
   weights: "the weight of each voter",
   quorumSasl: "true: servers authenticate each other with DIGEST-MD5",
   connectionTokens: "turns the connection throttle on, with this many tokens",
