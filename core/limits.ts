@@ -33,7 +33,9 @@ export const EVENT_WORK: number = 256;
 /** Sessions that expire, or idle connections that are closed, in one turn. */
 export const EXPIRIES_PER_TURN: number = 256;
 /** Watches of closed connections that are removed, or containers and TTL nodes that are examined, in one turn. */
-export const ITEMS_PER_TURN: number = 5000;
+export const ITEMS_PER_TURN: number = 2500;
+/** The pause between two such slices. No client waits for them. */
+export const ITEMS_PAUSE: number = 1;
 /** The child list of a node with so many children is cached, up to a total size. */
 export const CHILD_LIST_CACHED_FROM: number = 500;
 export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;

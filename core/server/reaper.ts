@@ -4,7 +4,7 @@
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
-import { EXPIRIES_PER_TURN, ITEMS_PER_TURN } from "../limits.ts";
+import { EXPIRIES_PER_TURN, ITEMS_PAUSE, ITEMS_PER_TURN } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { OwnerKind, hasHadItsTime } from "../tree/owner.ts";
@@ -15,6 +15,7 @@ export class Reaper {
   #checkAt: Millis;
   /** The check in progress. */
   #scan: Iterator<NodeRef> | undefined;
+  #scanAt: Millis = Infinity;
   readonly #candidates = new Deque<string>();
   #nextAt: Millis = Infinity;
   /** Not before, however often it is checked (containerMaxPerMinute). */
@@ -27,7 +28,7 @@ export class Reaper {
   }
 
   deadline(): Millis {
-    return this.#scan === undefined ? Math.min(this.#checkAt, this.#nextAt) : 0;
+    return this.#scan === undefined ? Math.min(this.#checkAt, this.#nextAt) : this.#scanAt;
   }
 
   onDeadline(cx: Context): void {
@@ -64,6 +65,7 @@ export class Reaper {
 
   #scanSlice(cx: Context, scan: Iterator<NodeRef>): void {
     const { tree, config } = this.#state;
+    this.#scanAt = cx.now + ITEMS_PAUSE;
     for (let left = config.sizes?.snapshotNodes ?? ITEMS_PER_TURN; left > 0; left--) {
       const next = scan.next();
       if (next.done === true) {

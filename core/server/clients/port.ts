@@ -11,7 +11,14 @@ import type { SessionId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { EXPIRIES_PER_TURN, HELD_INPUT_BYTES, ITEMS_PER_TURN, REPLY_BATCH_BYTES, REQUEST_WORK } from "../../limits.ts";
+import {
+  EXPIRIES_PER_TURN,
+  HELD_INPUT_BYTES,
+  ITEMS_PAUSE,
+  ITEMS_PER_TURN,
+  REPLY_BATCH_BYTES,
+  REQUEST_WORK,
+} from "../../limits.ts";
 import { TEXT_WORK } from "../../pipeline/backlog.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
@@ -86,6 +93,7 @@ export class ClientPort implements ConnectionControl {
   /** Sessions' connections that the host does not read, and when those that the server holds are renewed next. */
   readonly #paused = new Set<ClientLink>();
   #renewPausedAt: Millis = Infinity;
+  #lastTurnAt: Millis = 0;
   readonly #links = new Map<ConnId, ClientLink>();
   readonly #byHost = new Map<string, number>();
   #refusalLoggedAt: Millis = -Infinity;
@@ -286,8 +294,9 @@ export class ClientPort implements ConnectionControl {
   }
 
   deadline(): Millis {
-    if (this.#turns.hasWaiting || this.#state?.watches.hasLeftovers) return 0;
+    if (this.#turns.hasWaiting) return 0;
     return Math.min(
+      this.#state?.watches.hasLeftovers ? this.#lastTurnAt + ITEMS_PAUSE : Infinity,
       this.#idle.earliest(),
       this.#output.deadline(),
       this.#hasTimeouts ? this.#stalls.deadline() : Infinity,
@@ -300,6 +309,7 @@ export class ClientPort implements ConnectionControl {
 
   onDeadline(cx: Context): void {
     const slice = this.#config.sizes?.snapshotNodes;
+    this.#lastTurnAt = cx.now;
     if (cx.now >= this.#renewPausedAt) this.#renewPaused(cx);
     for (const link of this.#idle.takeExpired(cx.now, slice ?? EXPIRIES_PER_TURN)) {
       this.#stats.count("sessionless_connections_expired");

@@ -3,6 +3,7 @@ import {
   BACKLOG_MAX_BYTES,
   BACKLOG_UNREAD_MAX,
   EXPIRIES_PER_TURN,
+  ITEMS_PAUSE,
   ITEMS_PER_TURN,
   SEND_QUEUE_HIGH_BYTES,
   TURN_WORK,
@@ -45,8 +46,10 @@ class TurnBench extends ServerBench {
   /** The bytes of each turn, until the server has nothing more to do. */
   turns() {
     const sizes = [];
-    do sizes.push(this.endTurn());
-    while (this.server.deadline() <= this.now);
+    do {
+      this.advance(ITEMS_PAUSE);
+      sizes.push(this.endTurn());
+    } while (this.server.deadline() <= this.now + ITEMS_PAUSE);
     return sizes;
   }
 }
@@ -236,11 +239,11 @@ test.each([
 test("the watches of a closed connection are removed in slices, and fire no more", () => {
   const bench = new TurnBench();
   const [client, other] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
-  watchMany(client, 4 * ITEMS_PER_TURN, (i) => `/${i}`);
+  watchMany(client, 8 * ITEMS_PER_TURN, (i) => `/${i}`);
   other.exists("/19999", true);
   bench.holdTurns();
   client.peer.cut();
-  expect(bench.state.watches.count).toBeGreaterThan(3 * ITEMS_PER_TURN);
+  expect(bench.state.watches.count).toBeGreaterThan(7 * ITEMS_PER_TURN);
   other.send(OpCode.create, createBody("/19999", "", 0, OPEN_ACL_UNSAFE));
   expect(bench.turns().length).toBeGreaterThan(3);
   expect([bench.state.watches.count, bench.state.watches.dataWatchers]).toEqual([0, 0]);
