@@ -6,7 +6,6 @@
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";
 import type { AuthProviders } from "../../auth/providers.ts";
-import { Buckets } from "../../base/buckets.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -35,7 +34,7 @@ import { ClientNotifications } from "./notifications.ts";
 import { ClientOutput } from "./output.ts";
 import { ClientRequests, isRead } from "./requests.ts";
 import { ClientSessions } from "./sessions.ts";
-import { StallDetector } from "./stalls.ts";
+import { ClientTimeouts } from "./timeouts.ts";
 import { Turns } from "./turns.ts";
 import { isWhitelisted } from "../monitoring/four-letter-words.ts";
 
@@ -89,15 +88,11 @@ export class ClientPort implements ConnectionControl {
   readonly #notifications: ClientNotifications;
   readonly #output: ClientOutput;
   readonly #turns: Turns;
-  readonly #stalls: StallDetector;
-  /** Sessions' connections that the host does not read, and when those that the server holds are renewed next. */
-  readonly #paused = new Set<ClientLink>();
-  #renewPausedAt: Millis = Infinity;
+  readonly #timeouts: ClientTimeouts;
   #lastTurnAt: Millis = 0;
   readonly #links = new Map<ConnId, ClientLink>();
   readonly #byHost = new Map<string, number>();
   #refusalLoggedAt: Millis = -Infinity;
-  readonly #idle: Buckets<ClientLink>;
   /** While the server serves; nothing that needs it happens on a connection before. */
   #state: ServerState | undefined;
   readonly #reader: Reader;
@@ -112,8 +107,6 @@ export class ClientPort implements ConnectionControl {
     prng: Prng,
   ) {
     this.#config = config;
-    // The same width as by Java: NIOServerCnxnFactory, cnxnExpiryQueue.
-    this.#idle = new Buckets(config.sessionlessCnxnTimeout);
     this.#auth = auth;
     this.#server = server;
     this.#stats = stats;
@@ -121,8 +114,8 @@ export class ClientPort implements ConnectionControl {
     this.#sessions = new ClientSessions(config, server, stats, replies, prng, this);
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
     this.#turns = new Turns(config);
-    this.#stalls = new StallDetector(config.tickTime);
     this.#output = new ClientOutput(config, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
+    this.#timeouts = new ClientTimeouts(config, this.#output);
     this.#requests = new ClientRequests(
       config,
       this.#clientAuth,
@@ -141,6 +134,7 @@ export class ClientPort implements ConnectionControl {
   /** The data is loaded, and the server has a role if it needs one: sessions may begin. */
   serve(cx: Context, state: ServerState, reads: Reads): void {
     this.#state = state;
+    this.#timeouts.sessions = state.sessions;
     if (state.mutants.has("event-after-reply")) this.#notifications.late = [];
     this.#notifications.waitsForReply = state.mutants.has("event-waits-for-reply");
     this.#sessions.serve(cx, state);
@@ -161,7 +155,7 @@ export class ClientPort implements ConnectionControl {
       link.parked.clear();
     }
     this.#sessions.unserve();
-    this.#state = undefined;
+    this.#state = this.#timeouts.sessions = undefined;
   }
 
   get connectionCount(): number {
@@ -177,29 +171,14 @@ export class ClientPort implements ConnectionControl {
   }
   /** When idle connections would be closed, soonest first; for `dump`. */
   *deadlines(): Iterable<readonly [at: Millis, links: readonly ClientLink[]]> {
-    for (const [at, links] of this.#idle.entries()) yield [at, [...links]];
+    for (const [at, links] of this.#timeouts.idle.entries()) yield [at, [...links]];
   }
 
   /** Makes `cx` the event at hand; the server calls it first in every handler. */
   begin(cx: Context): void {
     this.#notifications.cx = cx;
-    const expectedEvent = this.#hasTimeouts;
-    const stall = this.#stalls.onEvent(cx.now);
-    if (stall > 0 && expectedEvent) this.#onStalled(cx, stall);
+    this.#timeouts.onEvent(cx, this.#server);
     if (this.#notifications.late !== undefined) this.#notifications.deliverLate(cx);
-  }
-
-  get #hasTimeouts(): boolean {
-    const sessions = this.#state?.sessions;
-    if (sessions === undefined || !this.#server.serving) return false;
-    return this.#links.size > 0 || sessions.size > 0 || sessions.local.size > 0;
-  }
-
-  #onStalled(cx: Context, milliseconds: Millis): void {
-    this.#state!.sessions.postpone(milliseconds);
-    this.#idle.postpone(milliseconds);
-    this.#output.postpone(milliseconds);
-    cx.facts.log("warn", "this server did not run for a while; session timeouts are extended", { milliseconds });
   }
 
   onAccepted(cx: Context, conn: ConnId, from: Address, subject: string | undefined, secure = false): void {
@@ -220,7 +199,7 @@ export class ClientPort implements ConnectionControl {
     if (subject === undefined)
       this.#stats.count(isLoopback(from) ? "non_mtls_local_conn_count" : "non_mtls_remote_conn_count");
     this.#links.set(conn, link);
-    this.#idle.touch(link, cx.now + config.sessionlessCnxnTimeout);
+    this.#timeouts.idle.touch(link, cx.now + config.sessionlessCnxnTimeout);
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
@@ -240,15 +219,7 @@ export class ClientPort implements ConnectionControl {
     if (link.paused) return;
     link.paused = true;
     cx.pause(link.conn);
-    if (link.phase !== "open") return;
-    this.#paused.add(link);
-    if (this.#renewPausedAt === Infinity) this.#renewPausedAt = cx.now + Math.ceil(this.#config.tickTime / 2);
-  }
-
-  /** The pings of a client are not read while the server holds its connection. That is not the client's silence. */
-  #renewPaused(cx: Context): void {
-    for (const link of this.#paused) if (link.phase === "open" && !this.#output.isFull(cx, link)) this.touch(cx, link);
-    this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + Math.ceil(this.#config.tickTime / 2);
+    this.#timeouts.onPaused(cx, link);
   }
 
   onDrained(cx: Context, conn: ConnId): void {
@@ -272,9 +243,10 @@ export class ClientPort implements ConnectionControl {
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
     const link = this.#links.get(conn);
     if (link === undefined) return;
-    if (cause === "peer") {
-      this.#finish(cx, link);
-      if (link.phase !== "closing" && link.tracked?.closing !== true) this.#stats.count("connection_drop_count");
+    // Without the wait for a turn, these requests would have run before the reset.
+    if (cause === "peer" || (link.holds & Hold.turn) !== 0) this.#finish(cx, link);
+    if (cause === "peer" && link.phase !== "closing" && link.tracked?.closing !== true) {
+      this.#stats.count("connection_drop_count");
     }
     link.closed = true;
     this.#clientAuth.forget(link);
@@ -285,8 +257,7 @@ export class ClientPort implements ConnectionControl {
     const left = (this.#byHost.get(host) ?? 1) - 1;
     if (left > 0) this.#byHost.set(host, left);
     else this.#byHost.delete(host);
-    this.#idle.remove(link);
-    this.#paused.delete(link);
+    this.#timeouts.forget(link);
     this.#turns.forget(link);
     this.#output.forget(link);
     this.#state?.watches.removeWatcher(link, this.#config.sizes?.snapshotNodes ?? WATCHES_REMOVED_AT_ONCE);
@@ -297,10 +268,8 @@ export class ClientPort implements ConnectionControl {
     if (this.#turns.hasWaiting) return 0;
     return Math.min(
       this.#state?.watches.hasLeftovers ? this.#lastTurnAt + ITEMS_PAUSE : Infinity,
-      this.#idle.earliest(),
+      this.#timeouts.deadline(),
       this.#output.deadline(),
-      this.#hasTimeouts ? this.#stalls.deadline() : Infinity,
-      this.#renewPausedAt,
       this.#sessions.deadline(),
       this.#requests.deadline(),
       this.#clientAuth.deadline(),
@@ -310,8 +279,8 @@ export class ClientPort implements ConnectionControl {
   onDeadline(cx: Context): void {
     const slice = this.#config.sizes?.snapshotNodes;
     this.#lastTurnAt = cx.now;
-    if (cx.now >= this.#renewPausedAt) this.#renewPaused(cx);
-    for (const link of this.#idle.takeExpired(cx.now, slice ?? EXPIRIES_PER_TURN)) {
+    this.#timeouts.onDeadline(cx);
+    for (const link of this.#timeouts.idle.takeExpired(cx.now, slice ?? EXPIRIES_PER_TURN)) {
       this.#stats.count("sessionless_connections_expired");
       this.close(cx, link);
     }
@@ -342,7 +311,7 @@ export class ClientPort implements ConnectionControl {
   // Parsing
 
   #parse(cx: Context, link: ClientLink): void {
-    if (link.phase === "open") this.#idle.touch(link, cx.now + link.timeout);
+    if (link.phase === "open") this.#timeouts.idle.touch(link, cx.now + link.timeout);
     else if (link.phase === "greeting" && (link.holds !== 0 || this.#tookWord(cx, link))) return;
     while (link.holds === 0 && link.phase !== "closing") {
       const status = link.frames.next();
@@ -436,10 +405,7 @@ export class ClientPort implements ConnectionControl {
   }
 
   touch(cx: Context, link: ClientLink): void {
-    if (link.touchedAt === cx.now) return;
-    link.touchedAt = cx.now;
-    this.#state!.sessions.renew(link.tracked!, link.timeout, cx.now);
-    this.#idle.touch(link, cx.now + link.timeout);
+    this.#timeouts.touch(cx, link);
   }
 
   release(cx: Context, link: ClientLink, hold: number): void {
@@ -449,7 +415,7 @@ export class ClientPort implements ConnectionControl {
     link.frames.keep();
     if (link.holds === 0 && link.paused) {
       link.paused = false;
-      this.#paused.delete(link);
+      this.#timeouts.onResumed(link);
       cx.resume(link.conn);
     }
   }

@@ -1,0 +1,83 @@
+/**
+ * Decides when a client has been silent for too long. Time in which this server could not hear the client does not
+ * count: while the server stalled (a long event, the garbage collector, a stopped process), or did not read its connection.
+ */
+import type { Context, Millis } from "../../actor.ts";
+import { Buckets } from "../../base/buckets.ts";
+import type { ServerConfig } from "../../config.ts";
+import type { SessionTracker } from "../../session/tracker.ts";
+import type { ClientLink } from "./connection.ts";
+import type { ClientOutput } from "./output.ts";
+
+/** Timers are this late on a healthy machine. */
+const LATENESS_MIN: Millis = 50;
+
+export class ClientTimeouts {
+  /** When each connection is closed. The buckets are as wide as Java's (NIOServerCnxnFactory, cnxnExpiryQueue). */
+  readonly idle: Buckets<ClientLink>;
+  /** While the server serves. */
+  sessions: SessionTracker | undefined;
+  readonly #output: ClientOutput;
+  /** A little longer than the time between a leader's pings, so that a member needs no timer of its own. */
+  readonly #interval: Millis;
+  readonly #gapMax: Millis;
+  #lastEventAt: Millis = 0;
+  /** Connections with a session that the host does not read. */
+  readonly #paused = new Set<ClientLink>();
+  #renewPausedAt: Millis = Infinity;
+
+  constructor({ tickTime, sessionlessCnxnTimeout }: ServerConfig, output: ClientOutput) {
+    this.idle = new Buckets(sessionlessCnxnTimeout);
+    this.#output = output;
+    this.#interval = Math.ceil(0.6 * tickTime);
+    this.#gapMax = Math.max(tickTime, this.#interval + LATENESS_MIN);
+  }
+
+  /** The client is alive: renews its session and its connection. */
+  touch(cx: Context, link: ClientLink): void {
+    if (link.touchedAt === cx.now) return;
+    link.touchedAt = cx.now;
+    this.sessions!.renew(link.tracked!, link.timeout, cx.now);
+    this.idle.touch(link, cx.now + link.timeout);
+  }
+
+  onPaused(cx: Context, link: ClientLink): void {
+    if (link.phase !== "open") return;
+    this.#paused.add(link);
+    this.#renewPausedAt = Math.min(this.#renewPausedAt, cx.now + this.#interval);
+  }
+  onResumed(link: ClientLink): void {
+    this.#paused.delete(link);
+  }
+  forget(link: ClientLink): void {
+    this.#paused.delete(link);
+    this.idle.remove(link);
+  }
+
+  /** Call it first in every event. A gap between events is a stall, because {@link deadline} asked for one. */
+  onEvent(cx: Context, server: { readonly serving: boolean }): void {
+    const gap = cx.now - this.#lastEventAt;
+    this.#lastEventAt = cx.now;
+    if (gap <= this.#gapMax || !server.serving || !this.#hasClients) return;
+    const milliseconds = gap - this.#interval;
+    for (const deadlines of [this.sessions!, this.idle, this.#output]) deadlines.postpone(milliseconds);
+    cx.facts.log("warn", "this server did not run for a while; session timeouts are extended", { milliseconds });
+  }
+
+  get #hasClients(): boolean {
+    const { sessions } = this;
+    return sessions !== undefined && (this.idle.size > 0 || sessions.size > 0 || sessions.local.size > 0);
+  }
+
+  deadline(): Millis {
+    const heartbeat = this.#hasClients ? this.#lastEventAt + this.#interval : Infinity;
+    return Math.min(heartbeat, this.#renewPausedAt, this.idle.earliest());
+  }
+
+  /** Renews the paused connections, except those whose client does not read. */
+  onDeadline(cx: Context): void {
+    if (cx.now < this.#renewPausedAt) return;
+    for (const link of this.#paused) if (link.phase === "open" && !this.#output.isFull(cx, link)) this.touch(cx, link);
+    this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + this.#interval;
+  }
+}
