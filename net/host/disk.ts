@@ -13,6 +13,7 @@ import path from "node:path";
 import type { DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import { diskError, listDirectory, moveFile, readAll, writeAll } from "./disk-calls.ts";
+import { DirectAppender } from "./disk-direct.ts";
 
 export interface Volumes {
   /** Directory of the first part `data` of file names (dataDir). */
@@ -47,6 +48,8 @@ interface OpenFile {
   /** Descriptors: plain, and one whose writes are durable. -1 when not open. */
   fd: number;
   syncFd: number;
+  /** For a file that was padded since it was opened. */
+  direct: DirectAppender | undefined;
   /** `fd` can only read, for this process may not write the file. */
   readOnly: boolean;
   /** Where the next append goes; -1 until the file was opened for one. */
@@ -119,6 +122,7 @@ export class Disk {
           if (stat.size >= length) return finish();
           fs.ftruncate(file.fd, length, (cutError) => {
             if (cutError) return this.#fail(file, cutError, finish);
+            (file.direct ??= new DirectAppender(file.path)).padded = length;
             finish();
           });
         });
@@ -199,6 +203,7 @@ export class Disk {
         if (openError !== undefined) return this.#failed(op, openError, finish);
         fs.ftruncate(file.fd, length, (error) => {
           if (error) return this.#failed(op, error, finish);
+          closeDirect(file);
           file.position = length;
           file.unsynced = true;
           finish();
@@ -239,6 +244,7 @@ export class Disk {
         busy: false,
         fd: -1,
         syncFd: -1,
+        direct: undefined,
         readOnly: false,
         position: -1,
         unsynced: false,
@@ -318,9 +324,8 @@ export class Disk {
       if (openError !== undefined) return this.#fail(file, openError, then);
       if (file.failure !== undefined) return then();
       writeAll(file.fd, bytes, 0, length, file.position, (error) => {
-        this.#recycle(bytes);
-        if (error !== undefined) return this.#fail(file, error, then);
-        file.position += length;
+        this.#written(file, bytes, length, error);
+        if (error !== undefined) return then();
         file.unsynced = true;
         then();
       });
@@ -331,17 +336,27 @@ export class Disk {
     const inTwoHops = (): void => this.#write(file, bytes, length, () => this.#sync(file, op));
     this.#open(file, "append", (openError) => {
       if (openError !== undefined || file.failure !== undefined) return inTwoHops();
-      this.#openDurable(file, () => {
-        if (file.syncFd < 0) return inTwoHops();
-        writeAll(file.syncFd, bytes, 0, length, file.position, (error) => {
-          this.#recycle(bytes);
-          if (error !== undefined) return this.#fail(file, error, () => this.#sync(file, op));
-          file.position += length;
-          this.#finished(file);
-          this.#done(op, SYNCED);
-        });
-      });
+      const written = (error: NodeJS.ErrnoException | undefined): void => {
+        this.#written(file, bytes, length, error);
+        if (error !== undefined) return this.#sync(file, op);
+        this.#finished(file);
+        this.#done(op, SYNCED);
+      };
+      const cached = (): void =>
+        this.#openDurable(file, () =>
+          file.syncFd < 0 ? inTwoHops() : writeAll(file.syncFd, bytes, 0, length, file.position, written),
+        );
+      if (file.direct === undefined) cached();
+      else file.direct.write(bytes, length, file.position, written, cached);
     });
+  }
+
+  #written(file: OpenFile, bytes: Buffer, length: number, error: NodeJS.ErrnoException | undefined): void {
+    if (error === undefined) {
+      file.direct?.appended(bytes, length, file.position);
+      file.position += length;
+    } else file.failure ??= error;
+    this.#recycle(bytes);
   }
 
   #sync(file: OpenFile, op: DiskOp, doomed?: NodeJS.ErrnoException): void {
@@ -493,4 +508,10 @@ function closeDescriptors(file: OpenFile): void {
   file.fd = -1;
   file.syncFd = -1;
   file.readOnly = false;
+  closeDirect(file);
+}
+
+function closeDirect(file: OpenFile): void {
+  file.direct?.close();
+  file.direct = undefined;
 }

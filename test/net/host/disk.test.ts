@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -112,6 +113,57 @@ test("a reserve makes the file longer and does not move the place of appends", a
   bench.disk.sync(bench.op(), A);
   await bench.settle();
   expect(bench.text(A)).toBe("xy\0\0\0\0\0\0");
+});
+
+/** Appends `length` bytes that differ from those of other calls, and returns them. */
+function appendSome(bench: Bench, length: number): string {
+  const text = randomBytes(length).toString("hex").slice(0, length);
+  bench.append(A, text);
+  return text;
+}
+
+test("large and small appends to a padded file leave its bytes in order, and zeros behind them", async () => {
+  const bench = start();
+  const PADDED = 1_000_000;
+  const write = vi.spyOn(fs, "write");
+  let text = "";
+  bench.disk.reserve(A, PADDED);
+  // The last two reach the end of the padding, and pass it.
+  for (const length of [16, 90_000, 1, 40_000, 1055, 32_768, 4096, 50_001, -33, 0, 70_000, 5000, 706_096, 50_000]) {
+    if (length < 0) {
+      text = text.slice(0, length);
+      bench.disk.truncate(bench.op(), A, text.length);
+      bench.disk.reserve(A, PADDED);
+    } else text += appendSome(bench, length);
+    bench.disk.sync(bench.op(), A);
+    expect((await bench.settle()).at(-1)).toMatch(/synced$/);
+    expect(bench.text(A) === text.padEnd(PADDED, "\0"), `after ${length}`).toBe(true);
+  }
+  const wholeBlocks = write.mock.calls.filter((call: unknown[]) => call[3] === 90_112 && call[4] === 0);
+  expect(wholeBlocks).toHaveLength(Number([0xef53, 0x58465342].includes(fs.statfsSync(bench.directory).type)));
+});
+
+test.each([
+  ["EINVAL", "synced"],
+  ["ENOSPC", "failed full"],
+  ["EIO", "failed io"],
+])("a large append whose writes of whole blocks fail with %s is %s", async (code, outcome) => {
+  const bench = start();
+  bench.disk.reserve(A, 100_000);
+  const first = appendSome(bench, 10);
+  bench.disk.sync(bench.op(), A);
+  await bench.settle();
+  const { write } = fs;
+  vi.spyOn(fs, "statfs").mockImplementation(((_: string, then: Function) => then(null, { type: 0xef53 })) as never);
+  const { open } = fs;
+  vi.spyOn(fs, "open").mockImplementation(((file: string, flags: number, then: () => void) =>
+    open(file, flags & ~fs.constants.O_DIRECT, then)) as never);
+  vi.spyOn(fs, "write").mockImplementation(((...call: [number, Buffer, number, number, number, () => void]) =>
+    call[4] === 0 ? process.nextTick(call[5], Object.assign(new Error(code), { code })) : write(...call)) as never);
+  const second = appendSome(bench, 50_000);
+  bench.disk.sync(bench.op(), A);
+  expect(await bench.settle()).toEqual([`2 ${outcome}`]);
+  expect(bench.text(A) === (outcome === "synced" ? first + second : first).padEnd(100_000, "\0")).toBe(true);
 });
 
 test("a truncated file goes on where it was cut", async () => {
