@@ -78,6 +78,12 @@ export class Writer {
 
   string(value: string | null): void {
     if (value === null) return this.int(-1);
+    const from = this.grow(4 + value.length);
+    const { bytes } = this;
+    let seen = 0;
+    for (let i = 0; i < value.length; i++) seen |= bytes[from + 4 + i] = value.charCodeAt(i);
+    if (seen < 0x80) return this.patchInt(from, value.length);
+    this.length = from;
     const length = utf8Length(value);
     const at = this.grow(4 + length);
     this.patchInt(at, length);

@@ -4,7 +4,7 @@
  * sum the payload again.
  */
 import { crc32, crc32Words } from "../base/checksums.ts";
-import { encodeUtf8Into, utf8Length } from "../jute/utf8.ts";
+import { encodeUtf8Into } from "../jute/utf8.ts";
 import { ownerHigh, ownerLow } from "./owner.ts";
 
 export const DIGEST_VERSION = 2;
@@ -74,9 +74,8 @@ export function countsInDigest(path: string): boolean {
 export function digestPrefix(path: string, data: Uint8Array | null): number {
   let state = 0;
   if (path !== "/" && path !== "") {
-    const length = utf8Length(path);
-    if (length > pathBytes.length) pathBytes = new Uint8Array(length * 2);
-    encodeUtf8Into(path, pathBytes, 0);
+    if (3 * path.length > pathBytes.length) pathBytes = new Uint8Array(path.length * 4);
+    const length = encodeUtf8Into(path, pathBytes, 0);
     state = crc32(pathBytes, 0, length);
   }
   return data === null || data.length === 0 ? state : crc32(data, 0, data.length, state);

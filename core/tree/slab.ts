@@ -80,6 +80,11 @@ export class Slab {
     return this.#bytes[block >>> OFFSET_BITS]!;
   }
 
+  /** {@link page} for reading four bytes at once. */
+  view(block: BlockRef): DataView {
+    return (this.#pages[block >>> OFFSET_BITS]!.view ??= new DataView(this.page(block).buffer));
+  }
+
   /** Where in its page a block begins. */
   offset(block: BlockRef): number {
     return (block & OFFSET_MASK) << GRANULE_SHIFT;

@@ -4,7 +4,7 @@
  *
  * Leaves the rules of transactions to apply-txn.ts and reading to data-tree.ts.
  */
-import { crc32 } from "../base/checksums.ts";
+import { crc32Words } from "../base/checksums.ts";
 import { encodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
 import { AclCache } from "./acl-cache.ts";
 import { AdHash, digestOfParts } from "./digest.ts";
@@ -270,9 +270,12 @@ export class TreeState {
     if (length > 0) {
       const block = this.nodes.int(n, PATH_BLOCK);
       const at = this.slab.offset(block);
-      state = crc32(this.slab.page(block), at, at + length);
+      state = crc32Words(this.slab.view(block), at, at + length, 0);
     }
-    return data === null || data.length === 0 ? state : crc32(data, 0, data.length, state);
+    if (data === null || data.length === 0) return state;
+    const block = this.nodes.int(n, DATA_BLOCK);
+    const at = this.slab.offset(block);
+    return crc32Words(this.slab.view(block), at, at + data.length, state);
   }
 }
 
