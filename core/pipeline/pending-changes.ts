@@ -13,6 +13,8 @@ import type { AdHash } from "../tree/digest.ts";
 import { countsInDigest, nodeDigest } from "../tree/digest.ts";
 import type { Totals } from "./stats.ts";
 
+const RENEWAL_RECORDS = 8192;
+
 /** A node as it will be after the txn `zxid`. `exists` false records a delete. */
 export interface ChangeRecord {
   readonly path: string;
@@ -47,7 +49,8 @@ export class PendingChanges {
   readonly #digestEnabled: boolean;
   #records: ChangeRecord[] = [];
   #head = 0;
-  readonly #newest = new Map<string, ChangeRecord>();
+  #newest = new Map<string, ChangeRecord>();
+  #appliedSinceRenewal = 0;
   /** Those of nodes that have an owner, by owner, in order. */
   readonly #owned = new Map<bigint, Set<ChangeRecord>>();
   /** Sessions whose end is pending, by zxid. Their ephemerals count as deleted, and have no records for that. */
@@ -163,12 +166,14 @@ export class PendingChanges {
     while (this.#head < records.length && records[this.#head]!.zxid <= zxid) {
       const record = records[this.#head++]!;
       this.#totals.changesRemoved++;
+      this.#appliedSinceRenewal++;
       if (!record.superseded) this.#newest.delete(record.path);
       if (record.owner !== 0n) this.#removeOwned(record);
       // The next one of this path must not keep it alive, nor return to it.
       record.previous = undefined;
     }
     if (this.#closing.size > 0) this.#forgetClosed(zxid);
+    if (this.#appliedSinceRenewal > RENEWAL_RECORDS) this.#renewIndex();
     if (this.#head === records.length) {
       records.length = 0;
       this.#head = 0;
@@ -200,6 +205,15 @@ export class PendingChanges {
       paths.push(record.path);
     }
     return { nodes, paths };
+  }
+
+  /**
+   * V8 rehashes a Map that has reached the old generation into old tables, and the tables it discards keep their records
+   * alive until a major collection. A copy is young again. A large index is not worth the pause.
+   */
+  #renewIndex(): void {
+    this.#appliedSinceRenewal = 0;
+    if (this.#newest.size <= RENEWAL_RECORDS) this.#newest = new Map(this.#newest);
   }
 
   #forgetClosed(applied: Zxid): void {

@@ -1,4 +1,5 @@
 /** A server in the foreground of a process of its own, until it is told to stop: what `vivarium serve` runs. */
+import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { neverWaitForTerminal } from "../../net/log-output.ts";
@@ -24,6 +25,7 @@ const LOG_DRAIN_MS = 2000;
 /** Runs a server until it ends. Returns the exit code, ZooKeeper's. */
 export async function serve(configure: () => ServeConfig, options: ServeOptions): Promise<number> {
   neverWaitForTerminal();
+  setHeapGrowth();
   const logger = createLogger(options.logLevel);
   let running: RunningServer | undefined;
   const detach = options.supervised ? stopWithStarter(() => running) : undefined;
@@ -53,6 +55,15 @@ function exitDespiteBacklog(): void {
   if (log + audit === 0) return;
   process.stderr.write(`vivarium: standard output did not take the last ${log} log lines and ${audit} audit lines\n`);
   process.exit();
+}
+
+/**
+ * V8 counts the buffers of txns against the heap's limit, but leaves them out when it chooses how far that limit grows. With
+ * the tree outside the heap it then runs a major collection for every few megabytes written. This is its largest factor.
+ */
+function setHeapGrowth(): void {
+  if (!process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag)))
+    v8.setFlagsFromString("--heap-growing-percent=300");
 }
 
 /**
