@@ -1,17 +1,16 @@
 /** Every bug that can be put back changes something that is looked at, and nothing is wrong without it. */
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import type { Mutants } from "../../../core/mutants.ts";
 import { MUTANTS, STORAGE_MUTANTS } from "../../../core/mutants.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { runScenario } from "../../../sim/index.ts";
 import { invariantOf } from "../../../sim/checkers/invariants.ts";
+import { ROOT } from "../../support/project.ts";
 import { importsOf } from "../../support/tidy.ts";
-import { BY_HAND } from "./by-hand.ts";
+import { writtenFor } from "./by-hand.ts";
 
-const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** What real servers are started from. */
 const STARTERS = [
   "net/server.ts",
@@ -28,16 +27,19 @@ function wrong(scenario: Scenario, mutants: Mutants): string | undefined {
   return violation && `${violation.invariant}: ${violation.what}`;
 }
 
-test.each([...BY_HAND])("%s is seen where it is provoked", (name, scenario) => {
+const WRITTEN = MUTANTS.map(({ name }) => name).filter((name) => !STORAGE_MUTANTS.some((other) => other === name));
+
+// test/sim/explore/standalone.slow.test.ts searches for the storage mutants.
+test.each(WRITTEN)("%s is seen where it is provoked", (name) => {
+  const scenario = writtenFor(name)!;
   expect(wrong(scenario, new Set())).toBeUndefined();
   const seeds = Array.from({ length: SEEDS_MAX }, (_, i) => scenario.seed + i);
   const isSeen = seeds.some((seed) => wrong({ ...scenario, seed }, new Set([name])) !== undefined);
   expect(isSeen).toBe(true);
 });
 
-test("there is a test of every mutant, and each is named once", () => {
-  const shown = [...BY_HAND.keys(), ...STORAGE_MUTANTS];
-  expect(shown.sort(byName)).toEqual(MUTANTS.map(({ name }) => name).sort(byName));
+test("each mutant is named once", () => {
+  expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
 });
 
 test("what mutants break are invariants that there are", () => {
@@ -60,7 +62,3 @@ test("nothing that a real server is started from, or configured with, knows of m
   // The walk has come to where they are.
   expect([...reached]).toContain("core/mutants.ts");
 });
-
-function byName(a: string, b: string): number {
-  return a < b ? -1 : 1;
-}
