@@ -6,7 +6,7 @@ import type { Result, Task } from "./worker.ts";
 /** Some twenty times what the slowest seed takes. */
 const HUNG_AFTER = 20_000;
 
-export class Runner {
+export class Child {
   #child: ChildProcess | undefined;
 
   /** A task that hangs or ends its process counts as a violation, as it does for `explore`. */

@@ -1,0 +1,66 @@
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import type { AnyModel } from "../../../check/index.ts";
+import { findOrder, guessModel, MODELS, readHistory, register } from "../../../check/index.ts";
+import { whole } from "../../../cli/options/integer.ts";
+import type { Campaign } from "../runner.ts";
+import { range, workersOption } from "../runner.ts";
+import type { Outcome } from "./agreement.ts";
+import type { Timing } from "./speed.ts";
+import { busyRegisters, time, timeBoth } from "./speed.ts";
+
+export { judge as work } from "./agreement.ts";
+
+const REPEATS = 20;
+const SIZES = [
+  { operations: 10_000, keys: 100, clients: 20 },
+  { operations: 10_000, keys: 1, clients: 20 },
+  { operations: 300, keys: 10, clients: 5 },
+];
+
+export const campaign: Campaign<{ from: number; histories: number }> = {
+  about: "has both linearizability checkers judge the same histories, and times them",
+  options: (command) =>
+    command
+      .argument("[files...]", "histories to time the search on, instead")
+      .option("--histories <n>", "how many", whole(0), 100_000)
+      .option("--from <seed>", "the first seed", whole(0), 0)
+      .addOption(workersOption()),
+  async run({ from, histories }, runner, files) {
+    const total = files.map(measureFile).reduce((a, b) => a + b, 0);
+    if (files.length > 0) return console.log(`${files.length} files, ${total.toFixed(1)} ms`);
+    // Before the workers compete for the CPU.
+    measure();
+    const counts = new Map<string, [right: number, wrong: number]>();
+    await runner.each(new URL(import.meta.url), range(from, histories), (outcome: Outcome, seed) => {
+      const kind = `${outcome.workload}, ${outcome.way}`;
+      const row = counts.get(kind) ?? [0, 0];
+      row[outcome.linearizable ? 0 : 1]++;
+      counts.set(kind, row);
+      if (outcome.disagreement) runner.fail(`seed ${seed} (${kind}, ${outcome.fault}): ${outcome.disagreement}`);
+    });
+    for (const [kind, [right, wrong]] of counts) console.log(`${kind}: ${right} linearizable, ${wrong} not`);
+  },
+};
+
+function inWords({ first, median }: Timing): string {
+  return `${median.toFixed(2)} ms (${first.toFixed(1)} ms the first time)`;
+}
+
+function measure(): void {
+  for (const size of SIZES) {
+    const history = { operations: busyRegisters(1, size) };
+    const { search, witness } = timeBoth(history, register as AnyModel, REPEATS);
+    const what = `${size.operations} operations, ${size.keys} keys, ${size.clients} clients`;
+    console.log(`${what}: search ${inWords(search)}, witness ${inWords(witness)}`);
+  }
+}
+
+function measureFile(file: string): number {
+  const history = readHistory(readFileSync(file, "utf8"));
+  const { model } = MODELS[guessModel(history) ?? "register"]!;
+  let kind = "";
+  const timing = time(REPEATS, () => ({ kind } = findOrder(history, model)));
+  console.log(`${path.basename(file)}: ${kind}, ${inWords(timing)}`);
+  return timing.median;
+}

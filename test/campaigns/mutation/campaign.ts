@@ -1,0 +1,97 @@
+/** A first campaign records which seeds reach each mutation; only those are run again with it. */
+import { whole } from "../../../cli/options/integer.ts";
+import { temporaryDirectory } from "../../interop/support/processes.ts";
+import type { Campaign } from "../runner.ts";
+import { range, workersOption } from "../runner.ts";
+import { Child } from "./child.ts";
+import { buildSample } from "./sample.ts";
+import type { Result } from "./worker.ts";
+
+type Options = { sample: number; size: number; seeds: number; tries: number; only: string; workers: number };
+
+const VERDICTS = ["found", "missed", "same trace", "not reached"] as const;
+type Verdict = readonly [(typeof VERDICTS)[number], detail: string];
+
+export const campaign: Campaign<Options> = {
+  about: "applies a seeded sample of Stryker's mutations to the server, and runs explore on each",
+  options: (command) =>
+    command
+      .option("--sample <seed>", "which sample", whole(0), 1)
+      .option("--size <n>", "mutations in it", whole(1), 100)
+      .option("--seeds <n>", "seeds of the campaign", whole(1), 600)
+      .option("--tries <n>", "run at most so many of the seeds that reach a mutation", whole(1), 600)
+      .option("--only <pattern>", "only files of core that match, such as storage|zab", "")
+      .addOption(workersOption()),
+  run,
+};
+
+async function run(options: Options): Promise<void> {
+  const directory = temporaryDirectory("mutation");
+  const { population, mutations } = await buildSample(
+    directory,
+    options.sample,
+    options.size,
+    new RegExp(options.only),
+  );
+  console.log(`sample ${options.sample}: ${mutations.length} of ${population} mutations`);
+
+  const children = Array.from({ length: options.workers }, () => new Child());
+  async function forEach<T>(items: readonly T[], work: (item: T, child: Child) => Promise<unknown>): Promise<void> {
+    const queue = items.values();
+    await Promise.all(
+      children.map(async (child) => {
+        for (const item of queue) await work(item, child);
+      }),
+    );
+  }
+
+  const baseline = new Map<number, Result>();
+  const seeds = range(1, options.seeds);
+  await forEach(seeds, async (seed, child) => {
+    baseline.set(seed, await child.run({ directory, seed }));
+    if (baseline.get(seed)!.violated !== undefined) throw new Error(`seed ${seed} fails without a mutation`);
+  });
+
+  // Seeds that reach what earlier ones did not come first, so that a low --tries still sees all kinds of run.
+  const weights = new Map(mutations.map(({ id }) => [id, 1]));
+  const novelty = (seed: number): number =>
+    baseline.get(seed)!.reached.reduce((sum, id) => sum + (weights.get(id) ?? 0), 0);
+  const ordered = Array.from({ length: seeds.length }, () => {
+    const scores = seeds.map(novelty);
+    const seed = seeds.splice(scores.indexOf(Math.max(...scores)), 1)[0]!;
+    for (const id of baseline.get(seed)!.reached) weights.set(id, (weights.get(id) ?? 0) / 2);
+    return seed;
+  });
+
+  async function judge(mutation: string, shared: Child): Promise<Verdict> {
+    // Code that runs when a module is loaded needs a process of its own, and may matter in any seed.
+    const atLoad = baseline.get(1)!.reachedAtLoad.includes(mutation);
+    const reaching = ordered
+      .filter((seed) => atLoad || baseline.get(seed)!.reached.includes(mutation))
+      .slice(0, options.tries);
+    const child = atLoad ? new Child() : shared;
+    let differing = 0;
+    try {
+      for (const seed of reaching) {
+        const { violated, hash } = await child.run({ directory, seed, mutation });
+        if (violated !== undefined) return ["found", `seed ${seed}, ${violated}`];
+        if (hash !== baseline.get(seed)!.hash) differing++;
+      }
+    } finally {
+      // A module's state that this mutation has corrupted must not be credited to the next one.
+      const [seed = 1] = reaching;
+      if (atLoad || (await child.run({ directory, seed })).hash !== baseline.get(seed)!.hash) child.close();
+    }
+    if (differing > 0) return ["missed", `${differing} of ${reaching.length} runs differ`];
+    return [reaching.length > 0 ? "same trace" : "not reached", `${reaching.length} runs`];
+  }
+
+  const verdicts: Verdict[0][] = [];
+  await forEach(mutations, async ({ id, text }, child) => {
+    const [verdict, detail] = await judge(id, child);
+    verdicts.push(verdict);
+    console.log(`${verdict.padEnd(12)}${text}  (${detail})`);
+  });
+  for (const child of children) child.close();
+  console.log(VERDICTS.map((verdict) => `${verdicts.filter((one) => one === verdict).length} ${verdict}`).join(", "));
+}

@@ -1,0 +1,33 @@
+import { simulate } from "../../../testing/index.ts";
+import type { Campaign, SeedRange } from "../runner.ts";
+import { onlyOption, range, seedRange } from "../runner.ts";
+import { EXACTLY_ONCE } from "./exactly-once.ts";
+import { KEEPING } from "./keeping.ts";
+import { LOCKS } from "./locks.ts";
+
+export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...KEEPING];
+
+/** Resolves with the report of the first failure, if any. */
+export function work(options: { name: string; seed: number; runs: number }): Promise<string | undefined> {
+  return simulate(options, CLAIMS.find(({ name }) => name === options.name)!.body).then(
+    () => undefined,
+    (error: Error) => error.message,
+  );
+}
+
+export const campaign: Campaign<SeedRange & { only: readonly string[] }> = {
+  about: "checks each recipe's guarantee under generated faults, with so many seeds for each",
+  options: (command) => seedRange(command, 1000, 1).addOption(onlyOption(CLAIMS.map(({ name }) => name))),
+  async run({ seeds, from, workers, only }, runner) {
+    const cut = (index: number): number => from + Math.floor((seeds * index) / workers);
+    for (const name of only) {
+      const shares = range(0, workers).map((i) => ({ name, seed: cut(i), runs: cut(i + 1) - cut(i) }));
+      const work = shares
+        .filter(({ runs }) => runs > 0)
+        .map((share) => runner.work<string>(new URL(import.meta.url), share));
+      const report = (await Promise.all(work)).find(Boolean);
+      console.log(`${name}: seeds ${from} to ${from + seeds - 1}: ${report ? "FAILED" : "passed"}`);
+      if (report) runner.fail(report);
+    }
+  },
+};
