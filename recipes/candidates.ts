@@ -1,14 +1,14 @@
-/** Who stands for election: the ids that candidates have written into their nodes (Curator: Participant). */
+/** Lists the ids that election candidates store in their nodes (Curator: Participant). */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
-import { inLine } from "./line.ts";
+import { retry } from "./retry.ts";
+import { contendersOf } from "./wait-queue.ts";
 import { childPath } from "./paths.ts";
 
-/** In the order in which they will lead; the first one does, or is about to. As far as the connected server knows. */
-export async function candidatesAt(zk: ZooKeeper, path: string, mark: string): Promise<string[]> {
+/** In election order, as the connected server sees it. The first candidate leads or is about to. */
+export async function candidatesAt(zk: ZooKeeper, path: string, prefix: string): Promise<string[]> {
   const names = await orNothing(() => zk.getChildren(path));
-  const ids = inLine(names ?? [], [mark]).map(async ({ name }) => {
+  const ids = contendersOf(names ?? [], [prefix]).map(async ({ name }) => {
     const node = await orNothing(() => zk.getData(childPath(path, name)));
     return node === undefined ? [] : [new TextDecoder().decode(node.data ?? undefined)];
   });
@@ -17,7 +17,7 @@ export async function candidatesAt(zk: ZooKeeper, path: string, mark: string): P
 
 async function orNothing<T>(read: () => Promise<T>): Promise<T | undefined> {
   try {
-    return await insist(read);
+    return await retry(read);
   } catch (error) {
     if (isZooKeeperError(error, "NONODE")) return undefined;
     throw error;

@@ -1,21 +1,16 @@
-/**
- * A number that many add to (Curator: DistributedAtomicLong, with which it can be shared).
- *
- * Guarantee: what is added is added exactly once, and `add` resolves with what the number was right after it, so that no
- * two who add see the same. Only when the session ends before there is an answer is it unknown, and the error says so.
- *
- * Failure modes: an answer that is lost is no reason to add twice, or to call it a failure (17, 31). Others who change the
- * number at the same time are no reason to fail either: it is read again, from a server that has caught up (18).
- *
- * Whoever changes the number also needs to create `<path>-receipts` and nodes below it, and to write those, which get the
- * same ACL. Without that permission changes reject with `NOAUTH`.
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, NodeData, WriteOperation, ZooKeeper } from "../core/client/index.ts";
 import { createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
 import { requireClient } from "./require.ts";
 
+/**
+ * A shared integer, compatible with Curator's DistributedAtomicLong.
+ *
+ * Each `add` is applied exactly once, despite lost replies and concurrent writers (failure modes 17, 18, 31). If the
+ * session ends before the reply arrives, the error has `outcomeUnknown` set. Writers must be allowed to create
+ * `<path>-receipts` and to create and write its children, or changes reject with `NOAUTH`.
+ */
 export class Counter {
   readonly #zk: ZooKeeper;
   readonly #path: string;
@@ -31,17 +26,17 @@ export class Counter {
     this.#receipts = new Receipts(zk, path, options.acl);
   }
 
-  /** As the leader knows it. Rejects with a RangeError when the node holds no such number. */
+  /** Reads the value after a `sync`. Rejects with a RangeError if the node does not hold a safe integer. */
   async get(): Promise<number> {
     return this.#numberIn(await this.#read());
   }
 
-  /** Resolves with the sum. Rejects with a RangeError when that is not a safe integer. */
+  /** Adds `delta` and resolves with the new value. Rejects with a RangeError if that is not a safe integer. */
   add(delta: number = 1): Promise<number> {
     return this.#change((node) => this.#numberIn(node) + delta);
   }
 
-  /** Resolves with the value before, or with undefined when the node held no such number. */
+  /** Replaces the value. Resolves with the previous one, or undefined if the node did not hold a safe integer. */
   async set(value: number): Promise<number | undefined> {
     let previous: number | undefined;
     await this.#change(({ data }) => {
@@ -90,14 +85,14 @@ export class Counter {
   }
 }
 
-/** A Java long: eight bytes, the highest first. */
+/** A Java long: eight bytes, big-endian. */
 function encode(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigInt64(0, BigInt(value));
   return bytes;
 }
 
-/** Undefined for what is no number that can be exact here. */
+/** Undefined unless the data holds a safe integer. */
 function decode(data: Uint8Array | null): number | undefined {
   if (data === null || data.length === 0) return 0;
   if (data.length < 8) return undefined;

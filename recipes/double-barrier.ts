@@ -1,27 +1,23 @@
-/**
- * Processes begin together, and end together (Curator: DistributedDoubleBarrier, with which it can be shared).
- *
- * Guarantee: `enter` resolves when `count` members have been inside at one time, and this one has joined them; `leave`
- * resolves when everybody has left who was inside when it was called, or whose session has ended. That holds if each
- * member enters again only after it has left.
- *
- * Failure modes: no event is believed: what counts is the `ready` node and its age, so that neither a spurious event (26)
- * nor a `ready` left behind by members that died opens the barrier. (Curator's members do pass one that was left behind.)
- * A lost answer leaves no orphan and no second node (1, 15); giving up leaves none either (32). Whose node is deleted while
- * they enter makes another one. Everybody watches nodes that change once (34).
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Stat, ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { createOwnNode, orNone, removeOwnNode } from "./own-node.ts";
 import type { OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { requireClient, requireCount, signalOf } from "./require.ts";
-import { Bell, changeOf, unlessAborted } from "./waiting.ts";
+import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
 
 const READY = "ready";
 
+/**
+ * Lets `count` processes start and finish together. Compatible with Curator's DistributedDoubleBarrier. A member must
+ * leave before it enters again.
+ *
+ * The barrier opens on the zxid of its `ready` node, never on a watch event, so neither a spurious event (failure mode
+ * 26) nor a `ready` node left by dead members opens it; Curator's members do pass a stale one. A lost reply or an abort
+ * leaves no orphan or duplicate (1, 15, 32). A member whose node is deleted while it enters creates another.
+ */
 export class DoubleBarrier {
   readonly #zk: ZooKeeper;
   readonly #path: string;
@@ -30,10 +26,10 @@ export class DoubleBarrier {
   readonly #acl: readonly Acl[] | undefined;
   #own: OwnNode | undefined;
   #entering = false;
-  /** Settles when no node is left of an attempt that was given up. Others would count it as one more member. */
+  /** Settles when an aborted attempt's node is deleted. Until then it would count as an extra member. */
   #gone: Promise<void> = Promise.resolve();
 
-  /** `path`: the parent of the members' nodes, created when it is missing. Throws when `count` is not a whole number above 0. */
+  /** `path` is the parent of the members' nodes. Throws a RangeError unless `count` is a positive integer. */
   constructor(zk: ZooKeeper, path: string, count: number, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
     requireCount("count", count);
@@ -44,7 +40,10 @@ export class DoubleBarrier {
     this.#acl = options.acl;
   }
 
-  /** Rejects with the signal's reason; then this process is not inside. */
+  /**
+   * Resolves once `count` members have been inside at the same time. Rejects if this member is already inside or
+   * entering. On abort it rejects with the signal's reason and removes its node.
+   */
   async enter(options?: AcquireOptions): Promise<void> {
     const signal = signalOf(options);
     if (this.#own !== undefined) throw new Error(`already inside ${this.#path}`);
@@ -64,14 +63,17 @@ export class DoubleBarrier {
     }
   }
 
-  /** Rejects with the signal's reason; then this process has left without waiting for the others. */
+  /**
+   * Resolves when every member that was inside at the call has left or lost its session. Rejects if this member is not
+   * inside. On abort it rejects with the signal's reason and leaves without waiting.
+   */
   async leave(options?: AcquireOptions): Promise<void> {
     const signal = signalOf(options);
     const own = this.#own;
     if (own === undefined) throw new Error(`not inside ${this.#path}`);
     this.#own = undefined;
     try {
-      // Once everybody has left, servers delete the barrier itself.
+      // The server deletes the container once it is empty.
       await unlessAborted(this.#leave(own.path, signal).catch(ignoreMissing), signal);
     } catch (error) {
       this.#gone = this.#remove(own);
@@ -95,32 +97,32 @@ export class DoubleBarrier {
     }
   }
 
-  /** False when somebody has deleted the node: the others wait for another one. */
+  /** False if this member's node was deleted and must be created again. */
   async #untilOpen(own: OwnNode, signal: AbortSignal | undefined): Promise<boolean> {
     for (;;) {
-      const bell = new Bell();
-      const look = (path: string): Promise<Stat | null> => this.#zk.exists(path, { watch: bell.ring });
+      const wakeup = new Signal();
+      const watch = (path: string): Promise<Stat | null> => this.#zk.exists(path, { watch: wakeup.notify });
       try {
-        const [ready, there] = await insist(() => Promise.all([look(this.#ready), look(own.path)]));
-        if (there === null) return false;
+        const [ready, present] = await retry(() => Promise.all([watch(this.#ready), watch(own.path)]));
+        if (present === null) return false;
         if (ready !== null && ready.mzxid > own.czxid) return true;
         const members = await this.#members();
         if (members.length >= this.#count) {
           await this.#open();
           continue;
         }
-        // Opened before this process came, and still under way. Otherwise it was left behind by members that died.
+        // An older member shows that the barrier opened for this round. Otherwise `ready` was left by dead members.
         if (ready !== null && (await this.#anyOlderThan(ready.mzxid, members))) return true;
-        await bell.wait(signal);
+        await wakeup.wait(signal);
       } finally {
-        for (const path of [this.#ready, own.path]) this.#zk.removeWatches(path, bell.ring, "data").catch(() => {});
+        for (const path of [this.#ready, own.path]) this.#zk.removeWatches(path, wakeup.notify, "data").catch(() => {});
       }
     }
   }
 
-  /** Of those who are left, all wait for the first by name, and that one waits for the last. */
+  /** The first member by name waits for the last; all others wait for the first. */
   async #leave(own: string, signal: AbortSignal | undefined): Promise<void> {
-    const { children, stat } = await insist(() => this.#zk.getChildren2(this.#path));
+    const { children, stat } = await retry(() => this.#zk.getChildren2(this.#path));
     const inside = new Set(children);
     for (;;) {
       signal?.throwIfAborted();
@@ -132,36 +134,36 @@ export class DoubleBarrier {
       if (isFirst && left.length === 1) return this.#close(own, members.length === 1);
       if (!isFirst) await removeOwnNode(this.#zk, own);
       const next = isFirst ? left.at(-1)! : first;
-      // Curator's members enter again under the name that they had.
-      if (!(await changeOf(this.#zk, childPath(this.#path, next), signal, stat.pzxid))) inside.delete(next);
+      // Curator's members re-enter under the same name.
+      if (!(await waitForChange(this.#zk, childPath(this.#path, next), signal, stat.pzxid))) inside.delete(next);
     }
   }
 
   /** In the order of their names. */
   async #members(): Promise<string[]> {
-    const names = await orNone(insist(() => this.#zk.getChildren(this.#path)));
+    const names = await orNone(retry(() => this.#zk.getChildren(this.#path)));
     return names.filter((name) => name !== READY).sort((a, b) => (a < b ? -1 : 1));
   }
 
   async #anyOlderThan(zxid: number, members: readonly string[]): Promise<boolean> {
-    const stats = members.map((name) => insist(() => this.#zk.exists(childPath(this.#path, name))));
+    const stats = members.map((name) => retry(() => this.#zk.exists(childPath(this.#path, name))));
     return (await Promise.all(stats)).some((stat) => stat !== null && stat.czxid < zxid);
   }
 
-  /** One that was left behind becomes young again. */
+  /** Creates `ready`, or renews the mzxid of a stale one. */
   async #open(): Promise<void> {
     try {
-      await insist(() => this.#zk.create(this.#ready, null, { acl: this.#acl }));
+      await retry(() => this.#zk.create(this.#ready, null, { acl: this.#acl }));
     } catch (error) {
       if (!isZooKeeperError(error, "NODEEXISTS")) return ignoreMissing(error);
-      await insist(() => this.#zk.setData(this.#ready, null)).catch(ignoreMissing);
+      await retry(() => this.#zk.setData(this.#ready, null)).catch(ignoreMissing);
     }
   }
 
-  /** Together, so that no `ready` is left behind. */
+  /** Deletes the last member and `ready` atomically. */
   async #close(own: string, empty: boolean): Promise<void> {
     const deletions = [own, ...(empty ? [this.#ready] : [])].map((path) => ({ type: "delete", path }) as const);
-    await insist(() => this.#zk.multi(deletions)).catch(ignoreMissing);
+    await retry(() => this.#zk.multi(deletions)).catch(ignoreMissing);
     await removeOwnNode(this.#zk, own);
   }
 }

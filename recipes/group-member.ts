@@ -1,11 +1,3 @@
-/**
- * Who is there, and being one of them (Curator: GroupMember, with which a group can be shared).
- *
- * Guarantee: once nothing changes any more, everybody sees the same members: those whose processes are alive and who have
- * not left. A member that dies is seen until its session has expired.
- *
- * Failure modes: those of {@link PersistentNode} for one's own part, those of {@link TreeCache} for the others'.
- */
 import { operations } from "../core/client/index.ts";
 import type { Data } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
@@ -15,20 +7,23 @@ import type { PersistentNodeOptions } from "./persistent-node.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
 
+/** Options of a {@link GroupMember}. */
 export interface GroupOptions extends PersistentNodeOptions {
-  /** Called when somebody has come, gone, or changed what they say of themselves. */
+  /** Called when a member joins, leaves or changes its data. */
   readonly onChange?: ((members: ReadonlyMap<string, Uint8Array>) => void) | undefined;
 }
 
+/**
+ * Joins a group and tracks its members, with a {@link PersistentNode} and a {@link TreeCache}. Compatible with
+ * Curator's GroupMember. All members converge on the same view. A dead member stays listed until its session expires.
+ */
 export class GroupMember implements AsyncDisposable {
+  /** This member's id, which is also the name of its node. */
   readonly id: string;
   readonly #node: PersistentNode;
   readonly #cache: TreeCache;
 
-  /**
-   * `path`: the parent of the members' nodes. `id`: told apart by it. `data`: what one says of oneself; null is written as
-   * no bytes, for one member without data keeps Curator's from seeing any.
-   */
+  /** Starts to join the group at `path`. Null `data` is stored as empty, because it would break Curator's members. */
   constructor(sessions: Sessions, path: string, id: string, data: Data = "", options: GroupOptions = {}) {
     this.id = id;
     this.#node = new PersistentNode(sessions, childPath(path, id), data ?? "", options);
@@ -38,7 +33,7 @@ export class GroupMember implements AsyncDisposable {
     });
   }
 
-  /** By id, as far as this process knows. It is always one of them itself, as with Curator. */
+  /** The cached members' data by id. Always includes this member, as in Curator. */
   get members(): ReadonlyMap<string, Uint8Array> {
     const { path } = this.#cache;
     const dataOf = (name: string): Data => this.#cache.get(childPath(path, name))?.data ?? null;
@@ -47,21 +42,22 @@ export class GroupMember implements AsyncDisposable {
     return new Map(all.map(([name, data]) => [name, operations.bytesOf(data) ?? new Uint8Array(0)]));
   }
 
-  /** Resolves when this process is a member, and knows the others. Rejects with the signal's reason. */
+  /** Resolves when this member's node exists and the others are cached. Rejects with the signal's reason. */
   async ready(options?: AcquireOptions): Promise<void> {
     await Promise.all([this.#node.ready(options), this.#cache.ready(options)]);
   }
 
-  /** Resolves when the others can see the new data. */
+  /** Replaces this member's data. Resolves when it is written. */
   setData(data: Data): Promise<void> {
     return this.#node.setData(data ?? "");
   }
 
-  /** Leaves the group. */
+  /** Leaves the group. Resolves and rejects as {@link PersistentNode.close}. */
   async close(): Promise<void> {
     await Promise.all([this.#node.close(), this.#cache.close()]);
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

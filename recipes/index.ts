@@ -6,6 +6,9 @@
  * await mutex.run(({ token, signal }) => writeReport({ fencingToken: token, signal }));
  * ```
  */
+import type { KeepAliveOptions } from "./keep-alive.ts";
+import type { QueuedLock } from "./queued-lock.ts";
+
 export { Counter } from "./counter.ts";
 export { DoubleBarrier } from "./double-barrier.ts";
 export { GroupMember } from "./group-member.ts";
@@ -14,7 +17,7 @@ export { LeaderElection } from "./leader-election.ts";
 export type { CandidateOptions } from "./leader-election.ts";
 export { LeaderLatch } from "./leader-latch.ts";
 export type { LatchOptions } from "./leader-latch.ts";
-export type { LineLock } from "./line-lock.ts";
+export type { QueuedLock } from "./queued-lock.ts";
 export type { AcquireOptions, Lock } from "./lock.ts";
 export { Mutex } from "./mutex.ts";
 export type { NodeOptions } from "./own-node.ts";
@@ -33,4 +36,9 @@ export { SharedValue } from "./shared-value.ts";
 export type { SharedValueOptions } from "./shared-value.ts";
 export { TreeCache } from "./tree-cache.ts";
 export type { TreeCacheOptions } from "./tree-cache.ts";
-export type { UpkeepOptions } from "./upkeep.ts";
+export type { KeepAliveOptions } from "./keep-alive.ts";
+
+/** @deprecated Use {@link QueuedLock}. */
+export type LineLock = QueuedLock;
+/** @deprecated Use {@link KeepAliveOptions}. */
+export type UpkeepOptions = KeepAliveOptions;

@@ -1,6 +1,6 @@
 /**
- * Time that has passed, for whoever must not believe in something for too long. Two clocks are asked and the one that
- * says more is believed: the monotonic clock stands still while a machine sleeps, the wall clock can be set back.
+ * Elapsed time for leases: the larger of what two clocks report. The monotonic clock stops while a machine sleeps, and
+ * the wall clock can be set back.
  */
 
 export interface Instant {

@@ -1,16 +1,5 @@
-/**
- * One of many processes does what only one may do, and another one when it cannot go on (Curator: LeaderSelector, with
- * which it can be shared).
- *
- * Guarantee: at no time do two leaders have `term.held` true, and tokens grow from term to term. It rests on what
- * {@link Mutex}'s does. As long as somebody stands for election and a quorum can be reached, somebody will lead.
- *
- * Failure modes: those of the mutex; a candidate whose session ends stands again in the next one, with a new node (4, 14,
- * 15); a leader that is cut off or stopped does not lead on: its signal aborts, and what it may still do is told by its
- * token (16, 35). Nobody leads because of what a server that lags says: leading begins with the word of a quorum (18, 19).
- */
 import { candidatesAt } from "./candidates.ts";
-import { nearest } from "./line.ts";
+import { nearest } from "./wait-queue.ts";
 import { acquire } from "./lock.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
 import type { NodeOptions } from "./own-node.ts";
@@ -18,38 +7,44 @@ import { signalOf } from "./require.ts";
 import { acrossSessions, requireSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
 
+/** Options of a {@link LeaderElection}. */
 export interface CandidateOptions extends Pick<NodeOptions, "acl"> {
-  /** Who one is, for the others. Empty when not given. */
+  /** Identifies this candidate in `candidates()`. Default: empty. */
   readonly id?: string | undefined;
 }
 
+/**
+ * Runs a task in one process at a time. Compatible with Curator's LeaderSelector.
+ *
+ * Two leaders never have `term.held` true at once, and tokens increase from term to term, under the assumptions of
+ * {@link Mutex}. A leader is elected whenever a candidate can reach a quorum. A candidate rejoins in each new session
+ * (failure modes 4, 14, 15). A partitioned or paused leader has its signal aborted and is fenced by its token (16, 35).
+ * A term starts only on a quorum's confirmation (18, 19).
+ */
 export class LeaderElection {
   readonly #sessions: Sessions;
   readonly #path: string;
-  readonly #mark: string;
+  readonly #prefix: string;
   readonly #node: NodeOptions;
 
-  /**
-   * `path`: the parent of the candidates' nodes, created when it is missing. `mark`: what their names begin with; with
-   * `latch-` it is the election of {@link LeaderLatch}.
-   */
-  constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, mark: "lock-" | "latch-" = "lock-") {
+  /** `path` is the parent of the candidates' nodes. With `prefix` "latch-" it joins a {@link LeaderLatch} election. */
+  constructor(sessions: Sessions, path: string, options: CandidateOptions = {}, prefix: "lock-" | "latch-" = "lock-") {
     requireSessions(sessions);
     this.#sessions = sessions;
     this.#path = path;
-    this.#mark = mark;
+    this.#prefix = prefix;
     this.#node = { data: options.id ?? "", acl: options.acl };
   }
 
   /**
-   * Does `lead` when elected and resigns when it is done; `lead` may release its term before that. If leadership is lost,
-   * `term.signal` aborts, and when `lead` has come to its end, whatever that is, it is done again in the next term. Rejects
-   * with the signal's reason when that aborts before the election is won, and with what `lead` throws if it was not lost.
+   * Calls `lead` when elected, then resigns and resolves with its result. `lead` may release the term early. If
+   * leadership is lost, `term.signal` aborts, the outcome of `lead` is discarded, and it is called again in the next
+   * term. Rejects with what `lead` throws otherwise, or with the signal's reason on an abort before the election.
    */
   async run<T>(lead: (term: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
     const signal = signalOf(options);
     for (;;) {
-      const term = await this.#win(signal);
+      const term = await this.#acquireTerm(signal);
       try {
         const result = await lead(term);
         if (!isLost(term)) return result;
@@ -61,18 +56,18 @@ export class LeaderElection {
     }
   }
 
-  /** The ids of all candidates in the order in which they will lead. The first one does, or is about to. */
+  /** The candidates' ids in election order. The first leads or is about to. */
   candidates(): Promise<string[]> {
-    return acrossSessions(this.#sessions, undefined, (zk) => candidatesAt(zk, this.#path, this.#mark));
+    return acrossSessions(this.#sessions, undefined, (zk) => candidatesAt(zk, this.#path, this.#prefix));
   }
 
-  #win(signal: AbortSignal | undefined): Promise<Lock> {
-    const line = { parent: this.#path, mark: this.#mark, marks: [this.#mark], blocker: nearest };
-    return acrossSessions(this.#sessions, signal, (zk) => acquire(zk, line, this.#node, { signal }));
+  #acquireTerm(signal: AbortSignal | undefined): Promise<Lock> {
+    const waitQueue = { parent: this.#path, prefix: this.#prefix, prefixes: [this.#prefix], blocker: nearest };
+    return acrossSessions(this.#sessions, signal, (zk) => acquire(zk, waitQueue, this.#node, { signal }));
   }
 }
 
-/** A term that was released is not lost. `held` comes first: whoever asks it may be the first to notice a loss. */
+/** A released term is not lost. Read `held` first: reading it can detect the loss and abort the signal. */
 function isLost(term: Lock): boolean {
   return !term.held && term.signal.aborted;
 }

@@ -1,40 +1,39 @@
-/**
- * Whether this process leads, now and until it is closed (Curator: LeaderLatch, with which it can be shared).
- *
- * Guarantee and failure modes: those of {@link LeaderElection}. Whoever has lost leadership or released the
- * term stands again, behind the others.
- */
 import { LeaderElection } from "./leader-election.ts";
 import type { CandidateOptions } from "./leader-election.ts";
 import type { AcquireOptions, Lock } from "./lock.ts";
 import { signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
-import { Bell } from "./waiting.ts";
+import { Signal } from "./waiting.ts";
 
+/** Options of a {@link LeaderLatch}. */
 export interface LatchOptions extends CandidateOptions {
   /** Called with each term as it begins; `term.signal` aborts if leadership is lost. */
   readonly onElected?: ((term: Lock) => void) | undefined;
 }
 
-/** Milliseconds for whoever looks at `leads` between two steps, until a term that is lost is given to others. */
-const NOTICE = 100;
+/** Milliseconds between losing a term and releasing it, so that code that polls `leads` can notice. */
+const RELEASE_DELAY = 100;
 
+/**
+ * A candidate that stays in the election until it is closed, with the guarantees of {@link LeaderElection}. After a
+ * term is lost or released, it rejoins at the back of the queue. Compatible with Curator's LeaderLatch.
+ */
 export class LeaderLatch implements AsyncDisposable {
   readonly #election: LeaderElection;
-  /** Aborts when there will be no more terms, and says why. */
+  /** Aborts, with the reason, when there will be no more terms. */
   readonly #closing: AbortController = new AbortController();
-  readonly #standing: Promise<void>;
-  /** Rung when a term begins, and when there will be no more. */
-  #elected: Bell = new Bell();
+  readonly #running: Promise<void>;
+  /** Notified when a term begins, and when there will be no more. */
+  #elected: Signal = new Signal();
   #term: Lock | undefined;
 
   /**
-   * Stands for election at once. What no other attempt can help, such as `NOAUTH`, rejects `elected`; if nobody waits for
-   * that, it is an unhandled rejection.
+   * Joins the election at once. A permanent error such as `NOAUTH` rejects `elected`, or is an unhandled rejection if
+   * no call is waiting.
    */
   constructor(sessions: Sessions, path: string, options: LatchOptions = {}) {
     this.#election = new LeaderElection(sessions, path, options, "latch-");
-    this.#standing = this.#stand(sessions, options.onElected);
+    this.#running = this.#run(sessions, options.onElected);
   }
 
   /** Whether this process leads at this instant. */
@@ -52,39 +51,40 @@ export class LeaderLatch implements AsyncDisposable {
     return this.#term!;
   }
 
-  /** As {@link LeaderElection.candidates}. */
+  /** The candidates' ids in election order. The first leads or is about to. */
   candidates(): Promise<string[]> {
     return this.#election.candidates();
   }
 
-  /** Resigns. Resolves when somebody else can lead. */
+  /** Leaves the election. Resolves when the current term, if any, is released. */
   async close(): Promise<void> {
     this.#closing.abort(new Error("the latch is closed"));
-    await this.#standing;
+    await this.#running;
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #stand(sessions: Sessions, onElected: LatchOptions["onElected"]): Promise<void> {
+  async #run(sessions: Sessions, onElected: LatchOptions["onElected"]): Promise<void> {
     const { signal } = this.#closing;
     const lead = async (term: Lock): Promise<void> => {
       this.#term = term;
-      this.#elected.ring();
-      this.#elected = new Bell();
+      this.#elected.notify();
+      this.#elected = new Signal();
       onElected?.(term);
       await term.ended({ signal }).catch(() => {});
-      if (term.signal.aborted) await new Promise((resolve) => setTimeout(resolve, NOTICE));
+      if (term.signal.aborted) await new Promise((resolve) => setTimeout(resolve, RELEASE_DELAY));
     };
     try {
       while (!signal.aborted) await this.#election.run(lead, { signal });
     } catch (error) {
-      const isTold = signal.aborted || sessions.closed || this.#elected.awaited;
+      const isReported = signal.aborted || sessions.closed || this.#elected.awaited;
       this.#closing.abort(error);
-      if (!isTold) throw error;
+      if (!isReported) throw error;
     } finally {
-      this.#elected.ring();
+      this.#elected.notify();
     }
   }
 }

@@ -1,42 +1,39 @@
-/**
- * What somebody holds until they release it, and how to get it: the part that is common to all locks. The guarantee is
- * with each of them.
- */
+/** Acquiring and holding a lock: the part that all lock recipes share. */
 import type { ZooKeeper } from "../core/client/index.ts";
-import { turnOf } from "./line.ts";
-import type { Blocker } from "./line.ts";
+import { turnOf } from "./wait-queue.ts";
+import type { Blocker } from "./wait-queue.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import type { NodeOptions, OwnNode } from "./own-node.ts";
 import { signalOf } from "./require.ts";
 import { SessionLease } from "./session-lease.ts";
 import type { LostError } from "./session-lease.ts";
-import { Bell, changeOf, unlessAborted } from "./waiting.ts";
+import { Signal, waitForChange, unlessAborted } from "./waiting.ts";
 
+/** Options of a recipe's calls that wait. */
 export interface AcquireOptions {
-  /** Ends the wait; no node is left behind. `AbortSignal.timeout(ms)` waits no longer than that. */
+  /** Aborts the wait, and removes any node made for it. Use `AbortSignal.timeout(ms)` for a time limit. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * To be released also when it is lost, in a `finally` or with `await using`: as long as its session lives, everybody waits
- * for that, the holder's own next `acquire` too. So whoever hears late that it is lost is still alone.
+ * A held lock. Release it in a `finally` or with `await using`, even after it is lost: while its session lives, its
+ * node blocks every contender, including this holder's next `acquire`.
  */
 export class Lock implements AsyncDisposable {
   /**
-   * The node that stands for the lock. Its name is never used again, and it is gone before somebody else can have the
-   * lock: from then on a transaction with `check(lock.path)` in it is refused.
+   * The lock's node. The name is never reused, so a transaction that includes `check(lock.path)` fails once another
+   * holder has the lock.
    */
   readonly path: string;
   /**
-   * Greater than the token of every earlier holder. What is guarded by the lock but is not in ZooKeeper should remember
-   * the greatest token it has seen, and refuse smaller ones: a holder may be stopped at any time, for any time, between
-   * looking at `held` and doing something.
+   * A fencing token, greater than that of every earlier holder. A holder can pause between reading `held` and acting,
+   * so a resource outside ZooKeeper should refuse tokens below the greatest that it has seen.
    */
   readonly token: number;
   readonly #lease: SessionLease;
   readonly #zk: ZooKeeper;
   readonly #lost: AbortController = new AbortController();
-  readonly #ended: Bell = new Bell();
+  readonly #ended: Signal = new Signal();
   #released: Promise<void> | undefined;
 
   private constructor(zk: ZooKeeper, node: OwnNode) {
@@ -46,19 +43,19 @@ export class Lock implements AsyncDisposable {
     this.#lease = SessionLease.of(zk);
   }
 
-  /** Undefined when the node is gone already. */
+  /** @internal Starts to hold `node`. Undefined if it is already deleted. */
   static async holding(zk: ZooKeeper, node: OwnNode): Promise<Lock | undefined> {
     const lock = new Lock(zk, node);
     const lost = (error: LostError): void => {
       lock.#lost.abort(error);
-      lock.#ended.ring();
+      lock.#ended.notify();
     };
     return (await lock.#lease.hold(node.path, node.sentAt, lost)) ? lock : undefined;
   }
 
   /**
-   * Aborts with a `LostError` when the lock is lost, before anybody else can get it; only if somebody deletes its node,
-   * soon after that. Not when it is released.
+   * Aborts with a {@link LostError} when the lock is lost, before another client can acquire it. If another client
+   * deletes the node, it aborts soon afterwards. `release` does not abort it.
    */
   get signal(): AbortSignal {
     return this.#lost.signal;
@@ -75,45 +72,51 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Resolves when others can have the lock: the node is gone, or the session is over. Without a connection that can take
-   * as long as the session's timeout; whoever does not want to wait need not.
+   * Deletes the lock's node, retrying across connection loss. Resolves when the node or the session is gone, which can
+   * take a session timeout. It is safe to call twice, or not to await.
    */
   release(): Promise<void> {
     if (this.#released === undefined) {
       this.#lease.drop(this.path);
-      this.#ended.ring();
+      this.#ended.notify();
       this.#released = removeOwnNode(this.#zk, this.path);
-      // Nobody has to listen.
+      // Callers need not await the release.
       this.#released.catch(() => {});
     }
     return this.#released;
   }
 
+  /** Calls `release`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
 }
 
-/** Where to stand in line, and for whom to wait. */
-export interface Line {
+/** A lock's wait queue, and this contender's rule for waiting in it. */
+export interface WaitQueue {
   readonly parent: string;
-  /** Of one's own node. */
-  readonly mark: string;
-  /** Of everybody's. */
-  readonly marks: readonly string[];
+  /** Of this contender's node. */
+  readonly prefix: string;
+  /** Of all contenders' nodes. */
+  readonly prefixes: readonly string[];
   readonly blocker: Blocker;
 }
 
-export async function acquire(zk: ZooKeeper, line: Line, node: NodeOptions, options?: AcquireOptions): Promise<Lock> {
+export async function acquire(
+  zk: ZooKeeper,
+  waitQueue: WaitQueue,
+  node: NodeOptions,
+  options?: AcquireOptions,
+): Promise<Lock> {
   const signal = signalOf(options);
-  return unlessAborted(stand(zk, line, node, signal), signal, (lock) => void lock.release());
+  return unlessAborted(enqueue(zk, waitQueue, node, signal), signal, (lock) => void lock.release());
 }
 
-/** Undefined when it is somebody else's turn. */
-export async function tryAcquire(zk: ZooKeeper, line: Line, node: NodeOptions): Promise<Lock | undefined> {
-  const own = await createOwnNode(zk, line.parent, line.mark, node, undefined);
+/** Undefined if the lock is taken. */
+export async function tryAcquire(zk: ZooKeeper, waitQueue: WaitQueue, node: NodeOptions): Promise<Lock | undefined> {
+  const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, node, undefined);
   try {
-    if ((await turnOf(zk, own.path, line.marks, line.blocker)) === "now") {
+    if ((await turnOf(zk, own.path, waitQueue.prefixes, waitQueue.blocker)) === "now") {
       const lock = await Lock.holding(zk, own);
       if (lock !== undefined) return lock;
     }
@@ -125,11 +128,16 @@ export async function tryAcquire(zk: ZooKeeper, line: Line, node: NodeOptions): 
   return undefined;
 }
 
-async function stand(zk: ZooKeeper, line: Line, options: NodeOptions, signal: AbortSignal | undefined): Promise<Lock> {
+async function enqueue(
+  zk: ZooKeeper,
+  waitQueue: WaitQueue,
+  options: NodeOptions,
+  signal: AbortSignal | undefined,
+): Promise<Lock> {
   for (;;) {
-    const own = await createOwnNode(zk, line.parent, line.mark, options, signal);
+    const own = await createOwnNode(zk, waitQueue.parent, waitQueue.prefix, options, signal);
     try {
-      const lock = await untilTurn(zk, own, line, signal);
+      const lock = await untilTurn(zk, own, waitQueue, signal);
       if (lock !== undefined) return lock;
     } catch (error) {
       void removeOwnNode(zk, own.path).catch(() => {});
@@ -138,18 +146,18 @@ async function stand(zk: ZooKeeper, line: Line, options: NodeOptions, signal: Ab
   }
 }
 
-/** Undefined when somebody has deleted the node: stand in line again. */
+/** Undefined if the node was deleted, and the contender must queue again. */
 async function untilTurn(
   zk: ZooKeeper,
   own: OwnNode,
-  line: Line,
+  waitQueue: WaitQueue,
   signal: AbortSignal | undefined,
 ): Promise<Lock | undefined> {
   for (;;) {
-    const turn = await turnOf(zk, own.path, line.marks, line.blocker);
+    const turn = await turnOf(zk, own.path, waitQueue.prefixes, waitQueue.blocker);
     signal?.throwIfAborted();
     if (turn === "gone") return undefined;
     if (turn === "now") return Lock.holding(zk, own);
-    await changeOf(zk, turn.after, signal);
+    await waitForChange(zk, turn.after, signal);
   }
 }

@@ -1,31 +1,32 @@
 /**
- * Ephemeral sequential nodes that are created once and go away for certain, whatever happens to the connection
- * (Curator: withProtection, and guaranteed deletes). Names are Curator's: `_c_<uuid>-<prefix><sequence>`.
+ * Ephemeral sequential nodes that are created exactly once and always deleted (Curator: withProtection, guaranteed
+ * deletes). Names are Curator's: `_c_<uuid>-<prefix><sequence>`.
  *
- * A create whose answer is lost is looked for by its UUID before it is repeated (failure mode 1). The UUID belongs to one
- * create on one session, so that what is found is never left over from an earlier session (2).
+ * After a lost reply, the node is looked up by its UUID before the create is repeated (failure mode 1). Each create has
+ * its own UUID, so a match is never left over from an earlier session (2).
  */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { insist, isSessionOver, passes } from "./insist.ts";
+import { retry, isSessionOver, isRetryable } from "./retry.ts";
 import { now } from "./instants.ts";
 import type { Instant } from "./instants.ts";
 import { withParents } from "./parents.ts";
 import { childPath } from "./paths.ts";
 import { childrenCurrent } from "./plain-node.ts";
 
+/** Options for the nodes that a lock or semaphore creates. */
 export interface NodeOptions {
-  /** What the node holds, for people who look at the tree. Empty when not given. */
+  /** The node's data, such as a host name for operators. Default: empty. */
   readonly data?: Data | undefined;
-  /** Of the node, and of parents that have to be created. Anybody may do anything when not given. */
+  /** The ACL of the node and of any parents created for it. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
 }
 
 export interface OwnNode {
   readonly path: string;
-  /** Of the transaction that created it: greater than that of every node created before, anywhere. */
+  /** The zxid of the create: greater than that of every earlier node. */
   readonly czxid: number;
-  /** Not later than the request that created it: at that time or after it, a quorum knew the session. */
+  /** A time before the create was sent. A quorum confirmed the session after it. */
   readonly sentAt: Instant;
 }
 
@@ -53,7 +54,7 @@ export async function createOwnNode(
       const created = await withParents(zk, path, acl, attempt);
       if (created !== undefined) return created;
     } catch (error) {
-      if (!(await passes(error))) throw error;
+      if (!(await isRetryable(error))) throw error;
       // It was refused, or never sent.
       if (isZooKeeperError(error) && !error.outcomeUnknown) continue;
     }
@@ -62,19 +63,16 @@ export async function createOwnNode(
   }
 }
 
-/**
- * Deletes a node whose name is never used again. Resolves when it is gone or the session is over, which is the same;
- * until then it goes on through every lost connection (5), and does not mind having been carried out before (17).
- */
+/** Deletes a node whose name is never reused, retrying until the node or the session is gone (5, 17). */
 export async function removeOwnNode(zk: ZooKeeper, path: string): Promise<void> {
   try {
-    await insist(() => zk.delete(path));
+    await retry(() => zk.delete(path));
   } catch (error) {
     if (!isZooKeeperError(error, "NONODE") && !isSessionOver(error)) throw error;
   }
 }
 
-/** Names of children; there are none when the parent is gone: servers reap it (20), and anybody may delete it. */
+/** Treats a missing parent as having no children: the server deletes empty containers (20). */
 export async function orNone(names: Promise<string[]>): Promise<string[]> {
   try {
     return await names;
@@ -89,12 +87,12 @@ async function findOwnNode(
   parent: string,
   protection: string,
 ): Promise<Omit<OwnNode, "sentAt"> | undefined> {
-  // A server that lags would say that there is no such node, and another one would be created. The leader answers sync
-  // after everything that it was sent on the lost connection.
+  // Sync first, or a lagging server could miss the node and cause a duplicate. The leader answers the sync after every
+  // request from the lost connection.
   const names = await orNone(childrenCurrent(zk, parent));
   const name = names.find((each) => each.startsWith(protection));
   if (name === undefined) return undefined;
   const path = childPath(parent, name);
-  const stat = await insist(() => zk.exists(path));
+  const stat = await retry(() => zk.exists(path));
   return stat === null ? undefined : { path, czxid: stat.czxid };
 }

@@ -1,14 +1,14 @@
 /**
- * Parents that may be missing (Curator: creatingParentContainersIfNeeded). They are containers, and created in one
- * transaction with the first node that needs them: a container that never had a child would stay for ever (failure mode
- * 21). Once their last child is gone, servers delete them, so that they can be missing again at any time (20).
+ * Creates missing parents as containers (Curator: creatingParentContainersIfNeeded), in one transaction with their
+ * first child: a container that never had a child is never deleted (failure mode 21). The server deletes an emptied
+ * one, so a parent can vanish at any time (20).
  */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import { parentPath } from "./paths.ts";
 
-/** What creates all that is missing above the node. */
+/** The creates for the missing ancestors of `path`. */
 export async function missingParents(
   zk: ZooKeeper,
   path: string,
@@ -16,7 +16,7 @@ export async function missingParents(
 ): Promise<WriteOperation[]> {
   const creates: WriteOperation[] = [];
   for (let parent = parentPath(path); ; parent = parentPath(parent)) {
-    if ((await insist(() => zk.exists(parent))) !== null) return creates;
+    if ((await retry(() => zk.exists(parent))) !== null) return creates;
     creates.unshift({ type: "create", path: parent, acl, mode: "container" });
     // Only a chroot can be missing as a whole; its own parents are out of reach.
     if (parent === "/") return creates;
@@ -24,8 +24,8 @@ export async function missingParents(
 }
 
 /**
- * Makes `attempt` with what creates missing parents, until nobody gets in its way: others create the same parents, and
- * servers delete them again. `attempt` begins its transaction with what it is given, and may be made many times.
+ * Calls `attempt`, which must put `parents` first in its transaction. Repeats it when another client creates a parent,
+ * or the server deletes one, in between.
  */
 export async function withParents<T>(
   zk: ZooKeeper,

@@ -1,4 +1,4 @@
-/** Paths of nodes, taken apart and put together (Curator: ZKPaths). */
+/** Path helpers (Curator: ZKPaths). */
 
 export function childPath(parent: string, name: string): string {
   return parent === "/" ? `/${name}` : `${parent}/${name}`;

@@ -1,58 +1,57 @@
-/**
- * An ephemeral node that is there for as long as its process is (Curator: PersistentNode).
- *
- * Guarantee: whenever a quorum can be reached and nobody else holds the name, the node exists with the newest data, and
- * `ready` resolves when it does. It is gone when `close` resolves, or when the session ends after the process has died.
- *
- * Failure modes: the node is created anew in every session (14), and after its node was deleted. One that is still there
- * from this process's last session is replaced in one transaction, so that nobody sees it missing (15); one of another
- * session, such as that of a process that was killed, is waited for. There are never two (1, 36), nor is it created under
- * a session that is over (28). But no transaction can check whose a node is: if that last session ends and somebody else
- * takes the name just between the look and the transaction, it is their node that is replaced.
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { insist, passes } from "./insist.ts";
+import { retry, isRetryable } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { withParents } from "./parents.ts";
 import { copyOf, existsCurrent } from "./plain-node.ts";
 import { signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { Upkeep } from "./upkeep.ts";
-import type { UpkeepOptions } from "./upkeep.ts";
-import { Bell } from "./waiting.ts";
+import { KeepAlive } from "./keep-alive.ts";
+import type { KeepAliveOptions } from "./keep-alive.ts";
+import { Signal } from "./waiting.ts";
 
-export interface PersistentNodeOptions extends UpkeepOptions {
+/** Options of a {@link PersistentNode}. */
+export interface PersistentNodeOptions extends KeepAliveOptions {
+  /** The ACL of the nodes that the recipe creates. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
 }
 
+/**
+ * Keeps an ephemeral node in place while this process runs, like Curator's PersistentNode.
+ *
+ * The node is created again in each session and after a deletion (failure modes 14, 28), and is never duplicated (1,
+ * 36). A node left by this object's previous session is replaced atomically (15); another session's node is waited for.
+ * One race remains, because a transaction cannot check ownership: if the previous session ends and another client takes
+ * the name between the read and the replacement, that client's node is replaced.
+ */
 export class PersistentNode implements AsyncDisposable {
+  /** The node's path. */
   readonly path: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #sessions: Sessions;
-  readonly #upkeep: Upkeep;
+  readonly #keepAlive: KeepAlive;
   /** Sessions in which this process may have had the node. */
   readonly #owners: Set<bigint> = new Set();
   #data: Data;
-  /** How often the data was set, and what of that the node has. */
+  /** Versions of the data: the latest set, and the latest written. */
   #wanted = 1;
   #written = 0;
-  /** Rung when there may be something to do. */
-  #call: Bell = new Bell();
-  #done: Bell = new Bell();
+  /** Notified when there may be work to do. */
+  #wakeup: Signal = new Signal();
+  #done: Signal = new Signal();
   #closed: Promise<void> | undefined;
 
-  /** Parents are created when they are missing. */
+  /** Starts to create the node, and any missing parents. Await `ready` to know that it exists. */
   constructor(sessions: Sessions, path: string, data: Data, options: PersistentNodeOptions = {}) {
     this.path = path;
     this.#sessions = sessions;
     this.#data = copyOf(data);
     this.#acl = options.acl;
-    this.#upkeep = new Upkeep(path, sessions, options, (zk, signal) => this.#tend(zk, signal));
+    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#task(zk, signal));
   }
 
-  /** What the node has, or will have as soon as that is possible. */
+  /** The latest data, which may not be written yet. */
   get data(): Data {
     return this.#data;
   }
@@ -60,58 +59,58 @@ export class PersistentNode implements AsyncDisposable {
   /** Resolves when the node exists with the newest data. Rejects with the signal's reason, and after `close`. */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf(options);
-    while (this.#written !== this.#wanted) await this.#upkeep.until(this.#done, signal);
+    while (this.#written !== this.#wanted) await this.#keepAlive.until(this.#done, signal);
   }
 
-  /** Resolves when the node has the data. */
+  /** Replaces the data. Resolves and rejects as `ready`. */
   setData(data: Data): Promise<void> {
     this.#data = copyOf(data);
     this.#wanted++;
-    this.#call.ring();
+    this.#wakeup.notify();
     return this.ready();
   }
 
   /**
-   * Resolves when the node is gone. That takes at least as long as no quorum can be reached, unless the sessions are closed:
-   * then the node goes with the last of them. Rejects with what does not let it be deleted, such as `NOAUTH`, and when it is
-   * gone with what had kept this from looking after it.
+   * Deletes the node. Waits for a quorum, unless `sessions` is closed: then the node ends with the last session.
+   * Rejects if the delete is refused (`NOAUTH`), or with the unhandled error that had stopped the recipe.
    */
   close(): Promise<void> {
-    // Once it is gone, the name may be somebody else's, also in the same session.
+    // Delete only once: afterwards the name may have a new owner, even in this session.
     this.#closed ??= this.#close();
     return this.#closed;
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
   async #close(): Promise<void> {
     try {
-      await this.#upkeep.close();
+      await this.#keepAlive.close();
     } finally {
       if (this.#owners.size > 0) await this.#removeAnywhere();
     }
   }
 
-  async #tend(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
+  async #task(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
     try {
       await this.#keep(zk, signal);
     } finally {
-      // Not before: a client that began without a quorum had another session then.
-      // One that never found a server has 0, which is the owner of all nodes that are not ephemeral.
+      // Read the id last: a client that began read-only had another session then. One that never connected has id 0,
+      // which is the owner of every persistent node.
       if (zk.session.id !== 0n) this.#owners.add(zk.session.id);
-      // Until the next session has looked, nobody knows whether there is a node.
+      // Whether the node exists is unknown until the next session reads it.
       this.#written = 0;
     }
   }
 
   async #keep(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
-    let call = new Bell();
-    const changed = (): void => call.ring();
+    let wakeup = new Signal();
+    const changed = (): void => wakeup.notify();
     try {
       for (;;) {
-        this.#call = call = new Bell();
+        this.#wakeup = wakeup = new Signal();
         const stat = await existsCurrent(zk, this.path, changed);
         if (stat === null || (stat.ephemeralOwner !== zk.session.id && this.#owners.has(stat.ephemeralOwner))) {
           this.#written = 0;
@@ -120,17 +119,17 @@ export class PersistentNode implements AsyncDisposable {
           continue;
         }
         const isOwn = stat.ephemeralOwner === zk.session.id;
-        // Whoever has the name keeps it, whatever is to be written: there is nothing to look for before the watch fires.
-        if (!isOwn) this.#call = new Bell();
+        // Another session owns the name: ignore `setData` until the watch fires.
+        if (!isOwn) this.#wakeup = new Signal();
         else if (this.#written !== this.#wanted && !(await this.#write(zk))) continue;
-        await call.wait(signal);
+        await wakeup.wait(signal);
       }
     } finally {
       zk.removeWatches(this.path, changed, "data").catch(() => {});
     }
   }
 
-  /** Whether that was successful is seen by looking again. */
+  /** The caller reads the node again to learn the outcome. */
   async #create(zk: ZooKeeper, replace: boolean): Promise<void> {
     const { path } = this;
     const wanted = this.#wanted;
@@ -141,11 +140,11 @@ export class PersistentNode implements AsyncDisposable {
       this.#wrote(wanted);
     } catch (error) {
       const raced = isZooKeeperError(error, "NODEEXISTS") || (replace && isZooKeeperError(error, "NONODE"));
-      if (!raced && !(await passes(error))) throw error;
+      if (!raced && !(await isRetryable(error))) throw error;
     }
   }
 
-  /** Servers may let a session live on that is over for its client: then the next one removes what it has left. */
+  /** A session can outlive its client on the server. The next session then deletes the node. */
   async #removeAnywhere(): Promise<void> {
     try {
       await acrossSessions(this.#sessions, undefined, (zk) => this.#remove(zk));
@@ -154,7 +153,7 @@ export class PersistentNode implements AsyncDisposable {
     }
   }
 
-  /** Looks before each try: once the node is gone, the name may be somebody else's. */
+  /** Checks the owner before each attempt: once deleted, the name may be reused by another client. */
   async #remove(zk: ZooKeeper): Promise<void> {
     for (;;) {
       const stat = await existsCurrent(zk, this.path);
@@ -162,7 +161,7 @@ export class PersistentNode implements AsyncDisposable {
       try {
         return await zk.delete(this.path);
       } catch (error) {
-        if (!isZooKeeperError(error, "NONODE") && !(await passes(error))) throw error;
+        if (!isZooKeeperError(error, "NONODE") && !(await isRetryable(error))) throw error;
       }
     }
   }
@@ -172,7 +171,7 @@ export class PersistentNode implements AsyncDisposable {
     const wanted = this.#wanted;
     const data = this.#data;
     try {
-      await insist(() => zk.setData(this.path, data));
+      await retry(() => zk.setData(this.path, data));
     } catch (error) {
       if (isZooKeeperError(error, "NONODE")) return false;
       throw error;
@@ -183,7 +182,7 @@ export class PersistentNode implements AsyncDisposable {
 
   #wrote(wanted: number): void {
     this.#written = wanted;
-    this.#done.ring();
-    this.#done = new Bell();
+    this.#done.notify();
+    this.#done = new Signal();
   }
 }

@@ -1,52 +1,42 @@
-/**
- * Elements that many put in and many take out, first in first out (Curator: SimpleDistributedQueue, with which it can be
- * shared).
- *
- * Guarantee: what was offered is in the queue exactly once, in the order in which offers were carried out, and exactly one
- * `take` resolves with it. Who takes while others take gets the oldest that nobody else has got. If the session ends before
- * there is an answer, nobody knows whether an offer or a take was carried out, and the error says so.
- *
- * An element is gone once it is taken: if whoever took it dies, nobody else does the work. Where that matters, look at it
- * with `peek` under a {@link Mutex}, and take it when the work is done.
- *
- * Failure modes: a lost answer neither doubles an element nor loses one (1, 17, 31); waiting survives reconnects (8);
- * giving up takes nothing (32). Every consumer that waits is told of a new element (34), as with Curator's; put ten on a
- * queue, not a thousand.
- *
- * Whoever offers or takes also needs to create `<path>-receipts` and nodes below it, and to write those, which get the same
- * ACL as elements. Without that permission both reject with `NOAUTH`.
- *
- * Not compatible with Curator's DistributedQueue: its nodes hold batches in a format of their own, a crash can leave them
- * half consumed, and Curator itself advises against it.
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import { now, since } from "./instants.ts";
 import type { Instant } from "./instants.ts";
-import { inLine } from "./line.ts";
+import { contendersOf } from "./wait-queue.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";
 import { childrenCurrent, copyOf, createIfMissing } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
 import { requireClient, signalOf } from "./require.ts";
-import { Bell } from "./waiting.ts";
+import { Signal } from "./waiting.ts";
 
-const MARK = "qn-";
-/** How long what was listed is gone through before it is listed again: a long queue takes long to list. */
-const LIST_LASTS = 1000;
+const PREFIX = "qn-";
+/** Milliseconds for which a listing is reused, because listing a long queue is slow. */
+const LISTING_TTL = 1000;
 
+/**
+ * A FIFO queue, compatible with Curator's SimpleDistributedQueue, but not with its DistributedQueue.
+ *
+ * Each offered element is added exactly once and returned by exactly one `take`, despite lost replies (failure modes 1,
+ * 17, 31). If the session ends before the reply arrives, the error has `outcomeUnknown` set. A taken element is lost if
+ * its consumer dies: to avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every
+ * waiting consumer (34), so use tens of consumers, not thousands.
+ *
+ * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
+ * with `NOAUTH`.
+ */
 export class Queue {
   readonly #zk: ZooKeeper;
   readonly #path: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #receipts: Receipts;
-  /** Whatever is in the queue and not among `names`, which begin with the youngest, is younger. */
+  /** The last listing, newest first. Any element that it lacks is newer still. */
   #listed: { readonly names: string[]; readonly at: Instant } | undefined;
 
   /**
-   * `path`: the parent of the elements, created when it is missing. It is no container, as Curator's are: when one is
-   * reaped, names begin anew, and whoever is slow could take another element than the one it has read.
+   * `path` is the parent of the elements, created if missing. Unlike Curator's, it is not a container: deleting it
+   * would restart the sequence, and a slow consumer could delete another element than the one it read.
    */
   constructor(zk: ZooKeeper, path: string, options: { readonly acl?: readonly Acl[] | undefined } = {}) {
     requireClient(zk);
@@ -56,10 +46,10 @@ export class Queue {
     this.#receipts = new Receipts(zk, path, options.acl);
   }
 
-  /** Resolves when the element is in the queue. */
+  /** Appends an element. Null is stored as empty. */
   async offer(data: Data): Promise<void> {
-    const path = childPath(this.#path, MARK);
-    // A copy, for it may have to wait. And never null: Curator's consumers lose an element without data.
+    const path = childPath(this.#path, PREFIX);
+    // Copied, because the write may wait. Never null: Curator's consumers lose an element without data.
     const kept = copyOf(data ?? "");
     const element: WriteOperation = { type: "create", path, data: kept, acl: this.#acl, mode: "persistent_sequential" };
     for (;;) {
@@ -73,26 +63,26 @@ export class Queue {
   }
 
   /**
-   * The oldest element, as soon as there is one. Rejects with the signal's reason; then it has taken nothing. Rejects with
-   * `NOAUTH` while one may not read the oldest: it is not passed over.
+   * Removes and returns the oldest element, waiting until there is one. On abort it rejects with the signal's reason
+   * and takes nothing. Rejects with `NOAUTH` if the oldest element is unreadable; it is not skipped.
    */
   async take(options?: AcquireOptions): Promise<Uint8Array> {
     const signal = signalOf(options);
     for (;;) {
       signal?.throwIfAborted();
-      const bell = new Bell();
+      const wakeup = new Signal();
       try {
-        const element = await this.#first(true, () => this.#names(bell.ring, signal), signal);
+        const element = await this.#first(true, () => this.#names(wakeup.notify, signal), signal);
         if (element !== undefined) return element;
-        await bell.wait(signal);
+        await wakeup.wait(signal);
       } catch (error) {
-        this.#zk.removeWatches(this.#path, bell.ring).catch(() => {});
+        this.#zk.removeWatches(this.#path, wakeup.notify).catch(() => {});
         throw error;
       }
     }
   }
 
-  /** The oldest element, or undefined when there is none. */
+  /** Removes and returns the oldest element, or undefined if the queue is empty. */
   tryTake(): Promise<Uint8Array | undefined> {
     return this.#firstIfAny(true);
   }
@@ -102,34 +92,34 @@ export class Queue {
     return this.#firstIfAny(false);
   }
 
-  /** That there is none is no answer for a server to give that lags behind. */
+  /** Confirms an empty result after a `sync`, because the server may lag. */
   async #firstIfAny(take: boolean): Promise<Uint8Array | undefined> {
     const first = await this.#first(take, () => this.#names());
     return first ?? this.#first(take, () => this.#namesNow());
   }
 
   async #first(take: boolean, list: () => Promise<string[]>, signal?: AbortSignal): Promise<Uint8Array | undefined> {
-    if (this.#listed !== undefined && since(this.#listed.at) < LIST_LASTS) {
+    if (this.#listed !== undefined && since(this.#listed.at) < LISTING_TTL) {
       const element = await this.#firstOf(this.#listed.names, take, signal);
       if (element !== undefined) return element;
     }
     const at = now();
-    const names = inLine(await list(), [MARK]).map(({ name }) => name);
+    const names = contendersOf(await list(), [PREFIX]).map(({ name }) => name);
     this.#listed = { names: names.reverse(), at };
     return this.#firstOf(names, take, signal);
   }
 
-  /** Tries `names` from their end on, and shortens them by those that are not in the queue any more. */
+  /** Tries `names` from the end, and pops those that are no longer in the queue. */
   async #firstOf(names: string[], take: boolean, signal?: AbortSignal): Promise<Uint8Array | undefined> {
     for (let name = names.at(-1); name !== undefined; name = names.at(-1)) {
       const path = childPath(this.#path, name);
       try {
-        const { data } = await insist(() => this.#zk.getData(path, { signal }));
+        const { data } = await retry(() => this.#zk.getData(path, { signal }));
         if (take) await this.#receipts.commit([{ type: "delete", path }], signal);
         if (take && names.at(-1) === name) names.pop();
         return data ?? new Uint8Array(0);
       } catch (error) {
-        // Somebody else was faster.
+        // Another consumer took it.
         if (!isZooKeeperError(error, "NONODE")) throw error;
         if (names.at(-1) === name) names.pop();
       }
@@ -137,7 +127,7 @@ export class Queue {
     return undefined;
   }
 
-  /** As the leader knows them. */
+  /** Lists after a `sync`. */
   async #namesNow(): Promise<string[]> {
     try {
       return await childrenCurrent(this.#zk, this.#path);
@@ -147,15 +137,15 @@ export class Queue {
     }
   }
 
-  /** `watch` hears of new elements, or of the first one if the queue does not exist. */
+  /** `watch` fires on a new element, or when a missing queue is created. */
   async #names(watch?: () => void, signal?: AbortSignal): Promise<string[]> {
     for (;;) {
       try {
-        return await insist(() => this.#zk.getChildren(this.#path, { watch, signal }));
+        return await retry(() => this.#zk.getChildren(this.#path, { watch, signal }));
       } catch (error) {
         if (!isZooKeeperError(error, "NONODE")) throw error;
       }
-      if ((await insist(() => this.#zk.exists(this.#path, { watch, signal }))) === null) return [];
+      if ((await retry(() => this.#zk.exists(this.#path, { watch, signal }))) === null) return [];
     }
   }
 }

@@ -1,33 +1,32 @@
-/**
- * A lock that either one writer or any number of readers hold (Curator: InterProcessReadWriteLock, with which it can be
- * shared).
- *
- * Guarantee: while a writer has `held` true, nobody else has. Whoever came first goes first, so that neither readers nor
- * writers starve. A writer's token is greater than that of everybody who held the lock before it, and a reader's greater
- * than that of every writer before. It rests on what {@link Mutex}'s does, and survives the same failures in the same way.
- *
- * Not reentrant, in either direction: a writer that wants to read already can.
- */
 import type { ZooKeeper } from "../core/client/index.ts";
-import { nearest } from "./line.ts";
-import type { Blocker } from "./line.ts";
-import { LineLock } from "./line-lock.ts";
+import { nearest } from "./wait-queue.ts";
+import type { Blocker } from "./wait-queue.ts";
+import { QueuedLock } from "./queued-lock.ts";
 import type { NodeOptions } from "./own-node.ts";
 
 const READ = "__READ__";
 const WRITE = "__WRIT__";
-const MARKS = [READ, WRITE];
+const PREFIXES = [READ, WRITE];
 
-/** Readers wait for the writer before them, and go together when it goes. */
-const nearestWriter: Blocker = (before) => before.findLast(({ mark }) => mark === WRITE);
+/** A reader waits only for the nearest earlier writer. */
+const nearestWriter: Blocker = (before) => before.findLast(({ prefix }) => prefix === WRITE);
 
+/**
+ * A lock held by one writer or by any number of readers, compatible with Curator's InterProcessReadWriteLock.
+ *
+ * It is granted in arrival order, so neither side starves, and is not reentrant in either direction. A writer's token
+ * is greater than every earlier holder's, and a reader's than every earlier writer's. The assumptions and failure
+ * handling are those of {@link Mutex}.
+ */
 export class ReadWriteLock {
-  readonly read: LineLock;
-  readonly write: LineLock;
+  /** The shared side: waits for earlier writers. */
+  readonly read: QueuedLock;
+  /** The exclusive side: waits for all earlier contenders. */
+  readonly write: QueuedLock;
 
   /** `path`: the parent of the contenders' nodes, created when it is missing. */
   constructor(zk: ZooKeeper, path: string, options: NodeOptions = {}) {
-    this.read = new LineLock(zk, { parent: path, mark: READ, marks: MARKS, blocker: nearestWriter }, options);
-    this.write = new LineLock(zk, { parent: path, mark: WRITE, marks: MARKS, blocker: nearest }, options);
+    this.read = new QueuedLock(zk, { parent: path, prefix: READ, prefixes: PREFIXES, blocker: nearestWriter }, options);
+    this.write = new QueuedLock(zk, { parent: path, prefix: WRITE, prefixes: PREFIXES, blocker: nearest }, options);
   }
 }

@@ -1,32 +1,31 @@
 /**
- * Transactions that are carried out exactly once, although their answers may be lost (failure modes 17, 31).
+ * Exactly-once transactions, despite lost replies (failure modes 17, 31).
  *
- * Each changes, besides what it is for, an ephemeral node of this session's, the receipt, whose version it names. So it can
- * be repeated until there is an answer: if it has been carried out before, the receipt has another version. Only if the
- * session ends before there is an answer does nobody know, and the error says so.
+ * Each transaction also bumps the version of a receipt, an ephemeral node of this session. A retry that finds the
+ * version changed proves that an earlier attempt was applied. The outcome is unknown only if the session ends first.
  */
 import { isZooKeeperError, TransactionError, ZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { passes } from "./insist.ts";
+import { isRetryable } from "./retry.ts";
 import { createOwnNode, removeOwnNode } from "./own-node.ts";
 import { unlessAborted } from "./waiting.ts";
 
 interface Receipt {
   readonly path: string;
-  /** Says for what it can be used. */
+  /** The path and ACL that it serves. */
   readonly purpose: string;
   version: number;
 }
 
-/** Versions have 32 bits, and the next ones are negative: -1 would be any. */
+/** Versions wrap to negative after this, and -1 matches any version. */
 const VERSION_MAX = 0x7fff_ffff;
 
-/** Transactions that one client has under way at one time; each has a receipt. */
+/** Concurrent transactions per client; each needs a receipt. */
 const USERS_MAX = 64;
 /**
- * Of one client, used or not. The end of a session is one transaction that names all its ephemeral nodes: with tens of
- * thousands, Apache's servers write what they cannot read again. Whoever changes more objects in turn than there are
- * receipts makes and deletes one for each change.
+ * Receipts per client, in use or idle. Closing a session is one transaction that names all its ephemeral nodes, and
+ * with tens of thousands Apache's servers write a log that they cannot read. Beyond this limit, each change creates and
+ * deletes a receipt.
  */
 const RECEIPTS_MAX = 512;
 
@@ -35,10 +34,10 @@ const POOLS: WeakMap<ZooKeeper, Pool> = new WeakMap();
 /** The receipts of one client. */
 class Pool {
   readonly #zk: ZooKeeper;
-  /** Whoever has one or is about to. */
+  /** Transactions that have a receipt or are about to. */
   #users = 0;
   readonly #waiting: (() => void)[] = [];
-  /** The one that was used last is the last. */
+  /** Least recently used first. */
   readonly #unused: Receipt[] = [];
 
   static of(zk: ZooKeeper): Pool {
@@ -51,7 +50,7 @@ class Pool {
     this.#zk = zk;
   }
 
-  /** Resolves when there may be one more user, in the order of asking. Rejects with the signal's reason. */
+  /** Waits for a free slot, in FIFO order. Rejects with the signal's reason. */
   async enter(signal: AbortSignal | undefined): Promise<void> {
     if (this.#users < USERS_MAX) return void this.#users++;
     const turn = new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -64,19 +63,19 @@ class Pool {
     else next();
   }
 
-  /** Undefined when there is none; then there is room for a new one. */
+  /** An idle receipt, or undefined after making room for a new one. */
   take(purpose: string): Receipt | undefined {
     const index = this.#unused.findLastIndex((receipt) => receipt.purpose === purpose);
     if (index >= 0) return this.#unused.splice(index, 1)[0];
     if (this.#users + this.#unused.length > RECEIPTS_MAX) {
       const oldest = this.#unused.shift()!;
-      // One that the application may not delete is there until the session ends, and it may as well be used.
-      void removeOwnNode(this.#zk, oldest.path).catch(() => this.giveBack(oldest));
+      // A receipt that cannot be deleted stays until the session ends, so reuse it.
+      void removeOwnNode(this.#zk, oldest.path).catch(() => this.put(oldest));
     }
     return undefined;
   }
 
-  giveBack(receipt: Receipt): void {
+  put(receipt: Receipt): void {
     this.#unused.push(receipt);
   }
 }
@@ -86,10 +85,10 @@ export class Receipts {
   readonly #parent: string;
   readonly #acl: readonly Acl[] | undefined;
   readonly #pool: Pool;
-  /** Objects of the application's for one path with one ACL share receipts. */
+  /** Recipes with the same path and ACL share receipts. */
   readonly #purpose: string;
 
-  /** They lie beside what they are for, where nobody mistakes them for it, at the longest until the session ends. */
+  /** Receipts are stored next to `path`, so that they are not mistaken for its children. */
   constructor(zk: ZooKeeper, path: string, acl: readonly Acl[] | undefined) {
     this.#zk = zk;
     this.#parent = `${path}-receipts`;
@@ -99,8 +98,8 @@ export class Receipts {
   }
 
   /**
-   * Resolves when all is done. Rejects with what the client's `multi` rejects with, when nothing is; with `outcomeUnknown`
-   * set when the session ended first. Rejects with the signal's reason only when nothing is done.
+   * Applies `writes` exactly once. A rejection, by `multi` or the signal, means that nothing was applied, unless the
+   * error has `outcomeUnknown` set.
    */
   async commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
     await this.#pool.enter(signal);
@@ -114,7 +113,7 @@ export class Receipts {
     }
   }
 
-  /** Resolves with false when somebody has deleted or changed the receipt, and nothing is done. */
+  /** False if another client deleted or changed the receipt; nothing was applied. */
   async #attempt(
     receipt: Receipt,
     writes: readonly WriteOperation[],
@@ -122,29 +121,29 @@ export class Receipts {
   ): Promise<boolean> {
     const { path, version } = receipt;
     const transaction: WriteOperation[] = [{ type: "setData", path, data: null, version }, ...writes];
-    for (let unsure = false; ;) {
+    for (let maybeApplied = false; ;) {
       try {
         await this.#zk.multi(transaction);
         break;
       } catch (error) {
         if (!isZooKeeperError(error)) throw error;
-        unsure ||= error.outcomeUnknown;
-        if (await passes(error)) {
-          if (unsure || signal?.aborted !== true) continue;
-          this.#pool.giveBack(receipt);
+        maybeApplied ||= error.outcomeUnknown;
+        if (await isRetryable(error)) {
+          if (maybeApplied || signal?.aborted !== true) continue;
+          this.#pool.put(receipt);
           throw signal.reason as Error;
         }
         const atReceipt = error instanceof TransactionError && error.index === 0;
-        if (atReceipt && unsure && error.code === "BADVERSION") break;
-        // That the receipt was as expected says that no earlier try was carried out; nothing else does.
-        if (unsure && (atReceipt || !(error instanceof TransactionError))) throw unknown(error);
+        if (atReceipt && maybeApplied && error.code === "BADVERSION") break;
+        // Only a receipt with the expected version proves that no earlier attempt was applied.
+        if (maybeApplied && (atReceipt || !(error instanceof TransactionError))) throw unknown(error);
         if (atReceipt && isZooKeeperError(error, "NONODE", "BADVERSION")) return false;
-        this.#pool.giveBack(receipt);
+        this.#pool.put(receipt);
         throw atReceipt ? this.#explained(error) : error;
       }
     }
     receipt.version++;
-    if (receipt.version <= VERSION_MAX) this.#pool.giveBack(receipt);
+    if (receipt.version <= VERSION_MAX) this.#pool.put(receipt);
     return true;
   }
 
@@ -157,7 +156,7 @@ export class Receipts {
     }
   }
 
-  /** The application has never heard of receipts. */
+  /** Explains NOAUTH on a path that the application never named. */
   #explained(error: unknown): unknown {
     if (!isZooKeeperError(error, "NOAUTH")) return error;
     const detail =

@@ -1,4 +1,4 @@
-/** What an application gets wrong without being told by its compiler, found before anything waits or is sent. */
+/** Argument checks for callers without a type checker. */
 import { requireOptions } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
@@ -16,7 +16,7 @@ export function requireClient(zk: ZooKeeper): void {
   );
 }
 
-/** Throws `BADARGUMENTS` for what is no options, such as a number of milliseconds: whoever gives one would wait for ever. */
+/** Throws `BADARGUMENTS` for a non-object, such as a timeout in milliseconds, which would otherwise be ignored. */
 export function signalOf(options: AcquireOptions | undefined): AbortSignal | undefined {
   requireOptions(options);
   return options?.signal;

@@ -1,6 +1,6 @@
 import type { Lock } from "./lock.ts";
 
-/** Does `work` while holding a lock. Rejects with a `LostError` when it was lost before the end. */
+/** Calls `work` while holding a lock. Rejects with a `LostError` if the lock was lost before `work` returned. */
 export async function runWith<T>(acquiring: Promise<Lock>, work: (lock: Lock) => T | Promise<T>): Promise<T> {
   const lock = await acquiring;
   try {

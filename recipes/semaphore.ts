@@ -1,15 +1,5 @@
-/**
- * Permits of which only so many are held at a time (Curator: InterProcessSemaphoreV2, with which it can be shared).
- *
- * Guarantee: at no time do more than `permits` holders have `held` true, if everybody says the same number, and tokens
- * grow in the order in which permits are given out. It rests on what {@link Mutex}'s does.
- *
- * A permit is a node below `leases`; nobody takes one who sees more of them than there are permits. Only one at a time
- * tries, holding the mutex in `locks`: so one client is told of a release (failure mode 34), and those who wait have their
- * turn in the order in which they came. A permit ends with its holder's session (6); the rest is as with the mutex.
- */
 import type { ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import { Lock } from "./lock.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { Mutex } from "./mutex.ts";
@@ -18,8 +8,15 @@ import type { NodeOptions, OwnNode } from "./own-node.ts";
 import { childPath, nodeName } from "./paths.ts";
 import { requireCount, signalOf } from "./require.ts";
 import { runWith } from "./run-with.ts";
-import { Bell, unlessAborted } from "./waiting.ts";
+import { Signal, unlessAborted } from "./waiting.ts";
 
+/**
+ * A fair counting semaphore, compatible with Curator's InterProcessSemaphoreV2.
+ *
+ * At most `permits` holders have `held` true at once, if all clients use the same number, and tokens increase in grant
+ * order. The assumptions are those of {@link Mutex}. A permit is a node under `leases` and ends with its session
+ * (failure mode 6). Contenders queue on a mutex under `locks`, so a release wakes only one (34).
+ */
 export class Semaphore {
   readonly #zk: ZooKeeper;
   readonly #mutex: Mutex;
@@ -27,7 +24,7 @@ export class Semaphore {
   readonly #permits: number;
   readonly #node: NodeOptions;
 
-  /** `path`: the parent of `leases` and `locks`, created when it is missing. Throws when `permits` is not a whole number above 0. */
+  /** `path` is the parent of `leases` and `locks`. Throws a RangeError unless `permits` is a positive integer. */
   constructor(zk: ZooKeeper, path: string, permits: number, options: NodeOptions = {}) {
     requireCount("permits", permits);
     this.#zk = zk;
@@ -37,13 +34,13 @@ export class Semaphore {
     this.#node = options;
   }
 
-  /** Rejects with the signal's reason, and with `SESSIONEXPIRED` when the session ends before there is a permit. */
+  /** Waits for a permit. Rejects with the signal's reason, or with `SESSIONEXPIRED` if the session ends first. */
   async acquire(options?: AcquireOptions): Promise<Lock> {
     const signal = signalOf(options);
     return unlessAborted(this.#acquire(signal), signal, (lock) => void lock.release());
   }
 
-  /** Does `work` while holding a permit, as {@link Mutex.run}. */
+  /** Calls `work` while holding a permit, as {@link Mutex.run}. */
   run<T>(work: (permit: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
     return runWith(this.acquire(options), work);
   }
@@ -66,19 +63,19 @@ export class Semaphore {
     }
   }
 
-  /** Undefined when somebody has deleted the node of the lease or of the turn: stand in line again. */
+  /** Undefined if the lease's or the mutex's node was deleted, and the contender must queue again. */
   async #untilFree(turn: Lock, lease: OwnNode, signal: AbortSignal | undefined): Promise<Lock | undefined> {
     for (;;) {
-      const bell = new Bell();
-      const names = await orNone(insist(() => this.#zk.getChildren(this.#leases, { watch: bell.ring })));
+      const wakeup = new Signal();
+      const names = await orNone(retry(() => this.#zk.getChildren(this.#leases, { watch: wakeup.notify })));
       try {
         if (!names.includes(nodeName(lease.path))) return undefined;
         if (names.length <= this.#permits) return await Lock.holding(this.#zk, lease);
-        // Whoever has the turn instead has a lease too: with both there would never be room for one.
-        if ((await insist(() => this.#zk.exists(turn.path))) === null) return undefined;
-        await bell.wait(signal);
+        // If the mutex passed to another contender, both would hold a lease node and block each other.
+        if ((await retry(() => this.#zk.exists(turn.path))) === null) return undefined;
+        await wakeup.wait(signal);
       } finally {
-        this.#zk.removeWatches(this.#leases, bell.ring, "children").catch(() => {});
+        this.#zk.removeWatches(this.#leases, wakeup.notify, "children").catch(() => {});
       }
     }
   }

@@ -1,12 +1,4 @@
-/**
- * Which instances of a service there are, and being one of them (Curator: x-discovery, with which services can be shared).
- *
- * Guarantee: as long as a process is alive and a quorum can be reached, what it has registered is found; soon after it has
- * died, when its session has expired, it is not. Once nothing changes any more, everybody finds the same.
- *
- * Failure modes: those of {@link PersistentNode} for what one registers (a service is not invisible until somebody restarts
- * it, 14, 15), those of {@link TreeCache} for what one finds. Nodes that hold no instance are passed over.
- */
+/** Service discovery, compatible with Curator's x-discovery. */
 import type { Acl } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";
@@ -15,28 +7,35 @@ import { decodeInstance, encodeInstance } from "./service-instance.ts";
 import type { ServiceInstance } from "./service-instance.ts";
 import type { Sessions } from "./sessions.ts";
 import { TreeCache } from "./tree-cache.ts";
-import type { UpkeepOptions } from "./upkeep.ts";
+import type { KeepAliveOptions } from "./keep-alive.ts";
 
-export interface DiscoveryOptions extends UpkeepOptions {
+/** Options of a {@link RegisteredService}. */
+export interface DiscoveryOptions extends KeepAliveOptions {
+  /** The ACL of the nodes that the recipe creates. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
 }
 
-/** What an instance says of itself. The id is a new UUID when not given. */
+/** The fields of an instance to register. `id` defaults to a new UUID, and the other optional fields to null. */
 export type Registration = Pick<ServiceInstance, "name"> & {
   readonly [Key in "id" | "address" | "port" | "sslPort" | "payload" | "uriSpec"]?: ServiceInstance[Key] | undefined;
 };
 
-export interface ServicesOptions extends UpkeepOptions {
-  /** Called with the instances of a service when one has come, gone, or changed. */
+/** Options of {@link Services}. */
+export interface ServicesOptions extends KeepAliveOptions {
+  /** Called with a service's instances when one is added, removed or changed. */
   readonly onChange?: ((name: string, instances: ServiceInstance[]) => void) | undefined;
 }
 
-/** An instance that is registered for as long as its process lives. */
+/**
+ * Registers an instance for Curator's x-discovery, and keeps it registered across sessions with a {@link
+ * PersistentNode}. If the process dies, the instance stays listed until its session expires.
+ */
 export class RegisteredService implements AsyncDisposable {
+  /** The registered record, with defaults filled in. */
   readonly instance: ServiceInstance;
   readonly #node: PersistentNode;
 
-  /** `path`: the parent of all services. Throws when the payload is a list. */
+  /** `path` is the parent of all services. Throws a TypeError if the payload is an array. */
   constructor(sessions: Sessions, path: string, registration: Registration, options: DiscoveryOptions = {}) {
     const { name, id = crypto.randomUUID(), address = null, port = null, sslPort = null } = registration;
     const { payload = null, uriSpec = null } = registration;
@@ -49,22 +48,23 @@ export class RegisteredService implements AsyncDisposable {
     this.#node = new PersistentNode(sessions, node, encodeInstance(this.instance), options);
   }
 
-  /** Resolves when others can find it. Rejects with the signal's reason. */
+  /** Resolves when the instance's node exists. Rejects with the signal's reason. */
   ready(options?: AcquireOptions): Promise<void> {
     return this.#node.ready(options);
   }
 
-  /** Resolves when others cannot find it any more. */
+  /** Unregisters the instance. Resolves and rejects as {@link PersistentNode.close}. */
   close(): Promise<void> {
     return this.#node.close();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 }
 
-/** All services below one path, or one of them. */
+/** The services under a path, kept in a {@link TreeCache}. Disabled instances and other nodes are skipped. */
 export class Services implements AsyncDisposable {
   readonly #cache: TreeCache;
   readonly #path: string;
@@ -73,19 +73,19 @@ export class Services implements AsyncDisposable {
   constructor(sessions: Sessions, path: string, options: ServicesOptions = {}) {
     this.#path = path;
     const { onError, onChange } = options;
-    const tell = (node: string): void => {
+    const emit = (node: string): void => {
       const name = node.slice(childPath(path, "").length).split("/")[0]!;
       if (name !== "") onChange?.(name, this.instances(name));
     };
-    this.#cache = new TreeCache(sessions, path, { onError, onChange: tell });
+    this.#cache = new TreeCache(sessions, path, { onError, onChange: emit });
   }
 
-  /** Of services that have or had instances. */
+  /** The names of services that have or had instances. */
   get names(): string[] {
     return this.#cache.children(this.#path);
   }
 
-  /** Of one service, as far as this process knows. */
+  /** The cached instances of a service; empty for an unknown name. */
   instances(name: string): ServiceInstance[] {
     const parent = childPath(this.#path, name);
     const nodes = this.#cache.children(parent).map((id) => this.#cache.get(childPath(parent, id)));
@@ -97,10 +97,12 @@ export class Services implements AsyncDisposable {
     return this.#cache.ready(options);
   }
 
+  /** Stops following changes. The cached instances stay readable. */
   close(): Promise<void> {
     return this.#cache.close();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -1,49 +1,53 @@
-/** One instance of a service, as Curator writes it into a node (x-discovery: ServiceInstance, JsonInstanceSerializer). */
-
+/** An instance of a service, in the JSON form of Curator's ServiceInstance. */
 export interface ServiceInstance<Payload = unknown> {
-  /** Of the service. */
+  /** The service's name. */
   readonly name: string;
-  /** Told apart from other instances by it. */
+  /** Unique among the service's instances. */
   readonly id: string;
+  /** Its host name or IP address. */
   readonly address: string | null;
+  /** Its plaintext port. */
   readonly port: number | null;
+  /** Its TLS port. */
   readonly sslPort: number | null;
-  /** Anything that JSON can say but a list. To Java an object is a map, unless it names a class of Java's in `@class`. */
+  /** Any JSON value except an array. Java reads an object as a map, unless `@class` names a class. */
   readonly payload: Payload | null;
   /** Milliseconds since 1970. */
   readonly registrationTimeUTC: number;
   /** `PERMANENT` and `STATIC` ones outlive their processes. */
   readonly serviceType: "DYNAMIC" | "STATIC" | "PERMANENT" | "DYNAMIC_SEQUENTIAL";
-  /** How clients make an address of all this. */
+  /** A template for the instance's URI. */
   readonly uriSpec: UriSpec | null;
 }
 
+/** Curator's URI template, such as `{scheme}://{address}:{port}`. */
 export interface UriSpec {
+  /** The template in order: literal text, or the name of a field if `variable` is set. */
   readonly parts: readonly { readonly value: string; readonly variable: boolean }[];
 }
 
 export function encodeInstance(instance: ServiceInstance): string {
   const { name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec } = instance;
-  // As old clients of Curator know it: they refuse what they do not know.
+  // Only the fields that old Curator clients know: they refuse others.
   return JSON.stringify({ name, id, address, port, sslPort, payload, registrationTimeUTC, serviceType, uriSpec });
 }
 
-/** Undefined for what is no instance, and for one that is disabled: Curator's ServiceProvider gives it to nobody either. */
+/** Undefined for other data, and for a disabled instance, which Curator's ServiceProvider skips too. */
 export function decodeInstance(data: Uint8Array | null): ServiceInstance | undefined {
   try {
-    const said = JSON.parse(new TextDecoder().decode(data ?? undefined)) as
+    const json = JSON.parse(new TextDecoder().decode(data ?? undefined)) as
       (Partial<ServiceInstance> & { readonly enabled?: boolean }) | null;
-    if (typeof said?.name !== "string" || typeof said.id !== "string" || said.enabled === false) return undefined;
+    if (typeof json?.name !== "string" || typeof json.id !== "string" || json.enabled === false) return undefined;
     return {
-      name: said.name,
-      id: said.id,
-      address: said.address ?? null,
-      port: said.port ?? null,
-      sslPort: said.sslPort ?? null,
-      payload: said.payload ?? null,
-      registrationTimeUTC: said.registrationTimeUTC ?? 0,
-      serviceType: said.serviceType ?? "DYNAMIC",
-      uriSpec: said.uriSpec ?? null,
+      name: json.name,
+      id: json.id,
+      address: json.address ?? null,
+      port: json.port ?? null,
+      sslPort: json.sslPort ?? null,
+      payload: json.payload ?? null,
+      registrationTimeUTC: json.registrationTimeUTC ?? 0,
+      serviceType: json.serviceType ?? "DYNAMIC",
+      uriSpec: json.uriSpec ?? null,
     };
   } catch {
     return undefined;

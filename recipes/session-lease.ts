@@ -1,35 +1,32 @@
 /**
- * For how long a session certainly lives, for recipes whose holders must stop believing before anybody else can take
- * over (failure modes 3, 4, 35).
+ * A lower bound on the session's lifetime, so that a holder gives up before another can take over (failure modes 3, 4,
+ * 35).
  *
- * Answers of one server prove nothing: one that is cut off from the leader goes on answering while the leader lets the
- * session expire. What a quorum has committed for the session does. So as long as something is held, a transaction that
- * only checks that the held nodes exist goes to the leader every sixth of the session's timeout, and each is good for a
- * third, from when it was sent: also one that finds a node gone is committed before it is answered.
+ * A reply from one server proves nothing: a partitioned server keeps answering while the leader expires the session. A
+ * committed transaction does. So while anything is held, a heartbeat transaction checks the held nodes every sixth of
+ * the session timeout. Each extends the lease to a third of the timeout from when it was sent, even if a check fails.
  *
- * Why a third is safe: a client that is connected is heard by its server every third of the timeout, and the leader
- * hears of it with its next ping, half a tick later. When the leader commits the transaction, the session therefore has
- * two thirds of its timeout left, less half a tick, which is at most a quarter. What remains is for pings between
- * servers that come late, and for clocks that do not run at one rate: a twelfth of the timeout if that is two ticks, which
- * is the least that servers allow by default, and three tenths with the defaults. A new leader gives every session its
- * whole timeout again. That is so with Apache's servers. To a leader of ours the transaction itself says that the client is
- * there: however slow it is, the session has its whole timeout left.
+ * Why a third is safe with Apache's servers: a connected client contacts its server every third of the timeout, and the
+ * leader learns of that within half a tick. At the commit, the session therefore has two thirds left, less half a tick
+ * (at most a quarter). The margin for late pings and clock drift is a twelfth of the timeout at the default minimum of
+ * two ticks, and three tenths with the defaults. A new leader restarts every timeout. A Vivarium leader restarts it on
+ * the transaction itself.
  *
- * A client that has been silent for longer, because its process stood still, may find the session alive just before it
- * ends. What is committed then proves nothing about what comes next, until the leader has heard of the client again.
+ * After a longer pause, a client may find its session alive just before it expires. Commits then prove nothing until
+ * the leader has heard from the client again.
  */
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import { currentOwner, now, since } from "./instants.ts";
 import type { Instant, Owner } from "./instants.ts";
 
 /**
- * What was held is not held any more, and somebody else may hold it. Reason of the signals of what is held. It is still to
- * be released: its session may live on, and with it the node that keeps the others out.
+ * The reason of `Lock.signal`: the lock may now have another holder. Release it anyway, because its session may live on
+ * and its node would block the others.
  */
 export class LostError extends Error {
-  /** The node that stood for what was held. */
+  /** The lost lock's node. */
   readonly path: string;
 
   constructor(path: string, why: string) {
@@ -39,13 +36,13 @@ export class LostError extends Error {
   }
 }
 
-/** All in parts of the session's timeout. */
+/** Fractions of the session timeout. */
 const LEASE = 1 / 3;
-const BEAT = 1 / 6;
+const HEARTBEAT = 1 / 6;
 const RETRY = 1 / 48;
-/** After a long silence, until the leader has heard for certain that the client is back. */
-const RETURN = 1 / 3;
-/** Nodes in one transaction, so that it is never larger than servers accept; the others have their turn next. */
+/** After a long silence: the time until the leader has certainly heard from the client. */
+const AFTER_SILENCE = 1 / 3;
+/** Nodes per heartbeat, to stay below the request size limit. The rest go in the next. */
 const CHECKS_MAX = 500;
 
 const LEASES: WeakMap<ZooKeeper, SessionLease> = new WeakMap();
@@ -54,15 +51,15 @@ export class SessionLease {
   readonly #zk: ZooKeeper;
   readonly #owner: Owner | undefined = currentOwner();
   readonly #held: Map<string, (error: LostError) => void> = new Map();
-  /** Before the newest transaction that a quorum has committed for the session was sent. */
-  #proof: Instant | undefined;
-  /** As many as were known of when the lease was last looked at, and when the last of them was noticed. */
+  /** When the latest committed transaction was sent. */
+  #confirmedAt: Instant | undefined;
+  /** The client's silences at the last check, and when the latest was noticed. */
   #silences = 0;
   #silentUntil: Instant | undefined;
-  #beating = false;
+  #inFlight = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** One for everything that a session holds. */
+  /** One lease per session. */
   static of(zk: ZooKeeper): SessionLease {
     let lease = LEASES.get(zk);
     if (lease === undefined) LEASES.set(zk, (lease = new SessionLease(zk)));
@@ -78,19 +75,19 @@ export class SessionLease {
   }
 
   /**
-   * From when this resolves with true until `drop`, `lost` is called once if the node is gone, or if the session may be
-   * over. Resolves with false when the node is gone already. `sentAt`: before the request that created it.
+   * Resolves with false if the node is already deleted. Otherwise, until `drop`, calls `lost` once if the node is
+   * deleted or the lease runs out. `sentAt`: when its create was sent.
    */
   async hold(path: string, sentAt: Instant, lost: (error: LostError) => void): Promise<boolean> {
-    this.#prove(sentAt);
-    for (let fresh = BEAT; this.#age() >= fresh; fresh = LEASE) {
+    this.#confirm(sentAt);
+    for (let fresh = HEARTBEAT; this.#age() >= fresh; fresh = LEASE) {
       await this.#untilHeard();
-      if (!(await insist(() => this.#check([path])))) return false;
+      if (!(await retry(() => this.#check([path])))) return false;
     }
     // The node is gone with the session, or is about to go.
     if (this.#zk.over) return false;
     this.#held.set(path, lost);
-    if (this.#held.size === 1) this.#arm(BEAT);
+    if (this.#held.size === 1) this.#arm(HEARTBEAT);
     return true;
   }
 
@@ -99,7 +96,7 @@ export class SessionLease {
     if (this.#held.size === 0) clearTimeout(this.#timer);
   }
 
-  /** Also when nothing could run at the time at which it ended. */
+  /** Checks the clock, because the timer may not have run during a pause. */
   isHeld(path: string): boolean {
     const owner = this.#owner;
     // A test's condition must not end the lease, or run the owner's listeners.
@@ -111,28 +108,28 @@ export class SessionLease {
   #onTimer(): void {
     this.#expire();
     if (this.#held.size === 0) return;
-    if (this.#beating) this.#arm(LEASE);
-    else void this.#beat();
+    if (this.#inFlight) this.#arm(LEASE);
+    else void this.#heartbeat();
   }
 
-  async #beat(): Promise<void> {
-    this.#beating = true;
+  async #heartbeat(): Promise<void> {
+    this.#inFlight = true;
     this.#arm(LEASE);
     const paths = [...this.#held.keys()].slice(0, CHECKS_MAX);
     let next: number;
     try {
       if (!(await this.#check(paths))) await this.#loseMissing(paths);
       for (const path of paths) this.#moveToEnd(path);
-      // Each node has its turn once in a beat, however many there are.
-      next = BEAT * Math.min(CHECKS_MAX / this.#held.size, 1);
+      // Check every node once per heartbeat interval, however many there are.
+      next = HEARTBEAT * Math.min(CHECKS_MAX / this.#held.size, 1);
     } catch {
       next = RETRY;
     }
-    this.#beating = false;
+    this.#inFlight = false;
     this.#arm(next);
   }
 
-  /** Whether all nodes exist. Either answer is a quorum's. */
+  /** Whether all nodes exist. A quorum confirms either answer. */
   async #check(paths: readonly string[]): Promise<boolean> {
     const sentAt = now();
     let exist = true;
@@ -142,11 +139,11 @@ export class SessionLease {
       if (!isZooKeeperError(error, "NONODE")) throw error;
       exist = false;
     }
-    this.#prove(sentAt);
+    this.#confirm(sentAt);
     return exist;
   }
 
-  /** A check names one missing node only. Whoever has answered it knows of all that were deleted before. */
+  /** A failed multi names only one missing node. The server that answered has applied all earlier deletes. */
   async #loseMissing(paths: readonly string[]): Promise<void> {
     const stats = await Promise.all(paths.map((path) => this.#zk.exists(path)));
     for (const [index, path] of paths.entries()) {
@@ -154,19 +151,21 @@ export class SessionLease {
     }
   }
 
-  #prove(sentAt: Instant): void {
-    // What is over stays over, whatever becomes known of it later.
+  #confirm(sentAt: Instant): void {
+    // A late confirmation must not revive an expired lease.
     this.#expire();
     if (this.#unheardAt(sentAt) > 0) return;
-    if (this.#proof === undefined || sentAt.monotonic > this.#proof.monotonic) this.#proof = sentAt;
+    if (this.#confirmedAt === undefined || sentAt.monotonic > this.#confirmedAt.monotonic) this.#confirmedAt = sentAt;
   }
 
-  /** How much is missing at an instant until the leader has heard of the client again. */
+  /** The fraction of the timeout from this instant until the leader has heard from the client again. */
   #unheardAt({ monotonic }: Instant): number {
     const { silences, sessionTimeout } = this.#zk;
     if (silences !== this.#silences) this.#silentUntil = now();
     this.#silences = silences;
-    return this.#silentUntil === undefined ? 0 : RETURN - (monotonic - this.#silentUntil.monotonic) / sessionTimeout;
+    return this.#silentUntil === undefined
+      ? 0
+      : AFTER_SILENCE - (monotonic - this.#silentUntil.monotonic) / sessionTimeout;
   }
 
   async #untilHeard(): Promise<void> {
@@ -176,7 +175,7 @@ export class SessionLease {
   }
 
   #age(at?: Instant): number {
-    return this.#proof === undefined ? Infinity : since(this.#proof, at) / this.#zk.sessionTimeout;
+    return this.#confirmedAt === undefined ? Infinity : since(this.#confirmedAt, at) / this.#zk.sessionTimeout;
   }
 
   #expire(): void {

@@ -1,28 +1,28 @@
-/**
- * One session after another, for recipes that outlive them: a session that has expired is gone for good, and with it all
- * that was held, registered and watched. Everything in a process can share one of these.
- *
- * Only this opens clients, so that there is one at a time (failure modes 28, 29), and reads never go back behind what an
- * earlier session has seen, whichever server the next one finds (18).
- */
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { Credentials, ZooKeeper } from "../core/client/index.ts";
-import { isConnectionLost } from "./insist.ts";
+import { isConnectionLost } from "./retry.ts";
 import { unlessAborted } from "./waiting.ts";
 
+/** Client options that {@link Sessions} carries from one session to the next. */
 export interface Carried {
-  /** An option of the client: no server that is behind this will do. */
+  /** The client refuses servers that are behind this zxid. */
   readonly lastZxidSeen?: number;
 }
 
 /**
- * `(carried) => connect("10.0.0.1:2181", { sessionTimeout: 10_000, ...carried })`. It may also give a client that there is
- * anyway, always the same: then there is one session, and whoever closes that client closes the sessions with it.
+ * Opens a client: `(carried) => connect(hosts, { ...options, ...carried })`. If it always returns the same client,
+ * there is only one session, and closing that client closes the {@link Sessions}.
  */
 export type OpenSession = (carried: Carried) => Promise<ZooKeeper>;
 
 const CLOSED = "the sessions are closed";
 
+/**
+ * Opens a new session when the previous one ends, for recipes that outlive a session. Share one per process.
+ *
+ * It has one client at a time (failure modes 28, 29). It carries `addAuth` credentials over, and `lastZxidSeen` so that
+ * reads do not go back in time (18). If no server accepts that zxid, as after a restore, it starts afresh (30).
+ */
 export class Sessions implements AsyncDisposable {
   readonly #open: OpenSession;
   #current: Promise<ZooKeeper> | undefined;
@@ -35,17 +35,19 @@ export class Sessions implements AsyncDisposable {
   #credentials: readonly Credentials[] = [];
   readonly #closing: AbortController = new AbortController();
 
+  /** Calls `open` on first use, and again on the first use after a session ends. */
   constructor(open: OpenSession) {
     this.#open = open;
   }
 
+  /** Whether `close` was called, or the only client was closed. */
   get closed(): boolean {
     return this.#closing.signal.aborted;
   }
 
   /**
-   * The client of the session that there is, or of a new one if that is over. Waits as long as no server can be reached.
-   * Rejects after `close`, and with what `open` rejects with, such as `AUTHFAILED`; then the next call tries again.
+   * The current session's client, opening one if needed. Waits while no server is reachable. Rejects after `close`, and
+   * with what `open` rejects with, such as `AUTHFAILED`; the next call then tries again.
    */
   current(): Promise<ZooKeeper> {
     if (this.closed) return Promise.reject(new Error(CLOSED));
@@ -57,34 +59,35 @@ export class Sessions implements AsyncDisposable {
     return this.#current;
   }
 
-  /** Ends the current session, and with it all that it holds, and whatever goes on from session to session. */
+  /** Closes the current session, which releases its locks, and stops every recipe that uses this object. */
   async close(): Promise<void> {
     this.#closing.abort(new Error(CLOSED));
-    // One that is still being opened is closed when it is there.
+    // A client that is still being opened is closed on arrival.
     await this.#client?.close();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
   async #openNext(): Promise<ZooKeeper> {
     let failure: unknown;
-    for (let anew = false; ;) {
+    for (let afresh = false; ;) {
       try {
-        const zk = await this.#open(anew ? {} : this.#carried);
-        if (zk === this.#last) throw this.#noOther(zk);
+        const zk = await this.#open(afresh ? {} : this.#carried);
+        if (zk === this.#last) throw this.#sameClientError(zk);
         if (this.#credentials.length > 0 && !(await this.#authenticate(zk))) continue;
-        if (!anew || zk.state !== "connectedReadOnly") return this.#onOpened(zk);
-        // Without a quorum nothing says that this server has all that earlier sessions have seen.
+        if (!afresh || zk.state !== "connectedReadOnly") return this.#onOpened(zk);
+        // A read-only server may lack what earlier sessions have seen.
         await zk.close();
-        anew = false;
+        afresh = false;
       } catch (error) {
-        // The very same failure again: `open` gives the one client that there is, which has given up.
+        // The same error object again means that `open` returns one client, which has given up.
         if (!isConnectionLost(error) || this.closed || error === failure) throw error;
         failure = error;
         // An ensemble that was restored from a backup is behind for good (30).
-        anew = this.#carried.lastZxidSeen !== undefined;
+        afresh = this.#carried.lastZxidSeen !== undefined;
       }
     }
   }
@@ -105,7 +108,7 @@ export class Sessions implements AsyncDisposable {
   }
 
   /** `open` gave the client again whose session is over. */
-  #noOther({ state }: ZooKeeper): Error {
+  #sameClientError({ state }: ZooKeeper): Error {
     if (state === "closed") this.#closing.abort(new Error(CLOSED));
     return new Error(this.closed ? CLOSED : `the session ended (${state}), and \`open\` returned the same client`);
   }
@@ -122,18 +125,18 @@ export class Sessions implements AsyncDisposable {
     this.#credentials = zk.addedAuth();
     this.#client = undefined;
     this.#current = undefined;
-    // One that never had an answer has seen nothing.
+    // A client that never got a reply has seen no zxid.
     if (zk.lastZxidSeen > 0) this.#carried = { lastZxidSeen: zk.lastZxidSeen };
   }
 }
 
-/** Throws a TypeError for anything else, such as a client: whose session is over has nothing to go on with. */
+/** Throws a TypeError for anything else, such as a client. */
 export function requireSessions(sessions: Sessions): void {
   if (typeof (sessions as Partial<Sessions> | undefined)?.current === "function") return;
   throw new TypeError("expected sessions, like new Sessions(() => connect(hosts)): this recipe outlives a session");
 }
 
-/** Does `use` with a client, and again with the next one if the session ends in the midst of it. */
+/** Calls `use` with the current client, and again with the next one if the session expires during the call. */
 export async function acrossSessions<T>(
   sessions: Sessions,
   signal: AbortSignal | undefined,
@@ -146,7 +149,7 @@ export async function acrossSessions<T>(
       return await use(zk);
     } catch (error) {
       if (!isZooKeeperError(error, "SESSIONEXPIRED")) throw error;
-      // A client that somebody is closing is the current one until that is done.
+      // A closing client stays current until it is closed.
       if (zk.over) await unlessAborted(zk.close(), signal);
     }
   }

@@ -1,83 +1,77 @@
-/**
- * A value that everybody sees and anybody changes, such as a piece of configuration (Curator: SharedValue, with which it
- * can be shared; a SharedCount is one of four bytes, the highest first).
- *
- * Guarantee: everybody sees the newest value soon after it was set, and none that is older than one they have seen.
- * `update` changes exactly the value that it was given, and exactly once.
- *
- * Failure modes: a change that comes while there is no connection, or between one look and the next, is seen as soon as
- * there is one (8, 10, 11), also if the node was deleted and created again (9). A lost answer does not have a value set
- * twice, over somebody else's (17, 31).
- *
- * Whoever changes the value also needs to create `<path>-receipts` and nodes below it, and to write those, which get the
- * same ACL. Without that permission changes reject with `NOAUTH`.
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, NodeData, WriteOperation, ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { copyOf, createIfMissing, readCurrent } from "./plain-node.ts";
 import { Receipts } from "./receipts.ts";
 import { signalOf } from "./require.ts";
 import { acrossSessions } from "./sessions.ts";
 import type { Sessions } from "./sessions.ts";
-import { tell, Upkeep } from "./upkeep.ts";
-import type { UpkeepOptions } from "./upkeep.ts";
-import { Bell } from "./waiting.ts";
+import { callSafely, KeepAlive } from "./keep-alive.ts";
+import type { KeepAliveOptions } from "./keep-alive.ts";
+import { Signal } from "./waiting.ts";
 
-export interface SharedValueOptions extends UpkeepOptions {
+/** Options of a {@link SharedValue}. */
+export interface SharedValueOptions extends KeepAliveOptions {
+  /** The ACL of the nodes that the recipe creates. Default: `OPEN_ACL_UNSAFE`. */
   readonly acl?: readonly Acl[] | undefined;
   /** Called with each value that is new to this process, also with the first. */
   readonly onChange?: ((value: Uint8Array) => void) | undefined;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
+/**
+ * A watched value that any client can change, compatible with Curator's SharedValue. (A SharedCount is four bytes,
+ * big-endian.)
+ *
+ * Each reader converges on the latest value and never goes back, across reconnects and re-creation of the node (failure
+ * modes 8 to 11). Each update is applied exactly once (17, 31). Writers must be allowed to create `<path>-receipts` and
+ * to create and write its children, or changes reject with `NOAUTH`.
+ */
 export class SharedValue implements AsyncDisposable {
+  /** The node that holds the value. */
   readonly path: string;
   readonly #sessions: Sessions;
   readonly #initial: Data;
   readonly #options: SharedValueOptions;
-  readonly #upkeep: Upkeep;
+  readonly #keepAlive: KeepAlive;
   #seen: NodeData | undefined;
-  #changed: Bell = new Bell();
+  #changed: Signal = new Signal();
 
-  /** `initial`: what the node is created with when there is none. */
+  /** Starts to watch the node, and creates it with `initial` whenever it is missing. */
   constructor(sessions: Sessions, path: string, initial: Data, options: SharedValueOptions = {}) {
     this.path = path;
     this.#sessions = sessions;
     this.#initial = copyOf(initial ?? "");
     this.#options = options;
-    this.#upkeep = new Upkeep(path, sessions, options, (zk, signal) => this.#follow(zk, signal));
+    this.#keepAlive = new KeepAlive(path, sessions, options, (zk, signal) => this.#follow(zk, signal));
   }
 
   /** The newest value that this process has seen; undefined before the first. */
   get value(): Uint8Array | undefined {
-    return this.#seen && (this.#seen.data ?? NOTHING);
+    return this.#seen && (this.#seen.data ?? EMPTY);
   }
 
   /** Resolves with the newest value once there is one. Rejects with the signal's reason, and if `close` comes before that. */
   async ready(options?: AcquireOptions): Promise<Uint8Array> {
     const signal = signalOf(options);
-    while (this.value === undefined) await this.#upkeep.until(this.#changed, signal);
+    while (this.value === undefined) await this.#keepAlive.until(this.#changed, signal);
     return this.value;
   }
 
-  /** Whatever it was before. Rejects with `outcomeUnknown` set if the session ends before there is an answer. */
+  /** Replaces the value. Rejects with `outcomeUnknown` set if the session ends before the reply arrives. */
   async set(value: Data): Promise<void> {
     await this.update(() => value);
   }
 
-  /**
-   * Resolves when the value is what `change` makes of the one before; `change` is asked again when somebody else was
-   * faster. Rejects as `set`.
-   */
+  /** Atomically replaces the value with `change(value)`, calling it again after a conflict. Rejects as `set`. */
   async update(change: (value: Uint8Array) => Data): Promise<void> {
     const { path } = this;
     for (;;) {
       const { zk, node } = await acrossSessions(this.#sessions, undefined, (client) => this.#read(client));
-      const changed = change(node.data ?? NOTHING);
-      // Curator does not expect a node without data. Undefined is left to be refused: `change` has forgotten to return it.
+      const changed = change(node.data ?? EMPTY);
+      // Curator does not expect null data. Undefined is passed on to be refused: `change` forgot to return.
       const data = changed === null ? "" : changed;
       const write: WriteOperation = { type: "setData", path, data, version: node.stat.version };
       try {
@@ -89,22 +83,24 @@ export class SharedValue implements AsyncDisposable {
     }
   }
 
+  /** Stops watching. The node stays, and `value` keeps the last value seen. */
   close(): Promise<void> {
-    return this.#upkeep.close();
+    return this.#keepAlive.close();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
   async #follow(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const told = new Bell();
+      const wakeup = new Signal();
       try {
-        this.#see(await insist(() => zk.getData(this.path, { watch: told.ring, signal })));
-        await told.wait(signal);
+        this.#see(await retry(() => zk.getData(this.path, { watch: wakeup.notify, signal })));
+        await wakeup.wait(signal);
       } catch (error) {
-        zk.removeWatches(this.path, told.ring, "data").catch(() => {});
+        zk.removeWatches(this.path, wakeup.notify, "data").catch(() => {});
         if (!isZooKeeperError(error, "NONODE")) throw error;
         await createIfMissing(zk, this.path, this.#initial, this.#options.acl);
       }
@@ -126,8 +122,8 @@ export class SharedValue implements AsyncDisposable {
     const isNew = this.#seen?.stat.mzxid !== node.stat.mzxid;
     this.#seen = node;
     if (!isNew) return;
-    this.#changed.ring();
-    this.#changed = new Bell();
-    tell(this.#options, () => this.#options.onChange?.(node.data ?? NOTHING));
+    this.#changed.notify();
+    this.#changed = new Signal();
+    callSafely(this.#options, () => this.#options.onChange?.(node.data ?? EMPTY));
   }
 }

@@ -1,28 +1,16 @@
-/**
- * What is below a node, here and now, without asking a server (Curator: CuratorCache, TreeCache, PathChildrenCache).
- *
- * Guarantee: once nothing changes any more and there is a connection, the cache has what the servers have, but for nodes
- * that one may not read and what is below them. (Servers tell of no change of an ACL.) Before that it lags, but no node
- * ever goes back to an older state, also across sessions; states in between may be skipped.
- *
- * Failure modes: every change that is told is read again, and after every gap in what is told everything is, so that
- * nothing is missed (8, 10, 11), and a node that was deleted and created again has its new data, although its version
- * begins anew (9). While there is no session the cache keeps what it has.
- *
- * Needs servers from ZooKeeper 3.6 on, for their persistent watches: one for everything, however large the tree (22).
- */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { NodeData, WatchEvent, ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath, nodeName, parentPath } from "./paths.ts";
 import { signalOf } from "./require.ts";
 import type { Sessions } from "./sessions.ts";
-import { tell, Upkeep } from "./upkeep.ts";
-import type { UpkeepOptions } from "./upkeep.ts";
-import { Bell } from "./waiting.ts";
+import { callSafely, KeepAlive } from "./keep-alive.ts";
+import type { KeepAliveOptions } from "./keep-alive.ts";
+import { Signal } from "./waiting.ts";
 
-export interface TreeCacheOptions extends UpkeepOptions {
+/** Options of a {@link TreeCache}. */
+export interface TreeCacheOptions extends KeepAliveOptions {
   /** Called after each change. `node` is undefined when the node is gone. */
   readonly onChange?: ((path: string, node: NodeData | undefined) => void) | undefined;
 }
@@ -30,102 +18,111 @@ export interface TreeCacheOptions extends UpkeepOptions {
 /** Nodes that are read at the same time. */
 const READS_MAX = 64;
 
-/** What is to be read: with everything below, and alone. */
+/** Paths to read: whole subtrees, and single nodes. */
 interface Due {
   readonly trees: Set<string>;
   readonly nodes: Set<string>;
 }
 
+/**
+ * A local copy of a subtree, like Curator's CuratorCache. It uses one persistent watch, so it needs ZooKeeper 3.6.
+ *
+ * The cache converges on the servers' state, except for unreadable nodes and their descendants; ACL changes fire no
+ * watch. It may lag and skip states, but a node never goes back to an older one. It reads everything again after a
+ * reconnect (failure modes 8 to 11), and keeps its contents while there is no session.
+ */
 export class TreeCache implements AsyncDisposable {
+  /** The root of the cached subtree. */
   readonly path: string;
   readonly #options: TreeCacheOptions;
-  readonly #upkeep: Upkeep;
+  readonly #keepAlive: KeepAlive;
   readonly #nodes: Map<string, NodeData> = new Map();
   readonly #children: Map<string, Set<string>> = new Map();
   #complete = false;
-  #completed: Bell = new Bell();
+  #completed: Signal = new Signal();
 
+  /** Starts to load `path`, which need not exist. Await `ready` before the first read. */
   constructor(sessions: Sessions, path: string, options: TreeCacheOptions = {}) {
     this.path = path;
     this.#options = options;
-    this.#upkeep = new Upkeep(`the cache of ${path}`, sessions, options, (zk, signal) => this.#follow(zk, signal));
+    this.#keepAlive = new KeepAlive(`the cache of ${path}`, sessions, options, (zk, signal) =>
+      this.#follow(zk, signal),
+    );
   }
 
-  /**
-   * Undefined when there is no such node, as far as the cache knows, or when one may not read it or what it is below. Of
-   * `stat`, what tells of children may be old: ask `children`.
-   */
+  /** The cached node, or undefined if it is missing or unreadable. The child fields of `stat` may be stale. */
   get(path: string): NodeData | undefined {
     return this.#nodes.get(path);
   }
 
-  /** Names, in no order that may be relied on. */
+  /** The names of a node's cached children, in no particular order. */
   children(path: string): string[] {
     return [...(this.#children.get(path) ?? [])];
   }
 
-  /** Every node from `path` on, by path. */
+  /** A live view of all cached nodes, by path. */
   get nodes(): ReadonlyMap<string, NodeData> {
     return this.#nodes;
   }
 
   /**
-   * Resolves when everything has been read, or read again after a gap in what is told. It does not wait for single changes
-   * that are still on their way. Rejects with the signal's reason.
+   * Resolves when the subtree is loaded, or reloaded after a reconnect. It does not wait for single changes in flight.
+   * Rejects with the signal's reason.
    */
   async ready(options?: AcquireOptions): Promise<void> {
     const signal = signalOf(options);
-    while (!this.#complete) await this.#upkeep.until(this.#completed, signal);
+    while (!this.#complete) await this.#keepAlive.until(this.#completed, signal);
   }
 
-  /** The cache keeps what it has, and follows it no longer. */
+  /** Stops following changes. The cached nodes stay readable. */
   close(): Promise<void> {
-    return this.#upkeep.close();
+    return this.#keepAlive.close();
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
   async #follow(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
     const due: Due = { trees: new Set(), nodes: new Set() };
-    let told = new Bell();
+    let wakeup = new Signal();
     let watched = false;
-    const heard = ({ type, path = this.path }: WatchEvent): void => {
-      // That the watch is removed because the cache is closed is no gap.
+    const onEvent = ({ type, path = this.path }: WatchEvent): void => {
+      // Closing the cache removes the watch, which is not a gap.
       if (signal.aborted) return;
-      // By the application, which has removed all watches of the path.
+      // The application removed all watches on the path.
       const isRemoved = type === "persistentWatchRemoved";
       if (isRemoved) watched = false;
-      // Not about a node: what happened before will never be told.
+      // Events may have been missed.
       const isGap = type === "none" || isRemoved;
       if (isGap) this.#complete = false;
       (isGap ? due.trees : due.nodes).add(path);
-      told.ring();
+      wakeup.notify();
     };
     this.#complete = false;
     due.trees.add(this.path);
     try {
       for (;;) {
-        // Trees first: they come to an end, and changes may not.
+        // Subtrees first: that work is finite, while changes may never stop.
         while (due.trees.size > 0) {
           if (!watched) {
             watched = true;
-            await insist(() => zk.addWatch(this.path, "persistentRecursive", heard, { signal }));
+            await retry(() => zk.addWatch(this.path, "persistentRecursive", onEvent, { signal }));
           }
           await this.#readSome(zk, due, signal);
         }
         if (!this.#complete) {
           this.#complete = true;
-          this.#completed.ring();
-          this.#completed = new Bell();
+          this.#completed.notify();
+          this.#completed = new Signal();
         }
-        told = new Bell();
+        wakeup = new Signal();
         if (due.nodes.size > 0) await this.#readSome(zk, due, signal);
-        else await told.wait(signal);
+        else await wakeup.wait(signal);
       }
     } finally {
-      zk.removeWatches(this.path, heard, "persistentRecursive").catch(() => {});
+      zk.removeWatches(this.path, onEvent, "persistentRecursive").catch(() => {});
     }
   }
 
@@ -141,13 +138,13 @@ export class TreeCache implements AsyncDisposable {
       const read = (): Promise<[NodeData, string[] | undefined]> =>
         Promise.all([zk.getData(path, { signal }), deep ? zk.getChildren(path, { signal }) : undefined]);
       try {
-        const [node, names] = await insist(read);
+        const [node, names] = await retry(read);
         const parent = parentPath(path);
-        // That it changed was told, whoever may read its parent: it is here if that is.
+        // Events arrive even under an unreadable parent. Cache the node only if its parent is cached.
         if (path !== this.path && !this.#nodes.has(parent)) return void trees.add(parent);
         this.#store(path, node);
         if (names === undefined) return;
-        // To look for each among a hundred thousand names takes longer than a session lasts.
+        // A linear search among 100,000 names would block for longer than a session timeout.
         const present = new Set(names);
         for (const name of this.children(path)) if (!present.has(name)) this.#remove(childPath(path, name));
         for (const name of names) trees.add(childPath(path, name));
@@ -168,17 +165,17 @@ export class TreeCache implements AsyncDisposable {
       if (siblings === undefined) this.#children.set(parent, new Set([nodeName(path)]));
       else siblings.add(nodeName(path));
     }
-    if (known?.stat.mzxid !== node.stat.mzxid) this.#tell(path, node);
+    if (known?.stat.mzxid !== node.stat.mzxid) this.#emit(path, node);
   }
 
   #remove(path: string): void {
     for (const name of this.children(path)) this.#remove(childPath(path, name));
     this.#children.delete(path);
     this.#children.get(parentPath(path))?.delete(nodeName(path));
-    if (this.#nodes.delete(path)) this.#tell(path, undefined);
+    if (this.#nodes.delete(path)) this.#emit(path, undefined);
   }
 
-  #tell(path: string, node: NodeData | undefined): void {
-    tell(this.#options, () => this.#options.onChange?.(path, node));
+  #emit(path: string, node: NodeData | undefined): void {
+    callSafely(this.#options, () => this.#options.onChange?.(path, node));
   }
 }

@@ -1,12 +1,12 @@
-/** Waiting that ends when a signal aborts. */
+/** Abortable waits. */
 import { Aborts, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
-import { insist } from "./insist.ts";
+import { retry } from "./retry.ts";
 
-/** However many wait for one signal, it has one listener: Node warns of more than ten. */
+/** Shares one listener per signal, because Node warns above ten. */
 const ABORTS = new Aborts();
 
-/** Rejects with the signal's reason at once. `undo` gets what comes too late. */
+/** Rejects with the signal's reason as soon as it aborts. `undo` receives a result that arrives afterwards. */
 export function unlessAborted<T>(
   promise: Promise<T>,
   signal: AbortSignal | undefined,
@@ -31,25 +31,25 @@ export function unlessAborted<T>(
   });
 }
 
-/** One watch, and the wait for it. The end of the session is heard too. */
-export class Bell {
-  #rung = false;
+/** A one-shot event. Pass `notify` as a watch, which also fires when the session ends, then `wait`. */
+export class Signal {
+  #notified = false;
   readonly #waiting: Set<() => void> = new Set();
-  readonly ring = (): void => {
-    this.#rung = true;
+  readonly notify = (): void => {
+    this.#notified = true;
     for (const wake of this.#waiting) wake();
   };
 
-  /** Whether anybody waits for it. */
+  /** Whether a `wait` is pending. */
   get awaited(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** Rejects with the signal's reason. Whoever gives up leaves nothing behind, however long nobody rings. */
+  /** Resolves once notified. An abort rejects with the signal's reason and removes the waiter. */
   async wait(signal: AbortSignal | undefined): Promise<void> {
     let wake = (): void => {};
     const woken = new Promise<void>((resolve) => (wake = resolve));
-    if (this.#rung) wake();
+    if (this.#notified) wake();
     this.#waiting.add(wake);
     try {
       await unlessAborted(woken, signal);
@@ -60,25 +60,25 @@ export class Bell {
 }
 
 /**
- * Resolves with true when the node is gone, has changed, or the session is over, and with false at once when it was
- * created after `zxid`: then it is another one of the same name. Rejects with the signal's reason.
+ * Resolves with true when the node is deleted or changed, or the session ends. Resolves with false at once if the node
+ * was created after `zxid`, and so only shares the name. Rejects with the signal's reason.
  */
-export async function changeOf(
+export async function waitForChange(
   zk: ZooKeeper,
   path: string,
   signal: AbortSignal | undefined,
   zxid: number = Infinity,
 ): Promise<boolean> {
-  const bell = new Bell();
+  const wakeup = new Signal();
   try {
-    // Not exists: its watch would stay when the node is gone already.
-    const { stat } = await insist(() => zk.getData(path, { watch: bell.ring }));
+    // Not `exists`: its watch would leak if the node is already deleted.
+    const { stat } = await retry(() => zk.getData(path, { watch: wakeup.notify }));
     if (stat.czxid > zxid) return false;
-    await bell.wait(signal);
+    await wakeup.wait(signal);
   } catch (error) {
     if (!isZooKeeperError(error, "NONODE")) throw error;
   } finally {
-    zk.removeWatches(path, bell.ring, "data").catch(() => {});
+    zk.removeWatches(path, wakeup.notify, "data").catch(() => {});
   }
   return true;
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ReadWriteLock, Semaphore } from "../../recipes/index.ts";
-import { inLine, nearest, turnOf } from "../../recipes/line.ts";
+import { contendersOf, nearest, turnOf } from "../../recipes/wait-queue.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
@@ -79,7 +79,7 @@ test("whoever came first is first, also when sequence numbers have wrapped, and 
     "readme",
     "d-lock-2147483646",
   ];
-  expect(inLine(names, ["lock-"]).map(({ name }) => name[0])).toEqual(["d", "a", "b", "c"]);
+  expect(contendersOf(names, ["lock-"]).map(({ name }) => name[0])).toEqual(["d", "a", "b", "c"]);
 });
 
 test("where servers do not count on after 2147483647, whoever came first is first by age", async () => {

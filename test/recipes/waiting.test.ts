@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { Bell, unlessAborted } from "../../recipes/waiting.ts";
+import { Signal, unlessAborted } from "../../recipes/waiting.ts";
 
 test("a wait ends also when its signal aborts just as what it waits for has come", async () => {
   const abort = new AbortController();
@@ -14,22 +14,22 @@ test("a wait ends also when its signal aborts just as what it waits for has come
 
 test("many wait for one signal, and whoever gives up leaves nothing behind", async () => {
   const abort = new AbortController();
-  const bell = new Bell();
-  const waits = Array.from({ length: 20 }, () => bell.wait(abort.signal));
+  const wakeup = new Signal();
+  const waits = Array.from({ length: 20 }, () => wakeup.wait(abort.signal));
   // Node warns of more than ten.
   expect(getEventListeners(abort.signal, "abort")).toHaveLength(1);
-  expect(bell.awaited).toBe(true);
+  expect(wakeup.awaited).toBe(true);
   abort.abort(new Error("enough"));
   for (const wait of waits) await expect(wait).rejects.toThrow("enough");
-  expect(bell.awaited).toBe(false);
+  expect(wakeup.awaited).toBe(false);
 });
 
 test("a signal that nobody waits for any more has no listener", async () => {
   // Node keeps a signal that depends on others for as long as it has one.
   const signal = AbortSignal.any([new AbortController().signal]);
-  const bell = new Bell();
-  const waits = [bell.wait(signal), bell.wait(signal)];
-  bell.ring();
+  const wakeup = new Signal();
+  const waits = [wakeup.wait(signal), wakeup.wait(signal)];
+  wakeup.notify();
   await Promise.all(waits);
   await unlessAborted(Promise.resolve(), signal);
   expect(getEventListeners(signal, "abort")).toEqual([]);

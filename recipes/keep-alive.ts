@@ -1,0 +1,79 @@
+/** Runs a recipe's background task in each session, until it is closed. */
+import type { ZooKeeper } from "../core/client/index.ts";
+import { acrossSessions, requireSessions } from "./sessions.ts";
+import type { Sessions } from "./sessions.ts";
+import { unlessAborted } from "./waiting.ts";
+import type { Signal } from "./waiting.ts";
+
+/** Options of the recipes that work in the background. */
+export interface KeepAliveOptions {
+  /**
+   * Receives errors that a new session cannot fix, such as `NOAUTH`, and errors thrown by `onChange`. The recipe
+   * retries every second. Without a handler they are unhandled rejections, and the first kind stops the recipe.
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+const PAUSE = 1000;
+
+/** Calls an application's callback, whose errors must not stop the recipe. */
+export function callSafely({ onError }: KeepAliveOptions, call: () => void): void {
+  try {
+    call();
+  } catch (error) {
+    if (onError === undefined) void Promise.reject(error as Error);
+    else onError(error);
+  }
+}
+
+export class KeepAlive {
+  readonly #what: string;
+  readonly #closing: AbortController = new AbortController();
+  readonly #ended: Promise<void>;
+
+  /** `what` names the recipe in errors. `task` runs until its session ends or its signal aborts. */
+  constructor(
+    what: string,
+    sessions: Sessions,
+    options: KeepAliveOptions,
+    task: (zk: ZooKeeper, signal: AbortSignal) => Promise<void>,
+  ) {
+    requireSessions(sessions);
+    this.#what = what;
+    this.#ended = this.#run(sessions, options.onError, task).catch((error: unknown) => {
+      // Reject the waiters, which would otherwise hang.
+      this.#closing.abort(error);
+      throw error;
+    });
+  }
+
+  /** Waits for `wakeup`. Rejects with the signal's reason, and when this or the sessions are closed. */
+  async until(wakeup: Signal, signal: AbortSignal | undefined): Promise<void> {
+    await unlessAborted(wakeup.wait(signal), this.#closing.signal);
+  }
+
+  /** Resolves when the task has stopped. */
+  async close(): Promise<void> {
+    this.#closing.abort(new Error(`${this.#what} is closed`));
+    await this.#ended;
+  }
+
+  async #run(
+    sessions: Sessions,
+    onError: KeepAliveOptions["onError"],
+    task: (zk: ZooKeeper, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      try {
+        await acrossSessions(sessions, signal, (zk) => task(zk, signal));
+      } catch (error) {
+        if (sessions.closed) this.#closing.abort(error);
+        if (signal.aborted) return;
+        if (onError === undefined) throw error;
+        onError(error);
+      }
+      await unlessAborted(new Promise((resolve) => setTimeout(resolve, PAUSE)), signal).catch(() => {});
+    }
+  }
+}

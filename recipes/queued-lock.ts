@@ -1,0 +1,38 @@
+import type { ZooKeeper } from "../core/client/index.ts";
+import { acquire, tryAcquire } from "./lock.ts";
+import type { AcquireOptions, WaitQueue, Lock } from "./lock.ts";
+import type { NodeOptions } from "./own-node.ts";
+import { requireClient } from "./require.ts";
+import { runWith } from "./run-with.ts";
+
+/** A fair lock whose contenders queue as sequential nodes: a {@link Mutex}, or one side of a {@link ReadWriteLock}. */
+export class QueuedLock {
+  readonly #zk: ZooKeeper;
+  readonly #waitQueue: WaitQueue;
+  readonly #node: NodeOptions;
+
+  constructor(zk: ZooKeeper, waitQueue: WaitQueue, options: NodeOptions) {
+    requireClient(zk);
+    this.#zk = zk;
+    this.#waitQueue = waitQueue;
+    this.#node = options;
+  }
+
+  /** Waits for the lock. Rejects with the signal's reason, or with `SESSIONEXPIRED` if the session ends first. */
+  acquire(options?: AcquireOptions): Promise<Lock> {
+    return acquire(this.#zk, this.#waitQueue, this.#node, options);
+  }
+
+  /** Acquires the lock if it is free, and otherwise resolves with undefined. */
+  tryAcquire(): Promise<Lock | undefined> {
+    return tryAcquire(this.#zk, this.#waitQueue, this.#node);
+  }
+
+  /**
+   * Acquires the lock, calls `work`, and releases the lock even if `work` throws. Rejects as `acquire`, with what
+   * `work` throws, or with a {@link LostError} if `work` returns after the lock was lost.
+   */
+  run<T>(work: (lock: Lock) => T | Promise<T>, options?: AcquireOptions): Promise<T> {
+    return runWith(this.acquire(options), work);
+  }
+}

@@ -1,0 +1,36 @@
+/** Retries across connection loss. */
+import { isZooKeeperError } from "../core/client/index.ts";
+
+/**
+ * Repeats an idempotent call until it gets a reply. This causes no retry storm: the client holds a call until it has
+ * tried every server, so there is one attempt per round of servers.
+ */
+export async function retry<T>(call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(await isRetryable(error))) throw error;
+    }
+  }
+}
+
+/** Whether the error is transient and the session may still be alive. Resolves when it is time to retry. */
+export async function isRetryable(error: unknown): Promise<boolean> {
+  // Read-only and throttling servers refuse at once, so pause before the retry.
+  if (!isZooKeeperError(error, "NOTREADONLY", "THROTTLEDOP")) return isConnectionLost(error);
+  await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE));
+  return true;
+}
+
+const REFUSED_PAUSE = 100;
+
+/** The call got no reply, but the session may still be alive. */
+export function isConnectionLost(error: unknown): boolean {
+  return isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT");
+}
+
+/** The session is over or about to be, and its ephemeral nodes with it. */
+export function isSessionOver(error: unknown): boolean {
+  return isZooKeeperError(error, "SESSIONEXPIRED", "AUTHFAILED");
+}
