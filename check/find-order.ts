@@ -1,15 +1,12 @@
-/**
- * The search: is there any order at all that explains every answer? It believes nobody, and so it may take long: it ends
- * undecided after a number of steps that the caller can choose.
- */
 import type { History, Operation } from "./history.ts";
 import { assertWellFormed } from "./history.ts";
 import type { Model, Part } from "./model.ts";
 import { PartSearch } from "./part-search.ts";
 import type { Verdict } from "./verdict.ts";
 
+/** Limits of {@link findOrder}. */
 export interface SearchLimits {
-  /** How often the model may be asked before the search gives up; a million takes up to a second. */
+  /** Model steps before the verdict is `undecided`. A million take up to a second. Default: ten million. */
   readonly steps?: number;
 }
 
@@ -18,7 +15,11 @@ const STEPS = 10_000_000;
 const STEPS_FIRST = 10_000;
 const STEPS_GROWTH = 8;
 
-/** @throws {HistoryError} where the history contradicts itself. */
+/**
+ * Searches for a linearization of `history`. The search can take exponential time, so it stops at a limit.
+ *
+ * @throws {HistoryError} if the history is malformed.
+ */
 export function findOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: Model<State, Input, Output>,

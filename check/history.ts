@@ -1,38 +1,36 @@
-/** What the clients of a system asked and were told: the one thing that both checkers look at. */
+/** Histories: the input of both checkers. */
 
-/** Who asked: one thread of control, by any name. */
+/** Names one sequential client. */
 export type Process = number | string;
 
+/** One call and its result. */
 export interface Operation<Input = unknown, Output = unknown> {
+  /** The client that called it. */
   readonly process: Process;
-  /** The instant it was asked, in any unit. Only the order of instants counts. */
+  /** When it was called, in any unit. Only the order of times matters. */
   readonly called: number;
-  /**
-   * The instant the answer came, or `Infinity` if none did: then it happened at any time since `called`, once, or it
-   * never happened.
-   */
+  /** When it returned. `Infinity` if it never did: it then took effect at most once, at any time after `called`. */
   readonly returned: number;
+  /** The request, in the model's form. */
   readonly input: Input;
-  /** What the answer said. Undefined: nothing that could be right or wrong. */
+  /** The result. Undefined is not checked. */
   readonly output?: Output | undefined;
-  /** Its place in the order that the system claims, such as the zxid of a reply. Only {@link verifyOrder} looks at it. */
+  /** Its position in the order that the system claims, such as a zxid. Only {@link verifyOrder} reads it. */
   readonly order?: number | undefined;
 }
 
+/** The operations that clients performed on a system. */
 export interface History<Input = unknown, Output = unknown> {
+  /** In any order. */
   readonly operations: readonly Operation<Input, Output>[];
-  /**
-   * A process may ask before it has been answered, as ZooKeeper's clients do. Its operations may then take effect in any
-   * order while they overlap: linearizability speaks of real time only. Without this, overlap is an error of whoever
-   * wrote the history down.
-   */
+  /** Allows one process's operations to overlap, and then to take effect in any order. Otherwise that is an error. */
   readonly pipelined?: boolean | undefined;
 }
 
-/** The history cannot be judged, because it says something impossible of itself. */
+/** The history is malformed, so it cannot be checked. */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
-  /** Of the operation that is wrong, in the history's array. */
+  /** The index of the malformed operation. */
   readonly index: number;
   /** The message without the index. */
   readonly complaint: string;

@@ -1,43 +1,41 @@
-/** What a system is supposed to do, one operation after the other. */
 import type { Operation } from "./history.ts";
 
 /**
- * A sequential specification. All of it is pure. What state follows is decided by the state and the input alone: an
- * output is right or wrong, it does not change what happens (one that says "refused, nothing was done" makes the operation
- * a read).
+ * A sequential specification, made of pure functions. The next state depends on the state and the input alone; the
+ * output is only checked. An output that means "refused" makes the operation a read.
  */
 export interface Model<State, Input, Output> {
   /** The state before the first operation. */
   init(): State;
   /**
-   * The state after `input` was carried out in `state`, or undefined if the answer could not have been `output`. Where
-   * `output` is undefined, every answer could. It is also undefined for an operation that would block in `state`.
+   * The state after `input`, or undefined if `output` is impossible or the operation would block. An undefined `output`
+   * matches any result.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
-  /** Equal for equal states and for no others, as the keys of a Map are compared. Left out: the state itself is. */
+  /** A Map key that is equal exactly for equal states. Default: the state itself. */
   keyOf?(state: State): unknown;
-  /** Whether the operation, having had this answer, left the state as it was. It spares the search most of its work. */
+  /** Whether the operation, with this output, leaves the state unchanged. It prunes most of the search. */
   isRead?(input: Input, output: Output | undefined): boolean;
   /**
-   * Parts that have nothing to do with each other. Each begins with `init()` and is judged by itself, which is sound
-   * because linearizability is local (Herlihy and Wing, 1990, section 3.3). Left out: everything is one part.
+   * Splits the history into independent parts, each checked from `init()`. This is sound because linearizability is
+   * local (Herlihy and Wing, 1990, section 3.3). Default: one part.
    */
   partition?(operations: readonly Operation<Input, Output>[]): readonly Part<Input, Output>[];
-  /** The operation in words. */
+  /** Formats an operation for explanations. */
   describe?(input: Input, output: Output | undefined): string;
+  /** Formats a state for explanations. */
   describeState?(state: State): string;
-  /** What is wrong with an operation that was read from a file and may be anything. */
+  /** Validates an operation read from a file: returns an error message, or undefined. */
   complaint?(input: unknown, output: unknown): string | undefined;
 }
 
+/** An independent part of a history, from {@link Model.partition}. */
 export interface Part<Input, Output> {
-  /** For people; empty when there is nothing to tell apart. */
+  /** Its name in explanations; may be empty. */
   readonly name: string;
+  /** The operations to check. */
   readonly operations: readonly Operation<Input, Output>[];
-  /**
-   * What had been done before any of them was called. It is carried out first, in this order, whatever it answered: some
-   * other part judges that.
-   */
+  /** Operations that finished earlier and set up the state. They are applied in order; another part checks them. */
   readonly before?: readonly Operation<Input, Output>[];
 }
 

@@ -1,5 +1,4 @@
-/** Plain data: what histories carry, whatever file they came from. */
-
+/** A JSON value. */
 export type Value = null | boolean | number | string | readonly Value[] | { readonly [name: string]: Value };
 
 /** As a Map compares keys: the same for equal values, however deep, and for no others. */

@@ -1,31 +1,35 @@
-/** What a checker found, for programs and for people. */
 import type { Operation } from "./history.ts";
 import type { Model } from "./model.ts";
 import { textOf } from "./values.ts";
 
+/** A checker's result. Switch on `kind`. */
 export type Verdict<Input = unknown, Output = unknown> =
   Linearizable<Input, Output> | Violation<Input, Output> | Undecided;
 
+/** The history is linearizable. */
 export interface Linearizable<Input = unknown, Output = unknown> {
   readonly kind: "linearizable";
-  /** One order that explains every answer. What is not in it need not have happened. */
+  /** One valid order. An operation that it omits need not have taken effect. */
   readonly order: readonly Operation<Input, Output>[];
 }
 
+/** The history is not linearizable. */
 export interface Violation<Input = unknown, Output = unknown> {
   readonly kind: "violation";
-  /** The one that has no place. */
+  /** The operation that cannot be placed. */
   readonly operation: Operation<Input, Output>;
-  /** In several lines, without an end of line. */
+  /** Why, as several lines of text without a final newline. */
   readonly explanation: string;
-  /** From a search: the longest order found for the operation's part, and the unplaced operations concurrent with it. */
+  /** From {@link findOrder}: the longest valid order found for the operation's part. */
   readonly prefix?: readonly Operation<Input, Output>[];
+  /** From {@link findOrder}: the unplaced operations that are concurrent with it. */
   readonly concurrent?: readonly Operation<Input, Output>[];
 }
 
+/** The search reached its limit without a result. Raise {@link SearchLimits.steps}. */
 export interface Undecided {
   readonly kind: "undecided";
-  /** How often the model was asked. */
+  /** The number of model steps taken. */
   readonly steps: number;
 }
 

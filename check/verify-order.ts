@@ -1,7 +1,6 @@
 /**
- * The witness: the system says in which order it did things, and this says whether that can be true. It takes a sort and
- * two passes, so it is cheap enough for every run of a simulator; a wrong order is found even where another would do. Only
- * where operations without an answer may explain what the others were told does it need the search.
+ * Checks the order that a system claims. It takes a sort and two passes, cheap enough for every simulated run, and
+ * searches only where unanswered operations could explain the results.
  */
 import type { SearchLimits } from "./find-order.ts";
 import { findOrder } from "./find-order.ts";
@@ -12,11 +11,11 @@ import type { Verdict, Violation } from "./verdict.ts";
 import { describe } from "./verdict.ts";
 
 /**
- * Whether the order that the operations claim (`order`) agrees with real time and with the model. Operations without an
- * answer and without a place may have happened anywhere since their call, or never. Of those that share a place, reads come
- * after the one that is none, as in ZooKeeper, where a read's zxid is that of the last write it saw.
+ * Checks that the operations' claimed `order` agrees with real time and the model; a wrong order is a violation even if
+ * another would be valid. An operation with neither a result nor an `order` may have taken effect at any time after its
+ * call, or never. At equal `order`, reads follow the write, as with ZooKeeper's zxids.
  *
- * @throws {HistoryError} where an answered operation claims no place.
+ * @throws {HistoryError} if the history is malformed, or an answered operation has no `order`.
  */
 export function verifyOrder<State, Input, Output>(
   history: History<Input, Output>,

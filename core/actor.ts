@@ -29,6 +29,7 @@ export type Address = Brand<string, "Address">;
 
 /** Which listener a connection came in on. */
 export type Port = "client" | "secureClient" | "quorum" | "election" | "admin";
+/** Why a connection ended. */
 export type CloseCause =
   /** The other side finished or closed. */
   | "peer"
@@ -43,11 +44,14 @@ export type CloseCause =
 
 /** `denied`: the process has not the right to do that. */
 export type DiskError = "missing" | "full" | "denied" | "io";
+/** A file in a directory listing. */
 export interface FileEntry {
   /** The last part of the name only. */
   readonly name: string;
+  /** In bytes. */
   readonly size: number;
 }
+/** The result of a disk operation. */
 export type DiskOutcome =
   | { readonly kind: "synced" | "renamed" | "removed" | "truncated" }
   | { readonly kind: "listed"; readonly files: readonly FileEntry[] }
@@ -57,9 +61,11 @@ export type DiskOutcome =
 
 /** What can happen to an actor. Names are past tense: the world has already moved. */
 export interface Actor {
+  /** The first event of a run. */
   onStarted(cx: Context): void;
   /** `subject` is the distinguished name (RFC 2253) of a client certificate the host has verified. */
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void;
+  /** A {@link Context.connect} succeeded. */
   onConnected(cx: Context, conn: ConnId): void;
   /** `bytes` is lent for this call only. Copy what must outlive it. */
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void;
@@ -70,7 +76,9 @@ export interface Actor {
    * system says about it, for people.
    */
   onClosed(cx: Context, conn: ConnId, cause: CloseCause, detail?: string): void;
+  /** A disk operation finished. */
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void;
+  /** The time that `deadline` returned has come. */
   onDeadline(cx: Context): void;
   /** The host wants the process to end (SIGTERM). The actor finishes what it owes and calls {@link Context.halt}. */
   onStopRequested(cx: Context): void;
@@ -85,6 +93,7 @@ export interface Context {
   /** Wall clock since 1970; may jump. Only ever written into stat times and shown to people. */
   readonly wall: Millis;
 
+  /** Starts to connect. `onConnected` or `onClosed` follows. */
   connect(to: Address): ConnId;
   /** Copies `bytes[start..end)`, so encoders may reuse one scratch buffer. Ignored when `conn` has closed. */
   send(conn: ConnId, bytes: Uint8Array, start?: number, end?: number): void;
@@ -92,8 +101,9 @@ export interface Context {
   queued(conn: ConnId): number;
   /** What was sent before still goes out; nothing is received any more. */
   close(conn: ConnId): void;
-  /** Stop, or start again, delivering bytes from `conn`: backpressure towards the sender. */
+  /** Stops delivering bytes from `conn`, as backpressure. */
   pause(conn: ConnId): void;
+  /** Undoes `pause`. */
   resume(conn: ConnId): void;
 
   /**
@@ -107,12 +117,15 @@ export interface Context {
   sync(file: FileName): DiskOp;
   /** Makes names durable: files created in, renamed within or removed from `directory` before the call. */
   syncDirectory(directory: DirectoryName): DiskOp;
+  /** Reads up to `length` bytes. */
   readAt(file: FileName, offset: number, length: number): DiskOp;
   /** Names in code-unit order. A missing directory is empty. */
   list(directory: DirectoryName): DiskOp;
   /** Makes the directory of `to` if it is missing. */
   rename(from: FileName, to: FileName): DiskOp;
+  /** Deletes a file. */
   remove(file: FileName): DiskOp;
+  /** Cuts a file to `length` bytes. */
   truncate(file: FileName, length: number): DiskOp;
 
   /**
@@ -120,6 +133,7 @@ export interface Context {
    * No further event is delivered. What was sent before still goes out if the code is 0.
    */
   halt(code: number, reason: string): void;
+  /** Receives log lines and protocol events. */
   readonly facts: Facts;
 }
 
@@ -136,7 +150,9 @@ export interface Facts {
   durable(zxid: number): void;
   /** `digest` is the tree digest after applying, modulo 2^53. */
   applied(zxid: number, digest: number): void;
+  /** A session was created. */
   sessionOpened(session: bigint, timeout: Millis): void;
+  /** A session was closed or expired. */
   sessionClosed(session: bigint): void;
   /** Recovery ended; the server may serve. */
   recovered(zxid: number, digest: number): void;
@@ -163,9 +179,12 @@ export interface Facts {
   activated(version: number): void;
 }
 
+/** A server's role in its ensemble. */
 export type RoleName = "looking" | "leading" | "following" | "observing" | "readonly";
+/** How a leader brings a learner up to date. */
 export type SyncMode = "diff" | "trunc" | "snap";
 
+/** Discards all facts. */
 export const NO_FACTS: Facts = {
   log() {},
   logged() {},

@@ -10,18 +10,16 @@ import tls from "node:tls";
 import { Prng } from "../core/base/prng.ts";
 import type { Dialling } from "./host/tcp.ts";
 
-/** Those of Node's `tls.connect`, but for where to connect to. */
+/** The options of Node's `tls.connect`, except the destination. */
 export type ClientTlsOptions = Omit<tls.ConnectionOptions, "host" | "port" | "path" | "socket" | "lookup">;
 
+/** How a client on Node finds and reaches servers. */
 export interface ClientDiallingOptions {
-  /**
-   * Speak TLS, with the options of Node's `tls.connect`: `ca`, `cert`, `key`, `pfx`, `passphrase`, `servername` and so
-   * on. With `{}` the server needs a certificate for its name that Node trusts.
-   */
+  /** Use TLS, with the options of Node's `tls.connect`. With `{}`, Node must trust the server's certificate. */
   readonly tls?: ClientTlsOptions | undefined;
-  /** Resolves a server's name, as the option of `net.connect` does. `dns.lookup`. */
+  /** Resolves a server's name at each attempt. Default: `dns.lookup`. */
   readonly lookup?: LookupFunction | undefined;
-  /** Resolves an SRV record's name. `dns.promises.resolveSrv`. */
+  /** Resolves an SRV record. Default: `dns.promises.resolveSrv`. */
   readonly resolveSrv?: ((name: string) => Promise<readonly dns.SrvRecord[]>) | undefined;
 }
 

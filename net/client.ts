@@ -12,12 +12,13 @@ import { DIGEST_TOOLS } from "./sasl/digest-tools.ts";
 import { kerberosInitiator } from "./sasl/kerberos.ts";
 import type { KerberosLogin } from "./sasl/kerberos.ts";
 
+/** Options of {@link connect} and {@link open}. */
 export interface ConnectOptions extends ClientOptions, ClientDiallingOptions {
   /** A SASL login with DIGEST-MD5. */
   readonly sasl?: { readonly username: string; readonly password: string } | undefined;
   /** A SASL login with Kerberos. `service` defaults to `zookeeper/_HOST`. Needs the package koffi. */
   readonly kerberos?: (KerberosLogin & { readonly service?: string | undefined }) | undefined;
-  /** Where the client's decisions go, for logs. */
+  /** Receives the client's log lines. By default they are dropped. */
   readonly facts?: Facts | undefined;
 }
 
@@ -32,14 +33,14 @@ export async function connect(hosts: string, options: ConnectOptions = {}): Prom
   return zk;
 }
 
-/** Begins to connect and returns at once; calls wait for the connection. Throws `BADARGUMENTS`. */
+/** As {@link connect}, but returns at once; calls wait for the connection. Throws `BADARGUMENTS`. */
 export function open(hosts: string, options: ConnectOptions = {}): ZooKeeper {
   const seed = drawSeed();
   return new ZooKeeper(hosts, { ...options, saslMechanism: mechanismOf(options) }, seed, (actor) => {
     const host = new NetHost(actor, { facts: options.facts, dialling: clientDialling(options, seed) });
     host.start();
     void host.halted.then(({ code, reason }) => {
-      // A bug of ours, and nobody is left to settle the calls: fail as loudly as a throw in a socket's handler would.
+      // A bug in the client leaves calls unsettled, so fail loudly.
       if (code !== 0) throw new Error(`the ZooKeeper client crashed: ${reason}`);
     });
     return { run: (f) => host.run(f), close: () => void host.close(), yield: (f) => void setImmediate(f) };

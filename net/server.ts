@@ -25,6 +25,7 @@ export { StartError } from "./start-error.ts";
 export type { Settings } from "./config/file.ts";
 export type { Halt } from "./host/host.ts";
 
+/** Options of {@link startServer}. */
 export interface StartOptions {
   /** Receives log lines and protocol events. By default they are dropped. */
   readonly facts?: Facts;
@@ -32,10 +33,13 @@ export interface StartOptions {
 
 /** A server that runs. */
 export interface RunningServer {
-  /** The TCP ports it has; undefined for those it does not listen on. A reconfiguration may move them. */
+  /** The bound client port, or undefined if there is none. A reconfiguration may change it. */
   readonly clientPort: number | undefined;
+  /** The bound TLS client port, if any. */
   readonly secureClientPort: number | undefined;
+  /** The bound port of the admin server, if any. */
   readonly adminPort?: number | undefined;
+  /** The bound port of the metrics endpoint, if any. */
   readonly metricsPort?: number | undefined;
   /** Resolves when the server has ended, by {@link stop} or of itself, and its directories are free. Never rejects. */
   readonly halted: Promise<Halt>;

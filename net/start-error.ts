@@ -1,8 +1,4 @@
-/**
- * Why a server did not start.
- */
-
-/** The message has one line per problem. */
+/** A server could not start. The message has one line per problem. */
 export class StartError extends Error {
   override readonly name = "StartError";
   /** org.apache.zookeeper.server.ExitCode. */

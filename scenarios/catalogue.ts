@@ -28,11 +28,14 @@ import { UNSETTLED } from "./unsettled.ts";
 export { runStory } from "./story.ts";
 export type { Story, StoryReport } from "./story.ts";
 
+/** A group of related scenarios. */
 export interface Theme {
+  /** Its heading in `vivarium scenarios`. */
   readonly title: string;
   readonly stories: readonly Story[];
 }
 
+/** The catalogue, by topic. */
 export const THEMES: readonly Theme[] = [
   { title: "Leaders and elections", stories: ELECTIONS },
   { title: "Epochs", stories: EPOCHS },
@@ -47,8 +50,10 @@ export const THEMES: readonly Theme[] = [
   { title: "Reads, watches and ordering", stories: READS },
   { title: "Observers, clocks and networks", stories: SURROUNDINGS },
 ];
+/** Every scenario of the catalogue. */
 export const STORIES: readonly Story[] = THEMES.flatMap(({ stories }) => stories);
 
+/** The scenario with this name, or undefined. */
 export function storyNamed(name: string): Story | undefined {
   return STORIES.find(({ scenario }) => scenario.name === name);
 }

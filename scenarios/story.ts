@@ -1,4 +1,3 @@
-/** What an entry of the catalogue is, and how it is lived through. */
 import type { MutantName } from "../core/pipeline/state.ts";
 import { budgetOf } from "../sim/faults/budget.ts";
 import type { FactListener } from "../sim/kernel/facts.ts";
@@ -12,33 +11,35 @@ import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
 import { testimony } from "./client-results.ts";
 
+/** An entry of the catalogue: a scenario and its expected results. */
 export interface Story {
-  /** Its name is the story's, and what it is about its one sentence. */
+  /** The run, with its name and description. */
   readonly scenario: Scenario;
-  /** Marks (sim/run/marks.ts) that prove that it took place, whatever the latencies were. */
+  /** Marks (protocol branches) that the run must reach. */
   readonly shows: readonly Mark[];
-  /** Marks that would make it another story. */
+  /** Marks that it must not reach. */
   readonly never?: readonly Mark[];
-  /** What clients are told in it, besides all that holds always: lines of client-results.ts. */
+  /** Results that clients must get, as lines of scenarios/client-results.ts. */
   readonly told?: readonly string[];
-  /** The bug of ZooKeeper's history that it is about, by its issue: "ZOOKEEPER-4643". */
+  /** The Apache issue that it reproduces, such as "ZOOKEEPER-4643". */
   readonly historic?: string;
-  /** With it the story ends badly. */
+  /** A planted bug that makes it fail. */
   readonly mutant?: MutantName;
 }
 
+/** The result of {@link runNamedScenario}. */
 export interface StoryReport extends Report {
-  /** Why it has not taken place; undefined: it has. */
+  /** Why the run missed the intended situation; undefined if it reached it. */
   readonly missing: string | undefined;
 }
 
-/** As `runScenario`, and clients must have been told what the story says. */
+/** As `runScenario`, and also checks the entry's marks and client results. */
 export function runStory(story: Story, options: RunOptions = {}): StoryReport {
   let history: ClientHistory | undefined;
   const struck = new Set<Fault>();
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
   const { faults, voters } = story.scenario;
-  // What a story's faults could cost elsewhere is not lost in it: its ensemble survives, whatever one server forgets.
+  // A catalogue entry must survive its faults, so waive only what concerns a single server.
   const atWorst = budgetOf(faults, serversOf({ voters, observers: 0 })).givesUp;
   const givesUp = atWorst.filter(({ what }) => what === "uptime" || what === "memory");
   const report = runScenario(story.scenario, {
@@ -56,14 +57,14 @@ export function runStory(story: Story, options: RunOptions = {}): StoryReport {
   return { ...report, missing, violation: { invariant: "story", what, at: report.lasted } };
 }
 
-/** What clients should have been told, and were not. */
+/** Describes the first expected client result that is missing. */
 export function untoldOf({ told }: Story, history: Pick<ClientHistory, "calls" | "connections">): string | undefined {
   const lines = testimony(history);
   const untold = told?.find((line) => !lines.has(line));
   return untold === undefined ? undefined : `expected the client result "${untold}", got: ${[...lines].join("; ")}`;
 }
 
-/** Why it has not taken place; undefined: it has. */
+/** Why the run missed the intended situation; undefined if it reached it. */
 export function missingOf(
   { scenario, shows, never = [] }: Story,
   { marks }: Pick<Report, "marks">,

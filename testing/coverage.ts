@@ -8,13 +8,15 @@ import type { RunPlan } from "./run.ts";
 
 /** What `simulate` resolves with. Counts are totals over all runs. */
 export interface Summary {
+  /** The number of runs. */
   readonly runs: number;
   /** Faults that struck. A cut that found no connection does not count. */
   readonly faults: number;
+  /** `faults`, by kind. */
   readonly faultsByKind: Readonly<Record<string, number>>;
   /** Sessions that timed out or were ended by `expire()`. */
   readonly expiries: number;
-  /** Of processes under test. */
+  /** Restarts of processes under test. */
   readonly restarts: number;
   /** For each hand-armed fault, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
@@ -29,8 +31,9 @@ export interface Summary {
     /** The first 20, from the least tried kinds. */
     readonly untried: readonly string[];
   };
+  /** Signs that the test checks less than it seems to. With `strict`, they fail it. */
   readonly warnings: readonly string[];
-  /** Over every event and byte of all runs. */
+  /** A hash of every event and byte of all runs. Equal hashes mean identical runs. */
   readonly hash: number;
 }
 

@@ -1,4 +1,3 @@
-/** The argument of a process's main function. Node's globals are simulated too: see runtime/. */
 import type { Millis } from "../core/actor.ts";
 import type { ClientOptions } from "../core/client/options.ts";
 import { ZooKeeper } from "../core/client/zookeeper.ts";
@@ -6,23 +5,25 @@ import { randomOf } from "./runtime/globals.ts";
 import { modulesOf, resolveEntry } from "./runtime/modules/registry.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 
+/** Options of `connect` in a simulation. */
 export interface ConnectOptions extends ClientOptions {
   /** `host[:port][,…][/chroot]`. Default: every server of the ensemble. */
   readonly hosts?: string;
 }
 
+/** The argument of a process's main function. Node's timers, clocks, randomness and sockets are simulated too. */
 export interface Environment {
   /** The name of the process and its host. */
   readonly name: string;
   /** How often it has been started, this time included. */
   readonly run: number;
-  /** A client of the simulated ensemble, once it has a session. Rejects as `connect` of the package does. */
+  /** Connects to the simulated ensemble. Resolves and rejects as the package's `connect`. */
   readonly connect: (options?: ConnectOptions) => Promise<ZooKeeper>;
-  /** Milliseconds of virtual time. */
+  /** Waits for `delay` virtual milliseconds. */
   readonly sleep: (delay: Millis) => Promise<void>;
-  /** Milliseconds on a clock that never jumps, and may run fast or slow. */
+  /** The process's monotonic clock, in milliseconds. Faults can make it drift. */
   readonly now: () => Millis;
-  /** From 0 to 1, decided by the seed. */
+  /** Like `Math.random`, determined by the seed. */
   readonly random: () => number;
   /**
    * Imports a module and its dependencies with fresh state for this start of the process. Takes a URL, or a path or package

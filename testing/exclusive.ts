@@ -1,7 +1,3 @@
-/**
- * Mutual exclusion: holding a lock, or leading. A process counts as inside while it believes so and can act, so not
- * when it is killed or paused.
- */
 import type { Millis } from "../core/actor.ts";
 import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
@@ -12,6 +8,7 @@ import { overlapOf } from "../sim/checkers/overlap.ts";
 import { ask } from "./violation.ts";
 import type { World } from "./world.ts";
 
+/** Options of {@link exclusive}. */
 export interface ExclusiveOptions {
   /**
    * Milliseconds after a pause in which a process does not count, because no lock can notify it before it runs again.
@@ -33,15 +30,21 @@ interface Holder {
   readonly since: Millis;
 }
 
+/** A critical section that {@link exclusive} checks. */
 export interface Exclusive {
   /** Runs `body` inside the section. */
   run<T>(body: () => T | Promise<T>, kind?: string): Promise<T>;
-  /** Enters the section. Returns a function that leaves it. */
+  /** Enters the section and returns a function that leaves it. Throws outside a simulated process. */
   enter(kind?: string): () => void;
 }
 
 const isAlone = (kinds: readonly string[]): boolean => kinds.length < 2;
 
+/**
+ * Checks mutual exclusion: wrap the code that runs under your lock or leadership, and the run fails if two processes
+ * are in it at once. A killed or paused process does not count. Call it once, in the test body. The violated property
+ * is `one at a time: NAME`, or `NAME` with the option `fits`.
+ */
 export function exclusive(world: World, name: string, options: ExclusiveOptions = {}): Exclusive {
   const { grace = GRACE, fits = isAlone } = options;
   if (!(grace >= 0)) throw new TypeError(`${name}: grace must be 0 or more milliseconds`);

@@ -39,6 +39,7 @@ const ACTS = {
   closeSession: act("closeSession", {}),
 };
 
+/** Options of {@link steps}. */
 export interface StepsOptions {
   /** Operations to draw from; one that is listed twice is twice as likely. Default: all. */
   readonly ops?: readonly (
@@ -57,7 +58,7 @@ export interface StepsOptions {
   )[];
   /** Every step is due before so many milliseconds. Default 3000. */
   readonly within?: Millis;
-  /** Default 30. */
+  /** The maximum number of steps. Default 30. */
   readonly maxLength?: number;
 }
 

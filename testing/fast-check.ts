@@ -27,6 +27,7 @@ import { isSameFailure, simplerThan } from "./report/shrink.ts";
 export type { StepsOptions };
 export { steps };
 
+/** Options of {@link faults}. */
 export interface FaultsOptions {
   /** Names of the processes that faults may strike besides servers. */
   readonly clients: readonly string[];
@@ -36,7 +37,7 @@ export interface FaultsOptions {
   readonly only?: readonly string[];
   /** The last of them strikes before so many milliseconds. Default 3000. */
   readonly within?: Millis;
-  /** Default 8. */
+  /** The maximum number of faults. Default 8. */
   readonly maxLength?: number;
 }
 
@@ -51,9 +52,10 @@ export function faults(options: FaultsOptions): fc.Arbitrary<ScheduledFault[]> {
     .map(mark, (value) => value as ScheduledFault[]);
 }
 
+/** Options of {@link scenarios}. */
 export interface ScenariosOptions
   extends Pick<StepsOptions, "ops">, Pick<FaultsOptions, "servers" | "only" | "within"> {
-  /** Default 3. */
+  /** The number of clients. Default 3. */
   readonly clients?: number;
 }
 

@@ -27,6 +27,7 @@ export const CLIENT_FAULTS: readonly Fault["kind"][] = [
 
 /** An entry of the `faults` option. The test fails if it strikes in no run, unless it is `optional`. */
 export interface PlannedFault extends ScheduledFault {
+  /** The test passes even if the fault strikes in no run. */
   readonly optional?: boolean;
 }
 

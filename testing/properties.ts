@@ -11,7 +11,7 @@ import type { World } from "./world.ts";
 
 const WITHIN: Millis = 10_000;
 
-/** `holds` is called whenever code under test has run, and after each change of the tree. It must only read. */
+/** Fails the run when `holds` is false after a step of a process or a change of the tree. It must only read. */
 export function always(world: World, property: string, holds: () => boolean): void {
   world.watchClosely((blame) => {
     const value = valueOf(holds);
@@ -19,6 +19,7 @@ export function always(world: World, property: string, holds: () => boolean): vo
   }, property);
 }
 
+/** The negation of {@link always}: fails the run as soon as `happens` is true. */
 export function never(world: World, property: string, happens: () => boolean): void {
   world.watchClosely((blame) => {
     const value = valueOf(happens);
@@ -47,6 +48,7 @@ function expectNodes(world: World, property: string, path: string, where: "at" |
   world.watchClosely(() => (goal.reached ||= world.tree(path).size > own), property);
 }
 
+/** Options of {@link eventually}. */
 export interface EventuallyOptions {
   /** Milliseconds until the condition must be true. Default 10000. */
   readonly within?: Millis;
@@ -80,7 +82,7 @@ function whenKnown<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Res
   return isThenable(value) ? Promise.resolve(value).then(then) : then(value);
 }
 
-/** In the end no node is left below `path`. */
+/** Fails the run unless `path` has no descendants `within` ms (default 10 s) after the processes have finished. */
 export function noOrphans(world: World, path: string, within: Millis = world.scaled(WITHIN)): void {
   const missing = (): string | undefined => {
     const left = [...world.tree(path).keys()].filter((node) => node !== path);
@@ -94,7 +96,7 @@ export function noOrphans(world: World, path: string, within: Millis = world.sca
 
 type Cached = ReadonlyMap<string, string | null>;
 
-/** In the end `cache` (data by path, as UTF-8) has what the servers have from `path` on. */
+/** As {@link eventually}: `cache()`, with UTF-8 data by path, must come to equal the servers' subtree at `path`. */
 export function converges(
   world: World,
   property: string,

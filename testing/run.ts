@@ -23,13 +23,13 @@ export interface RunPlan extends BackendOptions {
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
   /** The schedule in `faults` was generated in an earlier run, and is armed at the same point as there. */
   readonly drawn?: boolean;
-  /** The length of the fault period. Default 3000. */
+  /** How long faults are injected before they heal. Default 3000. */
   readonly troubleFor?: Millis;
   /** How long after the fault period all processes must have finished. Default 30000. */
   readonly doneWithin?: Millis;
   /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
   readonly sessionTimeout?: Millis;
-  /** Daemons do not prolong the run. For scripted scenes, and for saved runs of format 1. */
+  /** Daemons do not prolong the run. For failure modes, and for saved runs of format 1. */
   readonly jobsOnly?: boolean;
   /** The servers look for empty containers as rarely as by default. For saved runs of formats 1 and 2. */
   readonly keepsContainers?: boolean;

@@ -29,6 +29,7 @@ import { currentTest, readSettings } from "./settings.ts";
 import { isPrecondition } from "./violation.ts";
 import type { World } from "./world.ts";
 
+/** Options of {@link simulate}. Durations are in virtual milliseconds, except `shrinkFor`. */
 export interface SimulateOptions<Values = unknown> extends Omit<
   RunPlan,
   "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly" | "keepsContainers" | "search"
@@ -69,8 +70,11 @@ const warned = new Set<string>();
 const watched = new Set<string>();
 
 /**
- * Resolves with what the runs exercised, or rejects with a `SimulationError`. Inside a fast-check property it resolves with
- * undefined, because fast-check takes an object for a failure; `& void` lets a property return it.
+ * Runs `body` against a simulated ensemble once per seed, with faults. Resolves with what the runs exercised. At the
+ * first violation it shrinks the faults, saves the run in `.vivarium`, and rejects with a {@link SimulationError}.
+ * Rejects with a TypeError for an invalid option.
+ *
+ * Inside a fast-check property it resolves with undefined, because fast-check takes an object for a failure.
  */
 export async function simulate<Values = undefined>(
   options: SimulateOptions<Values>,

@@ -4,8 +4,10 @@ import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 import { outOfSimulation, running } from "./runtime/runtime.ts";
 
+/** A process's main function, called at each start. Its result resolves {@link SimulatedProcess.done}. */
 export type Main<T = unknown> = (environment: Environment) => T | Promise<T>;
 
+/** Options of {@link World.process}. */
 export interface ProcessOptions {
   /** A service: it runs through the whole fault period, and need not finish. */
   readonly daemon?: boolean;
@@ -29,18 +31,22 @@ export interface ProcessControl {
   expire(process: ProcessActor): Promise<void>;
 }
 
+/** The test's handle on a process, from {@link World.process}. It stays valid across restarts. */
 export class SimulatedProcess<T = unknown> {
+  /** The name of the process and its host. */
   readonly name: string;
+  /** The options that it was started with. */
   readonly options: ProcessOptions;
   readonly #done: Promise<T>;
   readonly #world: ProcessControl;
   #settle: { readonly resolve: (value: T) => void; readonly reject: (error: unknown) => void } | undefined;
   #ended = false;
-  /** What ended its last run, if something was thrown. */
+  /** The error that ended its latest start, if any. */
   failure: string | undefined;
-  /** The run that goes on, or was the last. */
+  /** @internal The current or latest start. */
   actor: ProcessActor | undefined;
 
+  /** @internal */
   constructor(name: string, options: ProcessOptions, world: ProcessControl) {
     this.name = name;
     this.options = options;
@@ -65,6 +71,7 @@ export class SimulatedProcess<T = unknown> {
       outOfSimulation(() => void this.#done.then(inCaller(resolve), inCaller(reject)));
     });
   }
+  /** Whether it has ended and will not restart. */
   get ended(): boolean {
     return this.#ended;
   }
@@ -80,17 +87,17 @@ export class SimulatedProcess<T = unknown> {
   pause(lasts: Millis): void {
     this.#world.pause(this.name, lasts);
   }
-  /** The servers end the sessions that it has now. Resolves when they have. */
+  /** Ends its current sessions on the servers, and resolves when they are closed. */
   expire(): Promise<void> {
     return this.#world.expire(this.actor!);
   }
 
-  // For the supervisor.
 
-  /** It will not restart. */
+  /** @internal It will not restart. */
   abandon(): void {
     this.#ended = true;
   }
+  /** @internal */
   finish(result: { readonly value: T } | { readonly error: unknown }): void {
     this.#ended = true;
     if ("value" in result) this.#settle!.resolve(result.value);

@@ -1,4 +1,4 @@
-/** What a server has, for people and for assertions. */
+/** Reads a server's tree for assertions. */
 import { SESSION_NONE } from "../core/base/ids.ts";
 import type { Zxid } from "../core/base/zxid.ts";
 import { OPEN_ACL_UNSAFE } from "../core/protocol/data.ts";
@@ -6,13 +6,15 @@ import { OpCode } from "../core/protocol/op-codes.ts";
 import { NO_LISTENER } from "../core/tree/apply-txn.ts";
 import type { DataTree } from "../core/tree/data-tree.ts";
 
+/** A node in {@link World.tree}. */
 export interface NodeSeen {
   /** As UTF-8. */
   readonly data: string | null;
+  /** The number of changes to its data. */
   readonly version: number;
-  /** Zxid of its creation: a node that was deleted and created again has another one. */
+  /** The zxid that created it, which tells a re-created node from the original. */
   readonly czxid: Zxid;
-  /** Session that it ends with; 0 when it ends with none. */
+  /** The owning session's id if the node is ephemeral, else 0. */
   readonly ephemeralOwner: bigint;
 }
 

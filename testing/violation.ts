@@ -5,13 +5,14 @@ import type { Millis } from "../core/actor.ts";
 export interface Violation {
   /** The property's name, or "NAME fails" for an error in a process. */
   readonly property: string;
+  /** What was observed. */
   readonly what: string;
   /** Milliseconds of virtual time. */
   readonly at: Millis;
   /** What the code under test has thrown. */
   readonly error?: unknown;
 }
-/** Says that a property does not hold. The first time counts; the run ends. */
+/** Reports a violation of `property`, which ends the run. Only the first one counts. */
 export type Blame = (property: string, what: string) => void;
 
 /** The property that every run has. */

@@ -1,4 +1,3 @@
-/** One run, as the test body sees it: its processes, its faults and the state of the ensemble. */
 import { AssertionError } from "node:assert";
 import type { Millis } from "../core/actor.ts";
 import { isZooKeeperError } from "../core/client/errors.ts";
@@ -33,17 +32,24 @@ import type { NodeSeen } from "./tree.ts";
 import type { Blame, Violation } from "./violation.ts";
 import { describeError, describeValue, EVERYBODY_GETS_DONE, TreeUnavailable, valueOf } from "./violation.ts";
 
+/** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
   /** The test passes even if the fault strikes in no run. */
   readonly optional?: boolean;
 }
 
+/** A session that the servers hold open. */
 export interface OpenSession {
+  /** The name of the process that opened it. */
   readonly process: string;
+  /** The session id. */
   readonly id: bigint;
+  /** The negotiated timeout. */
   readonly timeout: Millis;
 }
+/** A watch that is set on a server. */
 export interface ActiveWatch extends ServerWatch {
+  /** The name of the process that set it. */
   readonly process: string;
 }
 
@@ -52,12 +58,20 @@ interface Watcher {
   readonly look: (say: Blame) => void;
 }
 
+/**
+ * One run, as the test body sees it: starts processes, injects faults and inspects the ensemble. Durations are in
+ * virtual milliseconds. Hosts are named `server1`, `server2`, … and by their process; an unknown name fails the test.
+ */
 export class World implements ProcessControl {
+  /** The seed of this run. */
   readonly seed: number;
-  // For the rest of the kit.
+  /** @internal */
   readonly backend: Backend;
+  /** @internal */
   readonly plan: RunPlan;
+  /** @internal */
   readonly coverage: RunCoverage = new RunCoverage();
+  /** @internal */
   readonly calls: CallTriggers = new CallTriggers(this);
   readonly #streams = new Map<string, () => number>();
   readonly #processes: Map<string, Supervisor> = new Map();
@@ -74,6 +88,7 @@ export class World implements ProcessControl {
   /** When all faults were last healed. */
   #calmSince: Millis = Infinity;
 
+  /** @internal */
   constructor(plan: RunPlan, backend: Backend) {
     this.plan = plan;
     this.seed = plan.seed;
@@ -113,7 +128,7 @@ export class World implements ProcessControl {
   get now(): Millis {
     return Math.floor(this.backend.now / MICROS_PER_MILLI);
   }
-  /** The server that leads now; undefined while none does. */
+  /** The current leader's name; undefined while there is none. */
   get leader(): string | undefined {
     return this.backend.leader;
   }
@@ -148,11 +163,12 @@ export class World implements ProcessControl {
     return outOfSimulation(() => this.#directories.of(name));
   }
 
-  // The test body is a process too. Generated faults spare it.
 
+  /** Connects a client for the test body, which runs as a process that generated faults do not strike. */
   connect(options?: ConnectOptions): Promise<ZooKeeper> {
     return this.#environment!.connect(options);
   }
+  /** Waits for `delay` virtual milliseconds, on the calling process's timer. */
   sleep(delay: Millis): Promise<void> {
     // A process that sleeps on the test's timer would wake up although it was killed or paused.
     const caller = running();
@@ -161,7 +177,7 @@ export class World implements ProcessControl {
       ? new Promise((resolve) => void caller.setTimer(resolve, Math.max(0, Number(delay) || 0)))
       : this.#environment!.sleep(delay);
   }
-  /** Waits until `condition` holds. Rejects when it does not within so many milliseconds. */
+  /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
   async until(condition: () => boolean, within: Millis = this.scaled(30_000)): Promise<void> {
     const end = this.now + within;
     for (let value = valueIfSeen(condition); !value; value = valueIfSeen(condition)) {
@@ -172,13 +188,13 @@ export class World implements ProcessControl {
       await this.sleep(5);
     }
   }
-  /** Waits until one server leads and all others follow. */
+  /** Waits until one server leads and all others follow. Rejects as `until`. */
   settle(within?: Millis): Promise<void> {
     return this.until(() => this.backend.united, within);
   }
 
-  // Faults. docs/faults.md lists the kinds.
 
+  /** Injects a fault now; docs/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
   strike(fault: Fault): void {
     validateFault(fault);
     for (const name of hostsOf({ when: { at: this.now }, fault })) this.#named.add(name);
@@ -217,14 +233,15 @@ export class World implements ProcessControl {
     if (down === Infinity) this.#processes.get(name)?.abandon();
     this.strike({ kind: "crash", host: name, seed: 0, down });
   }
+  /** Freezes a server or process for `lasts` milliseconds, like SIGSTOP. Its connections stay open. */
   pause(name: string, lasts: Millis): void {
     this.strike({ kind: "pause", host: name, lasts });
   }
-  /** Hosts of different groups do not reach each other. */
+  /** Cuts the network between the groups of hosts for `lasts` milliseconds. */
   partition(groups: readonly (readonly string[])[], lasts: Millis): void {
     this.strike({ kind: "partition", groups, oneWay: false, lasts });
   }
-  /** Connections between two hosts break; new ones can be made at once. */
+  /** Resets the connections between two hosts. They can reconnect at once. */
   cut(from: string, to: string): void {
     this.strike({ kind: "cut", from, to, how: "reset" });
   }
@@ -239,7 +256,7 @@ export class World implements ProcessControl {
     this.calls.disarm();
     this.backend.heal();
   }
-  /** Ends the sessions of a process by resuming and closing them from the test's host. */
+  /** @internal Ends the sessions of a process by resuming and closing them from the test's host. */
   expire(process: ProcessActor): Promise<void> {
     return this.backend.runtime.as(this.testActor, () => this.#expire(process));
   }
@@ -255,7 +272,7 @@ export class World implements ProcessControl {
     }
   }
 
-  /** The nodes from `below` on, as the servers have agreed on them, by path and without ZooKeeper's own. */
+  /** The committed subtree at `below`, by path, without `/` and `/zookeeper`. Throws for an invalid path. */
   tree(below: string = "/"): ReadonlyMap<string, NodeSeen> {
     // An invalid path would look like an empty subtree.
     requirePath(below);
@@ -283,13 +300,12 @@ export class World implements ProcessControl {
     return [...new Map(all.map((session) => [session.id, session])).values()];
   }
 
-  // For the rest of the kit.
 
   /** Names of processes under test. */
   get clients(): readonly string[] {
     return [...this.#processes.keys()].filter((name) => name !== TEST);
   }
-  /** Throws if the test named a host that never existed. */
+  /** @internal Throws if the test named a host that never existed. */
   requireHosts(): void {
     const known = [...this.servers, ...this.clients];
     const stranger = [...this.#named, ...this.backend.runtime.names.aliasTargets].find(
@@ -297,19 +313,21 @@ export class World implements ProcessControl {
     );
     if (stranger !== undefined) throw new RangeError(`there is no ${stranger}; there are ${known.join(", ")}`);
   }
+  /** The first violation of this run, if any. */
   get violation(): Violation | undefined {
     return this.#violation;
   }
-  /** Reports a violation and ends the run. Only the first one counts. */
+  /** Fails the run with a violation of `property`. Only the first one counts. */
   readonly blame: Blame = (property, what) => {
     if (running()?.isInterrupted !== true) this.#violation ??= { property, what, at: this.now };
   };
-  /** Calls `look` whenever code under test has run. If it throws, `property` is violated. */
+  /** Calls `check` whenever code under test has run. It reports through its argument; a throw violates `property`. */
   watch(look: (say: Blame) => void, property: string = "a property"): void {
     this.#watchers.push({ property, look });
   }
   /**
-   * As `watch`, and also after each change of the tree. That call is inside a server's event, so `look` must only read.
+   * As `watch`, and also after each change of the tree. That call is inside a server's event, so `check` must only
+   * read.
    */
   watchClosely(look: (say: Blame) => void, property?: string): void {
     this.watch(look, property);
@@ -319,7 +337,7 @@ export class World implements ProcessControl {
   observe<T>(callback: () => T): T {
     return outsideHandler(() => this.backend.runtime.observe(this.testActor, callback));
   }
-  /** Advances time by `lasts`. True if `isOver` or a violation ended the wait early. */
+  /** @internal Advances time by `lasts`. True if `isOver` or a violation ended the wait early. */
   async pass(lasts: Millis, isOver: () => boolean = () => false): Promise<boolean> {
     const end = await this.backend.pass(this.now + lasts, () => {
       this.look();
@@ -335,8 +353,9 @@ export class World implements ProcessControl {
       ({ id }) => this.backend.mayHaveSession(id) && !actors.some(({ sessions }) => sessions.isConnected(id)),
     );
   }
-  /** Checked once the faults have healed and all processes have finished. */
+  /** @internal Checked once the faults have healed and all processes have finished. */
   readonly promises: FinalCheck[] = [];
+  /** Calls `listener` with each line that a process adds to the timeline. */
   onLog(listener: (process: string, text: string) => void): void {
     this.#logs.push(listener);
   }
@@ -345,18 +364,20 @@ export class World implements ProcessControl {
     for (const listener of this.#logs) listener(process, text);
     for (const fault of this.#points.reached(process, text)) this.strike(fault);
   };
+  /** @internal */
   look(): void {
     for (const supervisor of this.#processes.values()) supervisor.checkIdle();
     this.#ask(this.#watchers);
   }
 
-  /** The test's own process runs from now on. */
+  /** @internal Starts the test's own process. */
   begin(body: () => unknown): void {
     this.process(TEST, (environment) => {
       this.#environment = environment;
       return body();
     });
   }
+  /** @internal */
   get calmSince(): Millis {
     return this.#calmSince;
   }
@@ -371,12 +392,15 @@ export class World implements ProcessControl {
       if (!process.ended && process.options.daemon !== true) names.push(process.name);
     return names;
   }
+  /** @internal */
   get supervisors(): readonly Supervisor[] {
     return [...this.#processes.values()];
   }
+  /** @internal */
   supervisorOf(name: string): Supervisor {
     return this.#processes.get(name)!;
   }
+  /** @internal */
   get testActor(): ProcessActor {
     return this.#processes.get(TEST)!.process.actor!;
   }
@@ -384,7 +408,7 @@ export class World implements ProcessControl {
   scaled(duration: Millis): Millis {
     return scaled(duration, this.plan);
   }
-  /** As `blame`, for a thrown error. */
+  /** As `reportViolation`, for a thrown error. */
   fail(property: string, error: unknown): void {
     this.#violation ??= { property, what: describeError(error), at: this.now, error };
   }
@@ -404,6 +428,7 @@ export class World implements ProcessControl {
     this.coverage.arm(scheduled, site, optional);
     this.schedule(scheduled);
   }
+  /** @internal */
   end(): void {
     this.backend.runtime.over = true;
     for (const { process } of this.#processes.values()) process.actor?.dispose();

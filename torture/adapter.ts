@@ -1,46 +1,47 @@
-/**
- * What the failure modes ask of a ZooKeeper client. To put a client to the torture, write an object like this one around it;
- * vivarium-client.ts is ours.
- */
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "../testing/index.ts";
 import type { Recipes } from "./recipes.ts";
 
+/** Wraps a ZooKeeper client so that the failure modes can test it. {@link VIVARIUM} is an example. */
 export interface Adapter {
+  /** The client's name in reports. */
   readonly name: string;
   /** Resolves once there is a session. Called by code of a simulated process. */
   connect(its: Environment, asked: Asked): Promise<Session>;
+  /** The client's own recipes. A mode whose recipe is missing is skipped. */
   readonly recipes: Recipes;
 }
 
+/** What a failure mode requests of a new session. */
 export interface Asked {
   /** `host:port,…` */
   readonly hosts: string;
+  /** The session timeout to request, in milliseconds. */
   readonly sessionTimeout: Millis;
-  /** A session of before, also one that is over: reads must not go back behind what it has seen. */
+  /** An earlier session, possibly ended. Reads must not be older than what it has seen. */
   readonly after?: Session | undefined;
-  /** Called whenever it changes. */
+  /** Call this on each change of state. */
   readonly onState?: ((state: SessionState) => void) | undefined;
 }
 
-/**
- * `suspended`: there is no connection, and the session may go on or be over. `lost`: it is over, or the client has given
- * it up; that is final.
- */
+/** `suspended`: disconnected, and the session may be alive. `lost`: it has ended or was given up; this is final. */
 export type SessionState = "connected" | "suspended" | "lost";
 
 /** Calls reject with errors whose `code` is ZooKeeper's name of the code: `NONODE`, `CONNECTIONLOSS`, … */
 export interface Session {
-  /** The path as created. */
+  /** Creates a node and resolves with its final path. */
   create(path: string, data?: string, mode?: Mode): Promise<string>;
+  /** Reads a node's data and version. */
   get(path: string, watch?: Watch): Promise<NodeRead>;
-  /** Undefined when there is no such node; `watch` then hears of its creation. */
+  /** Undefined if the node is missing; `watch` then fires on its creation. */
   exists(path: string, watch?: Watch): Promise<NodeStat | undefined>;
+  /** Lists the names of a node's children. */
   children(path: string, watch?: Watch): Promise<readonly string[]>;
-  /** `version`: the one that the node must have; any when not given. */
+  /** Replaces a node's data, if it has `version` or that is omitted. */
   set(path: string, data: string, version?: number): Promise<NodeStat>;
+  /** Deletes a node, if it has `version` or that is omitted. */
   delete(path: string, version?: number): Promise<void>;
-  /** Where a client has it: resolves when its server has caught up with the leader. */
+  /** Resolves when the server has caught up with the leader. Omit it if the client has no `sync`. */
   sync?(path: string): Promise<void>;
   /** Ends the session. */
   close(): Promise<void>;
@@ -49,10 +50,14 @@ type Mode = "persistent" | "persistent_sequential" | "ephemeral" | "ephemeral_se
 /** Called once, when what was read has changed. */
 export type Watch = () => void;
 
+/** The part of a node's stat that the modes use. */
 export interface NodeStat {
+  /** The version of the node's data. */
   readonly version: number;
 }
+/** The result of {@link Session.get}. */
 export interface NodeRead extends NodeStat {
+  /** The data as UTF-8. */
   readonly data: string;
 }
 

@@ -1,4 +1,3 @@
-/** A failure that ZooKeeper client code has met in the world, as a scene that a client can be put into. */
 import type { RunPlan } from "../testing/run.ts";
 import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
@@ -6,23 +5,26 @@ import type { Adapter } from "./adapter.ts";
 /** The body of a simulation: processes, what happens to them, and what must hold. */
 export type Scene = (world: World) => unknown;
 
+/** A known failure of ZooKeeper client code, as a test for any client. */
 export interface Mode {
-  /** Its place in the list. */
+  /** Its number in docs/torture.md, from 1. */
   readonly number: number;
   /** What happens, in one line. */
   readonly title: string;
   /** Where it was reported: issues of public trackers. */
   readonly reported: string;
-  /** Who has to see to it: a client library, or whoever uses one. */
+  /** Whether the client library or the application must handle it. */
   readonly whose: "client" | "user";
-  /** What does not hold with a naive client, as the kit's properties name it. */
+  /** The property that naive code violates. */
   readonly breaks: string;
+  /** The options of its runs. */
   readonly plan: ScenePlan;
-  /** How the scene goes with what people write first, on top of this client. */
+  /** The test with naive code on top of this client. It is expected to fail. */
   readonly naive: (client: Adapter) => Scene;
-  /** The same with what the client has. Undefined when it has nothing for this: that is left to its users. */
+  /** The test with the client's own recipe, which must pass. Undefined if the client has none. */
   readonly careful: (client: Adapter) => Scene | undefined;
 }
+/** The options of a mode's runs: faults, time limits and server settings. */
 export type ScenePlan = Omit<RunPlan, "seed" | "listeners">;
 
 interface Play<Part> extends Omit<Mode, "naive" | "careful" | "plan"> {
@@ -33,7 +35,7 @@ interface Play<Part> extends Omit<Mode, "naive" | "careful" | "plan"> {
   readonly careful: (client: Adapter) => Part | undefined;
 }
 
-/** What goes wrong is written in the scene: nothing else does, unless `plan` says so. */
+/** Defines a mode. No faults are generated unless `plan` asks for them. */
 export function mode<Part>({ play, naive, careful, plan, ...about }: Play<Part>): Mode {
   return {
     ...about,

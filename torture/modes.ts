@@ -1,4 +1,4 @@
-/** Thirty-seven failures that ZooKeeper client code has met in the world. To add one: a file in modes/, and a row. */
+/** To add a failure mode: a file in modes/, and a row here. */
 import type { Mode } from "./mode.ts";
 import { lostAnswer } from "./modes/01-lost-answer.ts";
 import { nodeOfADyingSession } from "./modes/02-node-of-a-dying-session.ts";
@@ -38,6 +38,7 @@ import { pause } from "./modes/35-pause.ts";
 import { registeredTwice } from "./modes/36-registered-twice.ts";
 import { everybodysOwnClock } from "./modes/37-everybodys-own-clock.ts";
 
+/** All failure modes, in order of number. */
 export const MODES: readonly Mode[] = [
   lostAnswer,
   nodeOfADyingSession,

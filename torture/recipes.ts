@@ -1,12 +1,8 @@
-/**
- * What comes with a client, ready-made. A mode whose recipe is missing is left to whoever uses the client. Each of these is
- * called by code of a simulated process, connects for itself, and lives until it is closed.
- */
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "../testing/index.ts";
 import type { Asked } from "./adapter.ts";
 
-/** `path` exists, and nothing is below it. */
+/** Starts a recipe inside a simulated process, with its own connection. By default `path` exists and is empty. */
 export type Recipe<Part, More extends readonly unknown[] = []> = (
   its: Environment,
   path: string,
@@ -14,58 +10,71 @@ export type Recipe<Part, More extends readonly unknown[] = []> = (
   ...more: More
 ) => Promise<Part & Closable>;
 
+/** What every recipe must offer. */
 export interface Closable {
+  /** Stops the recipe and closes its session. */
   close(): Promise<void>;
 }
 
+/** The recipes that a client offers. Omit those that it lacks. */
 export interface Recipes {
-  /** One process at a time has it. */
+  /** An exclusive lock. */
   readonly lock?: Recipe<Locksmith> | undefined;
-  /** So many processes at a time have it. */
+  /** A lock with up to `permits` holders. */
   readonly semaphore?: Recipe<Locksmith, [permits: number]> | undefined;
-  /** One process at a time leads, from session to session. */
+  /** A leader election that continues across sessions. */
   readonly latch?: Recipe<Latch> | undefined;
-  /** Processes begin together. */
+  /** A barrier for `count` processes. */
   readonly barrier?: Recipe<Barrier, [count: number]> | undefined;
-  /** A number that many add to. `path` does not exist. */
+  /** A shared counter. `path` does not exist. */
   readonly counter?: Recipe<Counter> | undefined;
-  /** First in, first out. */
+  /** A FIFO queue. */
   readonly queue?: Recipe<Queue> | undefined;
-  /** A node with this data is there for as long as its process is. `path` does not exist, and its parent does. */
+  /** Keeps a node with `data` while its process lives. `path` does not exist, and its parent does. */
   readonly registration?: Recipe<object, [data: string]> | undefined;
-  /** What is below a path, without asking. `path` may exist. */
+  /** A local copy of the subtree at `path`, which may be missing. */
   readonly cache?: Recipe<Cache> | undefined;
 }
 
+/** A lock or semaphore. */
 export interface Locksmith {
+  /** Waits until it is acquired. */
   acquire(): Promise<Held>;
-  /** Undefined when it could not be had within so many milliseconds. */
+  /** Gives up after `timeout` milliseconds, and resolves with undefined. */
   acquireWithin(patience: Millis): Promise<Held | undefined>;
 }
+/** An acquired lock or permit. */
 export interface Held {
-  /** Whether the process may still believe that it has it. Asked often. */
+  /** Whether the process still considers itself the holder. Polled often. */
   readonly held: boolean;
+  /** Releases it. */
   release(): Promise<void>;
-  /** Writes to another node, as whoever has this. Rejects when it is somebody else by the time servers carry it out. */
+  /** A fenced write to another node: it must be rejected if the lock has passed to another holder. */
   write(path: string, data: string): Promise<void>;
 }
+/** A candidate in a leader election. */
 export interface Latch {
-  /** Whether the process may believe that it leads. Asked often. */
+  /** Whether the process considers itself the leader. Polled often. */
   readonly leads: boolean;
 }
+/** A barrier. */
 export interface Barrier {
-  /** Resolves when so many are there. */
+  /** Resolves when `count` processes have entered. */
   enter(): Promise<void>;
 }
+/** A shared counter. */
 export interface Counter {
-  /** Resolves with the sum. */
+  /** Adds `delta` exactly once, and resolves with the new value. */
   add(delta: number): Promise<number>;
 }
+/** A FIFO queue. */
 export interface Queue {
+  /** Appends an element exactly once. */
   offer(text: string): Promise<void>;
-  /** Undefined when there is nothing. */
+  /** Removes the oldest element; undefined if the queue is empty. */
   take(): Promise<string | undefined>;
 }
+/** A cache of a subtree. */
 export interface Cache {
   /** Data by path. */
   contents(): ReadonlyMap<string, string | null>;

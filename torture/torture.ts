@@ -1,21 +1,27 @@
-/** Puts a client into a scene, with seed after seed, until something goes wrong that should not. */
+/** Runs failure modes. */
 import "../testing/register.ts";
 import { Recorder } from "../testing/report/recorder.ts";
 import { runOnce } from "../testing/run.ts";
 import type { Violation } from "../testing/violation.ts";
 import type { Mode, Scene } from "./mode.ts";
 
+/** A range of consecutive seeds. */
 export interface Seeds {
+  /** The first seed. */
   readonly first: number;
+  /** The number of seeds. */
   readonly count: number;
 }
 
+/** A failed run of a mode. */
 export interface Failure {
+  /** The seed that reproduces it. */
   readonly seed: number;
+  /** The violated property. */
   readonly violation: Violation;
 }
 
-/** The first failure, if there is any. The same seeds fail again. */
+/** Runs `scene` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
 export async function torture({ plan }: Mode, scene: Scene, { first, count }: Seeds): Promise<Failure | undefined> {
   for (let seed = first; seed < first + count; seed++) {
     const { violation } = await runOnce({ ...plan, seed }, scene);
@@ -24,7 +30,7 @@ export async function torture({ plan }: Mode, scene: Scene, { first, count }: Se
   return undefined;
 }
 
-/** All that happens with one seed, for people. */
+/** Runs one seed and resolves with its timeline as text. */
 export async function tell({ plan, title }: Mode, scene: Scene, seed: number): Promise<string> {
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, scene, recorder);

@@ -1,4 +1,3 @@
-/** Our own client and recipes, as the failure modes see them. */
 import type { ClientState, ZooKeeper } from "../core/client/index.ts";
 import { isFinal } from "../core/client/index.ts";
 import {
@@ -19,6 +18,7 @@ import type { Closable, Held, Locksmith } from "./recipes.ts";
 
 const TEXT = new TextDecoder();
 
+/** The adapter for this package's client and recipes. */
 export const VIVARIUM: Adapter = {
   name: "vivarium",
   connect: async (its, asked) => sessionOf(await open(its, asked)),

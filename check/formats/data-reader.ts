@@ -6,7 +6,7 @@
 import type { Value } from "../values.ts";
 import { byUnit, textOf } from "../values.ts";
 
-/** The file is not what it should be. The message begins with the line. */
+/** A history file is malformed. The message starts with the line number. */
 export class FormatError extends Error {
   override readonly name = "FormatError";
 

@@ -33,7 +33,7 @@ export function readJson(text: string): Recorded {
   return { ...header, operations, lines };
 }
 
-/** One line for what it is about, and one for each operation. The last ends like the others. */
+/** Serializes a history as JSON lines for `readHistory`: a header, then one line per operation. */
 export function writeJson({ operations, pipelined = false }: History, model?: string): string {
   const header = { ...(model === undefined ? {} : { model }), ...(pipelined ? { pipelined } : {}) };
   const lines = Object.keys(header).length === 0 ? [] : [JSON.stringify(header)];

@@ -1,13 +1,12 @@
-/** A history out of a file of any kind that is known here. */
 import { DataReader, FormatError } from "./data-reader.ts";
 import { readEdn, readTable } from "./jepsen.ts";
 import { readJson } from "./json.ts";
 import type { Recorded } from "./recorded.ts";
 
 /**
- * JSON (json.ts), or what Jepsen writes (jepsen.ts): the text itself tells which.
+ * Parses a history in JSON, or in Jepsen's EDN or table form. The format is detected from the text.
  *
- * @throws {FormatError} where it is none of them, is cut off, or cannot be right.
+ * @throws {FormatError} if the text is in none of these, is truncated or inconsistent, or has no operations.
  */
 export function readHistory(text: string): Recorded {
   // Windows marks the beginning of its files.

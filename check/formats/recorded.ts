@@ -1,13 +1,15 @@
-/** A history out of a file, before a model has looked at it. */
 import type { Operation, Process } from "../history.ts";
 import type { Value } from "../values.ts";
 
+/** A history read from a file. Validate it against a model with {@link findInvalidOperation}. */
 export interface Recorded {
+  /** The operations, not yet validated. */
   readonly operations: readonly Operation[];
+  /** As {@link History.pipelined}. */
   readonly pipelined: boolean;
-  /** The name of the model it is about, if it says so. */
+  /** The name of its model, if the file gives one. */
   readonly model: string | undefined;
-  /** Of each operation, from 1. */
+  /** The line of each operation, from 1. */
   readonly lines: readonly number[];
 }
 

@@ -6,8 +6,8 @@ import { ASKING, STORING } from "./jepsen.ts";
 const KEYWORD = /^:[\w.*+!?<>=-]+$/;
 
 /**
- * A map for each call and each completion, one on a line. In Jepsen a process is a number, waits for its answers, and ends
- * when one does not come: one that does otherwise becomes several.
+ * Serializes a history as Jepsen's EDN, one map per call and completion. A Jepsen process is a number, is sequential
+ * and ends at an unanswered call, so a process that is not becomes several.
  */
 export function writeEdn({ operations }: History): string {
   const events = operations.flatMap((operation) => [

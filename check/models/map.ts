@@ -1,20 +1,19 @@
-/** A map from keys to values: get, put, append and delete, each of one key. */
 import type { Model } from "../model.ts";
 import { partitionByKey } from "../model.ts";
 import type { Value } from "../values.ts";
 import { isRecord, keyOfValue, sameValue, textOf } from "../values.ts";
 import { keyComplaint, named } from "./calls.ts";
 
+/** An operation of {@link map}. An `append` treats an absent value as empty text. */
 export type MapInput = { readonly key: string | number } & (
   | { readonly f: "get" | "delete" }
   | { readonly f: "put"; readonly value: Value }
-  /** Behind the text that is there; what is absent is empty. */
   | { readonly f: "append"; readonly value: string }
 );
-/** Of a get, the value, and null if there is none; the others have none. */
+/** The value that a get returned, or null if the key was absent. */
 export type MapOutput = Value;
 
-/** The state is the value of one key: no operation has two. */
+/** A key-value store with get, put, append and delete. Each key is checked separately. */
 export const map: Model<Value, MapInput, MapOutput> = {
   init: () => null,
   step(state, input, output) {

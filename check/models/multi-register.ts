@@ -1,4 +1,3 @@
-/** Knossos's multi-register: transactions that read and write several registers at one instant. */
 import type { Model } from "../model.ts";
 import { partitionByKey } from "../model.ts";
 import type { Value } from "../values.ts";
@@ -7,10 +6,13 @@ import { keyComplaint, named } from "./calls.ts";
 
 /** `["read", register, value]` or `["write", register, value]`. Jepsen's `:r`, `:w`, `:read` and `:write` work too. */
 export type RegisterAccess = readonly [verb: string, register: string | number, value?: Value];
-/** `key`: which set of registers, if there are several. The output is `value` with the results of its reads filled in. */
+/** A transaction of {@link multiRegister}. Its output is `value` with the results of the reads filled in. */
 export interface MultiRegisterInput {
+  /** The only operation. */
   readonly f: "txn";
+  /** Which set of registers, if there are several. */
   readonly key?: string | number;
+  /** The reads and writes, in order. */
   readonly value: readonly RegisterAccess[];
 }
 
@@ -20,6 +22,7 @@ type Registers = ReadonlyMap<string, Value>;
 const VERB = /^:?(r|read|w|write)$/;
 const FORM = 'a list of ["read", register, value] and ["write", register, value]';
 
+/** Knossos's multi-register: transactions that read and write several registers atomically. */
 export const multiRegister: Model<Registers, MultiRegisterInput, readonly RegisterAccess[]> = {
   init: () => new Map(),
   step(state, input, output) {

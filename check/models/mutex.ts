@@ -4,9 +4,11 @@ import { partitionByKey } from "../model.ts";
 import { isRecord, textOf } from "../values.ts";
 import { keyComplaint, named } from "./calls.ts";
 
-/** `key`: which lock, if there are several. */
+/** An operation of {@link mutex}. */
 export interface MutexInput {
+  /** The operation. */
   readonly f: "acquire" | "release";
+  /** Which lock, if there are several. */
   readonly key?: string | number;
 }
 

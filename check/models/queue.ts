@@ -1,16 +1,17 @@
-/** First in, first out. */
 import type { Model } from "../model.ts";
 import { partitionByKey } from "../model.ts";
 import type { Value } from "../values.ts";
 import { isRecord, sameValue, textOf } from "../values.ts";
 import { keyComplaint, named } from "./calls.ts";
 
+/** An operation of {@link queue}. `key` names the queue, if there are several. */
 export type QueueInput = { readonly key?: string | number } & (
   { readonly f: "enqueue"; readonly value: Value } | { readonly f: "dequeue" }
 );
-/** Of a dequeue, what was taken, and null if there was nothing; an enqueue has none. */
+/** The element that a dequeue returned, or null if the queue was empty. */
 export type QueueOutput = Value;
 
+/** A FIFO queue, initially empty. */
 export const queue: Model<readonly Value[], QueueInput, QueueOutput> = {
   init: () => [],
   step(state, input, output) {

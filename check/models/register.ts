@@ -1,20 +1,19 @@
-/** Jepsen's register and cas-register: one value that is read, written, and compared and set. */
 import type { Model } from "../model.ts";
 import { partitionByKey } from "../model.ts";
 import type { Value } from "../values.ts";
 import { isRecord, keyOfValue, sameValue, textOf } from "../values.ts";
 import { keyComplaint, named } from "./calls.ts";
 
-/** `key`: which register, if there are several. Nothing was written to it yet: null. */
+/** An operation of {@link register}. `key` names the register, if there are several. A cas has `[from, to]`. */
 export type RegisterInput = { readonly key?: string | number } & (
   | { readonly f: "read" }
   | { readonly f: "write"; readonly value: Value }
-  /** From the first to the second. */
   | { readonly f: "cas"; readonly value: readonly [Value, Value] }
 );
-/** Of a read, the value; of a cas, whether it found what it expected; a write has none. */
+/** The value that a read returned, or whether a cas succeeded. */
 export type RegisterOutput = Value;
 
+/** Jepsen's register and cas-register: read, write and compare-and-set on a value that is initially null. */
 export const register: Model<Value, RegisterInput, RegisterOutput> = {
   init: () => null,
   step(state, input, output) {

@@ -10,10 +10,10 @@ import { queue } from "./queue.ts";
 import { register } from "./register.ts";
 import { zookeeper } from "./zookeeper.ts";
 
-/** A model whose operations were looked at before it sees them. */
+/** A model of any type, for operations that were validated at run time. */
 export type AnyModel = Model<unknown, unknown, unknown>;
 
-/** `summary` lists the names of the operations first. */
+/** The built-in models by name. Each `summary` starts with the names of the model's operations. */
 export const MODELS: Readonly<Record<string, { readonly model: AnyModel; readonly summary: string }>> = {
   register: { model: register as AnyModel, summary: "read, write, cas" },
   "cas-register": { model: register as AnyModel, summary: "the same; Jepsen's name for it" },
@@ -39,7 +39,7 @@ export function guessModel({ operations: [first] }: Recorded): string | undefine
   );
 }
 
-/** What is wrong with the first operation that the model cannot take, and in which line. */
+/** Validates the operations against `model`. Returns `line N: message` for the first invalid one, or undefined. */
 export function findComplaint({ operations, lines }: Recorded, model: AnyModel): string | undefined {
   const isBuiltIn = Object.values(MODELS).some((known) => known.model === model);
   for (const [index, operation] of operations.entries()) {

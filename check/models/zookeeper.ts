@@ -1,21 +1,11 @@
-/**
- * ZooKeeper's writes, as far as their answers tell the order in which they happened: paths, versions, sequence numbers
- * and errors. Which error wins is as in Java's PrepRequestProcessor.
- *
- * ZooKeeper promises linearizable writes, and reads that may be old (Hunt and others, 2010, section 2.3). A read belongs
- * in a history only if a `sync` of the same session went before it; then the two are one operation, called when the sync
- * was and returned when the read did.
- *
- * What servers do by themselves is done by a process of its own: a session that expires is a `closeSession`, a container
- * that is reaped a `delete`; if nobody knows when, with an unknown outcome.
- */
+/** The precedence of errors is that of Java's PrepRequestProcessor. The guarantees: Hunt et al., 2010, section 2.3. */
 import type { Model } from "../model.ts";
 import { byUnit, textOf } from "../values.ts";
 import { CanonicalMap } from "./canonical-map.ts";
 import { nodeComplaint } from "./zookeeper-form.ts";
 import { parentOf, partitionNodes } from "./zookeeper-parts.ts";
 
-/** One that may stand in a multi. `version`: the one that is expected; left out or -1 for any. */
+/** A write, alone or in a multi. `version` is the expected version; omitted or -1 matches any. */
 export type NodeWrite =
   | {
       readonly f: "create";
@@ -30,22 +20,24 @@ export type NodeWrite =
   | { readonly f: "setData"; readonly path: string; readonly data?: string; readonly version?: number }
   | { readonly f: "delete"; readonly path: string; readonly version?: number }
   | { readonly f: "check"; readonly path: string; readonly version?: number };
+/** An operation of the {@link zookeeper} model. */
 export type ZooKeeperInput =
   | NodeWrite
   | { readonly f: "multi"; readonly operations: readonly NodeWrite[] }
   | { readonly f: "closeSession"; readonly session: string }
   | { readonly f: "getData" | "exists"; readonly path: string };
 
-/** What an answer said. What is left out is not looked at. */
+/** A reply in the {@link zookeeper} model. Omitted fields are not checked. */
 export interface ZooKeeperOutput {
   /** ZooKeeper's name of the error; then nothing happened. */
   readonly error?: string;
-  /** Of a multi that failed, which of its operations did, from 0. */
+  /** The index of the operation that failed a multi. */
   readonly failed?: number;
   /** Of a create: the final path. */
   readonly path?: string;
-  /** Of the data: after a setData, and as read. */
+  /** The data version after a setData, or as read. */
   readonly version?: number;
+  /** The data read. */
   readonly data?: string;
   /** Of a multi that succeeded. */
   readonly results?: readonly ZooKeeperOutput[];
@@ -75,6 +67,12 @@ interface Outcome {
   readonly answer: ZooKeeperOutput;
 }
 
+/**
+ * A model of ZooKeeper's tree: paths, versions, sequence numbers and errors. Only writes are linearizable, so record a
+ * read only after a `sync`, as one operation from the sync's call to the read's return. Record an expiry as a
+ * `closeSession`, and a container's removal as a `delete`, by a separate process; if the time is unknown, with no
+ * return.
+ */
 export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   init: () => CanonicalMap.empty(textOfEntry),
   step(nodes, input, output) {

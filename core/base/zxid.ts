@@ -4,6 +4,7 @@
  */
 import type { Brand } from "../actor.ts";
 
+/** A transaction id: epoch * 2^32 + counter. Compare zxids as numbers. */
 export type Zxid = Brand<number, "Zxid">;
 
 const COUNTER_RANGE = 0x1_0000_0000;

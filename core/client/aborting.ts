@@ -1,12 +1,16 @@
-/** Calls that an application may lose interest in (the web's AbortSignal, of which core needs this much). */
+/** Aborting calls, without depending on the platform's AbortSignal. */
 import type { Completion } from "./calls.ts";
 import type { ZooKeeperError } from "./errors.ts";
 
-/** Every `AbortSignal` is one. */
+/** The part of `AbortSignal` that the client uses. Pass any `AbortSignal`. */
 export interface AbortSignalLike {
+  /** Whether it has aborted. */
   readonly aborted: boolean;
+  /** What an aborted call rejects with. */
   readonly reason: unknown;
+  /** Subscribes to the abort. */
   addEventListener(type: "abort", listener: () => void, options?: { readonly once?: boolean }): void;
+  /** Unsubscribes. */
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
@@ -38,14 +42,13 @@ interface Watched {
 }
 
 /**
- * Who waits for which signal. A signal is listened to once, however many calls share it: an event target looks through
- * all its listeners whenever one comes or goes. And only while somebody waits: a signal made by `AbortSignal.any` or
- * `AbortSignal.timeout` is kept in memory for as long as it has a listener.
+ * Shares one listener per signal among many waiters, because an EventTarget scans all listeners on each change. The
+ * listener is removed with the last waiter, because it keeps an `AbortSignal.any` or `.timeout` signal in memory.
  */
 export class Aborts {
   readonly #watched: WeakMap<AbortSignalLike, Watched> = new WeakMap();
 
-  /** Calls `f` once when `signal` aborts. Returns what stops it. */
+  /** Calls `f` once when `signal` aborts. Returns a function that unsubscribes. */
   on(signal: AbortSignalLike, f: () => void): () => void {
     const watched = this.#watched.get(signal) ?? this.#listenTo(signal);
     const { waiting, aborted } = watched;
@@ -58,7 +61,7 @@ export class Aborts {
     };
   }
 
-  /** `inner`, unless `signal` aborts before: then it is rejected with the signal's reason. */
+  /** Wraps `inner` so that it is rejected with the signal's reason if `signal` aborts first. */
   completion<T>(signal: AbortSignalLike, inner: Completion<T>): Completion<T> {
     // A reason is whatever the application gave; only here does a completion carry what is not a ZooKeeperError.
     const stop = this.on(signal, () => inner.reject(signal.reason as ZooKeeperError));

@@ -9,11 +9,13 @@ import { Code } from "../protocol/codes.ts";
 import { ZooKeeperError } from "./errors.ts";
 import type { Operation } from "./operations.ts";
 
-/** How a call ends. Must not throw, and must not call the client. */
+/** Receives the outcome of a {@link Client} call. Its methods must not throw or call the client. */
 export interface Completion<T> {
+  /** The call succeeded. */
   resolve(value: T): void;
+  /** The call failed. */
   reject(error: ZooKeeperError): void;
-  /** True when nobody waits any more: what has not been sent need not be, and no watch is wanted. */
+  /** True if the caller has aborted: an unsent request is dropped, and no watch is registered. */
   withdrawn?(): boolean;
 }
 

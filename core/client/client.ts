@@ -38,10 +38,11 @@ import type { SetWatchesBatch } from "./watches.ts";
 import { Watching } from "./watching.ts";
 import type { WatchServer } from "./watching.ts";
 
-/** Calls come in the midst of an event: they must neither throw nor call the client. */
+/** Receives a {@link Client}'s notifications during an event. Its methods must not throw or call the client. */
 export interface ClientSink {
-  /** `error` says why, once the state is a final one. */
+  /** The state changed. `error` gives the reason for a final state. */
   stateChanged(state: ClientState, error: ZooKeeperError | undefined): void;
+  /** A watch fired: call `listener` with `event` after the current event. */
   watchFired(listener: WatchListener, event: WatchEvent): void;
 }
 
@@ -58,6 +59,7 @@ interface Connection {
   readonly server: Address;
 }
 
+/** The session as a state machine without I/O or promises. Applications use {@link ZooKeeper}, which wraps it. */
 export class Client implements Actor {
   readonly #config: ClientConfig;
   readonly #root: Chroot;
@@ -113,6 +115,7 @@ export class Client implements Actor {
     this.#lastZxid = config.lastZxidSeen;
   }
 
+  /** The current connection state. */
   get state(): ClientState {
     return this.#state;
   }
@@ -124,10 +127,11 @@ export class Client implements Actor {
   get sessionTimeout(): Millis {
     return this.#times.timeout;
   }
+  /** As {@link ZooKeeper.silences}. */
   get silences(): number {
     return this.#times.silences;
   }
-  /** No server that is behind it will do: who has heard of a change finds it wherever they look. (Java: replies only.) */
+  /** The highest zxid seen. Unlike Java's, it includes watch events, so a reported change is visible on any server. */
   get lastZxidSeen(): Zxid {
     return newer(this.#toldZxid, this.#lastZxid);
   }
@@ -145,10 +149,7 @@ export class Client implements Actor {
     return this.#role.kind === "ended" || this.#closing !== undefined;
   }
 
-  /**
-   * What a call is rejected with once the client is over. Never CONNECTIONLOSS, also when no server was found: whoever
-   * repeats calls until there is a connection has to hear that there will be none.
-   */
+  /** The error for a call after the client has ended. Never CONNECTIONLOSS, so that retry loops stop. */
   refusal(path: string | undefined): ZooKeeperError | undefined {
     if (!this.over) return undefined;
     const errno = this.#state === "authFailed" ? Code.AUTHFAILED : Code.SESSIONEXPIRED;
@@ -156,10 +157,7 @@ export class Client implements Actor {
     return new ZooKeeperError(errno, path, detail);
   }
 
-  /**
-   * Sends a request, or keeps it until there is a connection; then it is given up when every server has been tried
-   * without success. Requests are carried out in the order in which they were submitted.
-   */
+  /** Sends a request, in submission order. While disconnected, it waits until each server has been tried once. */
   submit<T>(cx: Context, operation: Operation<T>, completion: Completion<T>): void {
     const refusal = this.refusal(operation.path);
     if (refusal !== undefined) return completion.reject(refusal);
@@ -185,7 +183,7 @@ export class Client implements Actor {
     completion.resolve();
   }
 
-  /** `listener` undefined: everybody's. Rejects with NOWATCHER when there is no such watch. */
+  /** Removes the watches of `listener`, or of all listeners. Rejects with NOWATCHER if there are none. */
   removeWatches(
     cx: Context,
     path: string,
@@ -199,10 +197,7 @@ export class Client implements Actor {
     this.#watching.remove(path, type, listener, server, completion);
   }
 
-  /**
-   * Ends the session, so that its ephemeral nodes go at once. What was submitted before is still answered. Without a
-   * connection there is nobody to tell, and the server ends the session in its time.
-   */
+  /** As {@link ZooKeeper.close}. */
   close(cx: Context, completion: Completion<void>): void {
     if (this.#role.kind === "ended") return completion.resolve();
     if (this.#closing !== undefined) {

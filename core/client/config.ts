@@ -1,52 +1,57 @@
-/** What a client's actor needs to know. Times are milliseconds. */
 import type { Address, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { SaslInitiator } from "../protocol/sasl.ts";
 
+/** Credentials for `addAuth`. */
 export interface Credentials {
-  /** `digest`, mostly. */
+  /** The authentication scheme, usually `digest`. */
   readonly scheme: string;
   /** With `digest`: `user:password`. */
   readonly auth: Uint8Array;
 }
 
-/** What it takes to go on with a session of another handle. */
+/** What another client needs to resume a session. Treat it as a secret. */
 export interface SessionKey {
+  /** The session id. */
   readonly id: SessionId;
+  /** The password that the server issued. */
   readonly password: Uint8Array;
 }
 
+/** {@link ClientOptions} after validation by {@link configOf}, with every default filled in. */
 export interface ClientConfig {
+  /** The servers of the connect string. */
   readonly servers: readonly Address[];
-  /** Put before every path; `/` is none. */
+  /** The prefix of every path; `/` for none. */
   readonly chroot: string;
-  /** What is asked for; the server decides within its bounds. */
+  /** The session timeout to request. */
   readonly sessionTimeout: Millis;
-  /** A server without a quorum will do, for reading, until one with a quorum is found. */
+  /** Whether to accept a read-only server. */
   readonly readOnly: boolean;
-  /** How long to look for a first connection before giving up; Infinity: for ever. */
+  /** How long to try for the first connection. */
   readonly connectTimeout: Millis;
-  /** The oldest unanswered request may be this old; then its connection is given up. Infinity: read timeouts alone. */
+  /** How long a request may go unanswered before the client reconnects. */
   readonly requestTimeout: Millis;
-  /** Attempts wait for random times, longer each time but below this, so that clients do not come back all at once. */
+  /** The cap on the random reconnect delay. */
   readonly reconnectDelayMax: Millis;
-  /** A longer request is refused here, because a server would end the connection over it. */
+  /** A longer request is refused, because a server would drop the connection. */
   readonly requestBytesMax: number;
   /** A longer reply ends the connection (Java: jute.maxbuffer). */
   readonly replyBytesMax: number;
-  /**
-   * Call the session expired when nothing was heard for 4/3 of its timeout, although no server has said so. Otherwise
-   * an application that is cut off learns of it only when it reaches a server again.
-   */
+  /** Whether to expire the session after 4/3 of its timeout without contact. */
   readonly expireLocally: boolean;
+  /** The session to resume, if any. */
   readonly session: SessionKey | undefined;
-  /** Servers that are behind this are refused: reads of a new session never go back behind an old one's. */
+  /** Servers behind this zxid are refused. */
   readonly lastZxidSeen: Zxid;
+  /** Sent first on every connection. */
   readonly credentials: readonly Credentials[];
+  /** The SASL login to run on every connection. */
   readonly saslMechanism?: SaslInitiator | undefined;
 }
 
+/** The defaults of {@link ClientOptions}. */
 export const DEFAULT_CLIENT_CONFIG: Omit<ClientConfig, "servers"> = Object.freeze({
   chroot: "/",
   sessionTimeout: 30_000,

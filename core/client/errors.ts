@@ -1,12 +1,9 @@
-/**
- * What a failed call of the client is rejected with. One class: `code` tells the cases apart by ZooKeeper's own names,
- * as `code` does on Node's system errors (Java: KeeperException, which has a subclass per code).
- */
 import { Code, codeName } from "../protocol/codes.ts";
 
 /** ZooKeeper's name of a reply code, such as `NONODE` or `BADVERSION`. */
 export type CodeName = keyof typeof Code;
 
+/** The error of a failed call. `code` tells the cases apart, as on Node's system errors (Java: KeeperException). */
 export class ZooKeeperError extends Error {
   /** ZooKeeper's name of the code; `code N` for one that this client does not know. */
   readonly code: CodeName | (string & {});
@@ -15,11 +12,11 @@ export class ZooKeeperError extends Error {
   /** The path of the call, as the caller spelled it. */
   readonly path: string | undefined;
   /**
-   * The request had gone out and no reply came: it may have been carried out all the same. Whoever repeats it must
-   * expect to meet their own first try (NODEEXISTS, BADVERSION, NONODE, or a second sequential node).
+   * The request was sent but not answered, so it may have been applied. A retry must expect the first attempt's effect:
+   * NODEEXISTS, BADVERSION, NONODE or a second sequential node.
    */
   readonly outcomeUnknown: boolean;
-  /** What exactly is wrong, where more is known than the code says. */
+  /** The specific cause, if more is known than the code. */
   readonly detail: string | undefined;
 
   constructor(errno: number, path?: string, detail?: string, outcomeUnknown: boolean = false) {
@@ -35,16 +32,19 @@ export class ZooKeeperError extends Error {
 
 /** One operation's part in a transaction that failed. */
 export interface FailedOperation {
-  /** OK before the culprit, the culprit's own code, RUNTIMEINCONSISTENCY behind it. */
+  /** `OK` before the failed operation, that operation's own code, and `RUNTIMEINCONSISTENCY` after it. */
   readonly code: CodeName | (string & {});
+  /** The code's number. */
   readonly errno: number;
+  /** The operation's path. */
   readonly path: string | undefined;
 }
 
-/** A transaction of which nothing was done. `code` and `path` are those of the operation that stood in the way. */
+/** A transaction failed and nothing was applied. `code` and `path` are those of the failed operation. */
 export class TransactionError extends ZooKeeperError {
-  /** The place of the culprit among the operations. */
+  /** The index of the failed operation. */
   readonly index: number;
+  /** The outcome of each operation, in order. */
   readonly operations: readonly FailedOperation[];
 
   constructor(index: number, operations: readonly FailedOperation[]) {
@@ -62,15 +62,12 @@ export function isZooKeeperError(error: unknown, ...codes: readonly CodeName[]):
   return codes.length === 0 || codes.some((code) => code === error.code);
 }
 
-/** What the caller got wrong, found before anything was sent. */
+/** An error for a bad argument, raised before anything is sent. */
 export function badArguments(detail: string, path?: string): ZooKeeperError {
   return new ZooKeeperError(Code.BADARGUMENTS, path, detail);
 }
 
-/**
- * Throws `BADARGUMENTS` for options that have no field that anybody would read: `delete(path, 3)` would delete any
- * version, and a signal in their place would end nothing.
- */
+/** Throws `BADARGUMENTS` for a primitive or a signal in place of options: `delete(path, 3)` would ignore the 3. */
 export function requireOptions(options: unknown, path?: string): void {
   const isObject = typeof options === "object";
   if (options === undefined || (isObject && (options === null || !("aborted" in options)))) return;

@@ -1,15 +1,14 @@
-/** What a client tells of its own accord: its state, and what its watches saw. */
+/** Client states and watch events. */
 import type { Zxid } from "../base/zxid.ts";
 
 /**
- * `connecting` until there is a server to talk to, and again after each loss: the session may live on or not, so that
- * nothing that depends on it is certain (Curator: SUSPENDED). `connected`, or `connectedReadOnly` to a server without a
- * quorum. The last three are final. `expired`: the session is over and its ephemeral nodes with it (Curator: LOST);
- * `authFailed`: a server refused the credentials; `closed`: by the application, or because no server was found in time.
- * (Java: ZooKeeper.States and Watcher.Event.KeeperState in one.)
+ * `connecting`: not connected, and the session may or may not be alive (Curator: SUSPENDED). `connected`, or
+ * `connectedReadOnly` to a server without a quorum. The rest are final. `expired`: the session has ended (Curator:
+ * LOST). `authFailed`: credentials were refused. `closed`: by `close`, or after `connectTimeout`.
  */
 export type ClientState = "connecting" | "connected" | "connectedReadOnly" | "expired" | "authFailed" | "closed";
 
+/** Whether the client has ended for good: `expired`, `authFailed` or `closed`. */
 export function isFinal(state: ClientState): boolean {
   return state === "expired" || state === "authFailed" || state === "closed";
 }
@@ -25,23 +24,24 @@ export type WatchEventType =
   | "childWatchRemoved"
   | "persistentWatchRemoved";
 
+/** What a {@link WatchListener} receives. */
 export interface WatchEvent {
   /**
-   * `none` tells of the client, not of a node: to every watch that the session is over, and to persistent watches also
-   * that the connection was lost and found again, or that another watch on their path may have got in their way, as it does
-   * on servers before 3.9: what changed in between was not reported, so read anew.
+   * `none` concerns the client. Every watch gets it when the session ends. Persistent watches also get it when events
+   * may have been missed, after a reconnect or a conflicting watch on a server before 3.9: read the nodes again.
    */
   readonly type: WatchEventType;
+  /** The client's state at the time of the event. */
   readonly state: ClientState;
-  /** Undefined with type `none`. */
+  /** The node's path; undefined with type `none`. */
   readonly path: string | undefined;
-  /** Of the change; undefined when the server does not say (before 3.9, and after a reconnect). */
+  /** The zxid of the change; undefined before ZooKeeper 3.9, and for changes missed while disconnected. */
   readonly zxid: Zxid | undefined;
 }
 
 /**
- * Also a watch's identity: the same function twice on one path is one watch. What it throws becomes an unhandled
- * rejection, by which Node ends the process unless it is told otherwise; the client and its other listeners go on.
+ * Receives watch events. The same function on the same path is one watch. An error that it throws becomes an unhandled
+ * rejection, which by default ends a Node process.
  */
 export type WatchListener = (event: WatchEvent) => void;
 
@@ -51,4 +51,5 @@ export type WatchKind = "data" | "exist" | "child" | "persistent" | "persistentR
 /** What to remove; `any` is everything on the path. */
 export type WatcherType = "children" | "data" | "any" | "persistent" | "persistentRecursive";
 
+/** Whether a persistent watch covers one node or its whole subtree. */
 export type AddWatchMode = "persistent" | "persistentRecursive";

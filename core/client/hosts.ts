@@ -1,7 +1,4 @@
-/**
- * The servers a client may talk to: the connect string, and whose turn it is (Java: ConnectStringParser,
- * StaticHostProvider). Names are resolved by the host at every attempt, so that a server which moved is found.
- */
+/** The connect string, and the order in which servers are tried (Java: ConnectStringParser, StaticHostProvider). */
 import type { Address } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import { invariant } from "../invariant.ts";
@@ -10,9 +7,11 @@ import { badArguments } from "./errors.ts";
 
 export const CLIENT_PORT_DEFAULT = 2181;
 
+/** A parsed connect string. */
 export interface ConnectString {
+  /** Each server as `host:port`. */
   readonly servers: readonly Address[];
-  /** `/` when there is none. */
+  /** The prefix of every path; `/` for none. */
   readonly chroot: string;
 }
 
@@ -20,9 +19,8 @@ export interface ConnectString {
 const ATTEMPTS_PER_RECORD = 3;
 
 /**
- * `host[:port][,host[:port]…][/chroot]`, IPv6 addresses in brackets. A name that begins with `_` and has no port, as in
- * `_zookeeper._tcp.example.com`, is that of an SRV record: it gets port 0, and is listed as often as it is to be tried.
- * Throws `BADARGUMENTS`.
+ * Parses `host[:port][,…][/chroot]`, with IPv6 addresses in brackets. A name such as `_zookeeper._tcp.example.com`
+ * without a port is an SRV record: it gets port 0, and is listed three times. Throws `BADARGUMENTS`.
  */
 export function parseConnectString(text: string): ConnectString {
   if (typeof text !== "string") throw badArguments("hosts must be a string, such as host:port,host:port/chroot");

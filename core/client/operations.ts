@@ -1,7 +1,6 @@
 /**
- * Every request an application can make, as a value: what to send and how to read the reply. Arguments are checked
- * here, before anything is sent; what is wrong throws `BADARGUMENTS` (Java: the methods of ZooKeeper). Transactions
- * are in transactions.ts, credentials and the removal of watches with the client, which keeps books about them.
+ * Requests as values for `Client.submit`: what to send and how to decode the reply. Each function builds the request of
+ * the `ZooKeeper` method of the same name, and throws `BADARGUMENTS` for a bad argument.
  */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -47,10 +46,10 @@ import { CONFIG_NODE, requirePath } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
 import type { SetWatchesBatch } from "./watches.ts";
 
-/** A node's data as an application gives it: text is written as UTF-8. `null` is not the same as empty. */
+/** Data to write. A string is encoded as UTF-8. `null` is distinct from empty. */
 export type Data = Uint8Array | string | null;
 
-/** Java: CreateMode, in lower case. */
+/** The lifetime and naming of a new node (Java: CreateMode). The TTL modes need the `ttl` option. */
 export type CreateMode =
   | "persistent"
   | "persistent_sequential"
@@ -60,24 +59,29 @@ export type CreateMode =
   | "persistent_with_ttl"
   | "persistent_sequential_with_ttl";
 
+/** Options of a create. */
 export interface CreateOptions {
-  /** `persistent` when not given. */
+  /** Default: `persistent`. */
   readonly mode?: CreateMode | undefined;
-  /** {@link OPEN_ACL_UNSAFE} when not given. */
+  /** Default: {@link OPEN_ACL_UNSAFE}. */
   readonly acl?: readonly Acl[] | undefined;
   /** Milliseconds without a change and without children after which the server deletes a persistent node. */
   readonly ttl?: Millis | undefined;
 }
 
+/** One identity from `whoAmI`. */
 export interface ClientInfo {
+  /** The authentication scheme, such as `ip` or `digest`. */
   readonly scheme: string;
+  /** The identity within that scheme. */
   readonly user: string;
 }
 
+/** A membership change: `joining` and `leaving`, or else `members`. */
 export interface ReconfigOptions {
-  /** `server.N=…` each. */
+  /** Servers to add or change, each as `server.N=…`. */
   readonly joining?: readonly string[] | undefined;
-  /** Ids of servers. */
+  /** Ids of the servers to remove. */
   readonly leaving?: readonly (number | string)[] | undefined;
   /** Replaces the whole membership; `server.N=…` each. */
   readonly members?: readonly string[] | undefined;
@@ -85,7 +89,7 @@ export interface ReconfigOptions {
   readonly version?: number | undefined;
 }
 
-/** A successful reply's body while it is read. */
+/** @internal A successful reply's body while it is read. */
 export interface Reply {
   readonly reader: Reader;
   readonly root: Chroot;
@@ -95,21 +99,19 @@ export interface Reply {
 
 /** One request. `T` is what a successful reply says. */
 export interface Operation<T> {
+  /** The op code. */
   readonly type: number;
-  /** As the application spelled it. */
+  /** The path without the chroot, for errors. */
   readonly path: string | undefined;
-  /** `covered`: the server tells of every change there anyway, and is not to set the watch. */
+  /** Encodes the request. `covered`: a persistent watch already reports these changes, so set no watch. */
   readonly write: (w: Writer, root: Chroot, covered?: boolean) => void;
-  /**
-   * What does not decode leaves the reader failed, and the result unused. An error is the call's: a transaction's
-   * reply can be OK and yet say that nothing was done.
-   */
+  /** Decodes an OK reply, or leaves the reader failed. Returns an error if the reply reports a failed transaction. */
   readonly read: (reply: Reply) => T | ZooKeeperError;
   /** Registered when the reply says that the server has set it. */
   readonly watch?: { readonly kind: WatchKind; readonly listener: WatchListener } | undefined;
-  /** For exists: that there is no node is an answer. */
+  /** The result for NONODE, where that is not an error. */
   readonly whenMissing?: { readonly value: T } | undefined;
-  /** What does not exist when the reply is NONODE; absent: the node. */
+  /** The error detail for NONODE, if something other than the node is missing. */
   readonly missing?: string | undefined;
   /** A transaction that changes nothing. */
   readonly checksOnly?: boolean | undefined;
@@ -127,7 +129,7 @@ const MODE_FLAGS: Readonly<Record<CreateMode, number>> = {
   persistent_sequential_with_ttl: CreateModes.persistentSequentialWithTtl,
 };
 
-/** What the create requests have in common, checked. Type and flags always fit each other. */
+/** @internal The validated fields of a create. Type and flags are consistent. */
 export interface CheckedCreate {
   readonly type: number;
   readonly path: string;
@@ -140,10 +142,10 @@ export interface CheckedCreate {
   readonly sequential: boolean;
 }
 
-/** Options that other clients have. Nobody would read them here, and a node that was to go with its session would stay. */
+/** Options of other clients. Ignoring them would silently create a persistent node. */
 const MODES_OF_OTHERS = ["ephemeral", "sequence", "sequential"];
 
-/** `plain`: the request type for modes which do not need one of their own. */
+/** @internal `plain`: the op code for modes that have none of their own. */
 export function checkCreate(plain: number, path: string, data: Data, options: CreateOptions): CheckedCreate {
   const { mode = "persistent", acl = OPEN_ACL_UNSAFE, ttl } = options;
   let flags = Object.hasOwn(MODE_FLAGS, mode) ? MODE_FLAGS[mode] : -1;
@@ -175,21 +177,27 @@ export function checkCreate(plain: number, path: string, data: Data, options: Cr
   return { type, path, data: bytesOf(data), acl, flags, ttl: ttl ?? 0, sequential };
 }
 
+/** @internal */
 export function writeCheckedCreate(w: Writer, root: Chroot, create: CheckedCreate): void {
   const request = { ...create, path: root.toServer(create.path, create.sequential) };
   if (create.type === OpCode.createTTL) writeCreateTtlRequest(w, request);
   else writeCreateRequest(w, request);
 }
 
+/** Creates a node; the result is its path. */
 export function create(path: string, data: Data = null, options: CreateOptions = {}): Operation<string> {
   return createWith(checkCreate(OpCode.create, path, data, options), readCreated);
 }
 
+/** The result of `create2`. */
 export interface Created {
+  /** The new node's path, with its sequence number if it has one. */
   readonly path: string;
+  /** The new node's stat. */
   readonly stat: Stat;
 }
 
+/** Creates a node; the result is its path and stat. */
 export function create2(path: string, data: Data = null, options: CreateOptions = {}): Operation<Created> {
   return createWith(checkCreate(OpCode.create2, path, data, options), readCreated2);
 }
@@ -205,7 +213,7 @@ function createWith<T>(checked: CheckedCreate, read: Operation<T>["read"]): Oper
   };
 }
 
-/** `delete` is a reserved word. */
+/** Deletes a node. (`delete` is a reserved word.) */
 export function remove(path: string, version: number = -1): Operation<void> {
   requirePath(path);
   requireVersion(version, path);
@@ -217,19 +225,25 @@ export function remove(path: string, version: number = -1): Operation<void> {
   };
 }
 
+/** Reads a node's stat, or null. */
 export function exists(path: string, listener?: WatchListener): Operation<Stat | null> {
   return { ...watchable(OpCode.exists, "data", path, listener, readStatReply), whenMissing: NOTHING };
 }
 
+/** A node's data and stat, read together. */
 export interface NodeData {
+  /** Null if the node was written with null. */
   readonly data: Uint8Array | null;
+  /** Pass `stat.version` to a write to make it conditional. */
   readonly stat: Stat;
 }
 
+/** Reads a node's data and stat. */
 export function getData(path: string, listener?: WatchListener): Operation<NodeData> {
   return watchable(OpCode.getData, "data", path, listener, readNodeData);
 }
 
+/** Replaces a node's data; version -1 matches any. */
 export function setData(path: string, data: Data, version: number = -1): Operation<Stat> {
   requirePath(path);
   requireVersion(version, path);
@@ -242,11 +256,15 @@ export function setData(path: string, data: Data, version: number = -1): Operati
   };
 }
 
+/** The result of `getACL`. */
 export interface NodeAcl {
+  /** The node's ACL entries. */
   readonly acl: readonly Acl[];
+  /** Pass `stat.aversion` to `setACL` to make it conditional. */
   readonly stat: Stat;
 }
 
+/** Reads a node's ACL and stat. */
 export function getACL(path: string): Operation<NodeAcl> {
   return pathOnly(OpCode.getACL, path, ({ reader }) => {
     const { acl, stat } = readGetAclResponse(reader);
@@ -255,6 +273,7 @@ export function getACL(path: string): Operation<NodeAcl> {
   });
 }
 
+/** Replaces a node's ACL; version -1 matches any. */
 export function setACL(path: string, acl: readonly Acl[], version: number = -1): Operation<Stat> {
   requirePath(path);
   requireVersion(version, path);
@@ -267,18 +286,22 @@ export function setACL(path: string, acl: readonly Acl[], version: number = -1):
   };
 }
 
-/** Names, in no order that may be relied on. */
+/** Lists a node's children, unordered. */
 export function getChildren(path: string, listener?: WatchListener): Operation<string[]> {
   return watchable(OpCode.getChildren, "child", path, listener, ({ reader }) =>
     strings(readGetChildrenResponse(reader).children),
   );
 }
 
+/** A node's children and stat, read together. */
 export interface NodeChildren {
+  /** The children's names, unordered. */
   readonly children: string[];
+  /** The parent's stat. */
   readonly stat: Stat;
 }
 
+/** Lists a node's children, with its stat. */
 export function getChildren2(path: string, listener?: WatchListener): Operation<NodeChildren> {
   return watchable(OpCode.getChildren2, "child", path, listener, ({ reader }) => {
     const { children, stat } = readGetChildren2Response(reader);
@@ -286,10 +309,12 @@ export function getChildren2(path: string, listener?: WatchListener): Operation<
   });
 }
 
+/** Waits for the server to catch up with the leader. */
 export function sync(path: string): Operation<void> {
   return pathOnly(OpCode.sync, path, ({ reader }) => void readPathResponse(reader));
 }
 
+/** Counts a node's descendants. */
 export function getAllChildrenNumber(path: string): Operation<number> {
   return pathOnly(
     OpCode.getAllChildrenNumber,
@@ -305,6 +330,7 @@ export function getEphemerals(prefix: string = "/"): Operation<string[]> {
   );
 }
 
+/** Lists the connection's authenticated identities. */
 export function whoAmI(): Operation<ClientInfo[]> {
   return {
     type: OpCode.whoAmI,
@@ -326,7 +352,7 @@ export function getConfig(listener?: WatchListener): Operation<NodeData> {
   return { ...watched, write, absolute: true };
 }
 
-/** Answers with the configuration that is now active. */
+/** Changes the membership; the result is the new configuration. */
 export function reconfig(options: ReconfigOptions): Operation<NodeData> {
   const { joining, leaving, members, version = -1 } = options;
   if (!Number.isSafeInteger(version)) throw badArguments("a configuration's version must be an integer");
@@ -351,6 +377,7 @@ function memberList(name: string, parts: readonly (number | string)[] | undefine
   return parts.join(",");
 }
 
+/** Adds a persistent watch. */
 export function addWatch(path: string, mode: AddWatchMode, listener: WatchListener): Operation<void> {
   requirePath(path);
   requireListener(listener, path);
@@ -364,7 +391,7 @@ export function addWatch(path: string, mode: AddWatchMode, listener: WatchListen
   };
 }
 
-/** What the server is told of a removal; where, and which types, only the client knows (watching.ts). */
+/** @internal The server's part of a removal; watching.ts decides the path and types. */
 export function removeWatches(path: string, serverPath: string, serverType: number): Operation<void> {
   return {
     type: OpCode.removeWatches,
@@ -374,10 +401,7 @@ export function removeWatches(path: string, serverPath: string, serverType: numb
   };
 }
 
-/**
- * Sets a client's watches again on a new connection. Changes after `relativeZxid` are told at once. Servers before 3.6
- * know the old form only, which has no persistent watches.
- */
+/** @internal Restores watches after a reconnect; changes since `relativeZxid` fire. SetWatches2 needs 3.6. */
 export function setWatches(relativeZxid: Zxid, batch: SetWatchesBatch): Operation<void> {
   const old = batch.persistent.length === 0 && batch.persistentRecursive.length === 0;
   const request = {
@@ -396,17 +420,19 @@ export function setWatches(relativeZxid: Zxid, batch: SetWatchesBatch): Operatio
   };
 }
 
+/** @internal */
 export function closeSession(): Operation<void> {
   return { type: OpCode.closeSession, path: undefined, write: writeNothing, read: readNothing };
 }
 
+/** Encodes a string as UTF-8, and returns bytes and null unchanged. Throws `BADARGUMENTS` for anything else. */
 export function bytesOf(data: Data): Uint8Array | null {
   if (data === null || data instanceof Uint8Array) return data;
   if (typeof data === "string") return encodeUtf8(data);
   throw badArguments("data must be a Uint8Array, a string or null");
 }
 
-/** A copy that outlives the packet. Not `slice`, which on a Node Buffer is another view. */
+/** @internal A copy that outlives the packet. Not `slice`, which on a Node Buffer is another view. */
 export function keep(view: Uint8Array | null, owned: boolean): Uint8Array | null {
   if (view === null || owned) return view;
   const copy = new Uint8Array(view.length);
@@ -414,10 +440,12 @@ export function keep(view: Uint8Array | null, owned: boolean): Uint8Array | null
   return copy;
 }
 
+/** @internal */
 export function strings(vector: readonly (string | null)[] | null): string[] {
   return (vector ?? []).map((text) => text ?? "");
 }
 
+/** @internal */
 export function requireVersion(version: number, path: string): void {
   if (version !== (version | 0)) throw badArguments("a version must be a 32-bit integer", path);
 }
@@ -431,6 +459,7 @@ function isIdentity({ scheme, id }: Acl): boolean {
   return typeof scheme === "string" && typeof id === "string";
 }
 
+/** @internal */
 export function requireListener(listener: WatchListener, path: string): void {
   if (typeof listener !== "function") throw badArguments("a watch must be a function", path);
 }

@@ -1,4 +1,4 @@
-/** What an application says about the client it wants, and what it gets when it says nothing. */
+/** The client's options, their defaults and their validation. */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { SaslInitiator } from "../protocol/sasl.ts";
@@ -11,60 +11,60 @@ import { parseConnectString } from "./hosts.ts";
 import { bytesOf, keep } from "./operations.ts";
 import type { Data } from "./operations.ts";
 
-/** Times are milliseconds. */
+/** Options of a client on any host. Times are in milliseconds. */
 export interface ClientOptions {
-  /** How long the session may go unheard; the server decides within its bounds. 30 s. */
+  /** The session timeout to request; the server clamps it to its bounds. Default: 30 s. */
   readonly sessionTimeout?: Millis | undefined;
-  /** How long to look for a first connection before giving up; Infinity: for ever. 30 s. */
+  /** How long to try for the first connection; may be Infinity. Default: 30 s. */
   readonly connectTimeout?: Millis | undefined;
-  /** How long the oldest request may go unanswered before its connection is given up. Infinity. */
+  /** A request unanswered for this long rejects with `REQUESTTIMEOUT`, and the client reconnects. Default: Infinity. */
   readonly requestTimeout?: Millis | undefined;
-  /** Attempts to connect wait for a random time, after a loss below 100 ms, then below twice that, up to this. 1 s. */
+  /** The cap on the random reconnect delay, whose range doubles from 100 ms. Default: 1 s. */
   readonly reconnectDelayMax?: Millis | undefined;
-  /** A server without a quorum will do, for reading, until one with a quorum is found. */
+  /** Accept a read-only server until one with a quorum is found. Default: false. */
   readonly readOnly?: boolean | undefined;
-  /** A longer request rejects with `BADARGUMENTS`. What servers accept (`jute.maxbuffer`): 1 MiB less one byte. */
+  /** A longer request rejects with `BADARGUMENTS`. Match the servers' `jute.maxbuffer`. Default: 1 MiB - 1. */
   readonly requestBytesMax?: number | undefined;
-  /** A longer reply ends the connection. 256 MiB. */
+  /** A longer reply drops the connection. Default: 256 MiB. */
   readonly replyBytesMax?: number | undefined;
-  /** Call the session expired after 4/3 of its timeout without word from any server. Yes. */
+  /** Expire the session after 4/3 of its timeout without contact, instead of waiting for a server. Default: true. */
   readonly expireLocally?: boolean | undefined;
-  /** Sent on every connection before anything else; with scheme `digest`: `user:password`. */
+  /** Credentials to send first on every connection. For the scheme `digest`, `auth` is `user:password`. */
   readonly auth?: readonly { readonly scheme: string; readonly auth: Data }[] | undefined;
   /** Runs a SASL login on every connection. On Node, use the options `sasl` or `kerberos` instead. */
   readonly saslMechanism?: SaslInitiator | undefined;
-  /** Go on with the session of another client, if it has not expired; `zk.session` of that client. */
+  /** Resume another client's `zk.session`. Fails with `SESSIONEXPIRED` if it has expired. */
   readonly session?: SessionKey | undefined;
-  /** Refuse servers that are behind this, so that reads never go back behind an earlier session's. */
+  /** Refuse servers that are behind this zxid, so that reads are never older than an earlier session's. */
   readonly lastZxidSeen?: number | undefined;
   /**
-   * Make calls again whose connection was lost, until they are answered or the session is over. What changes something
-   * is only repeated when the servers' zxids prove that it has not been carried out; otherwise it rejects with
-   * `CONNECTIONLOSS` and `outcomeUnknown`, as do transactions, `setACL` and `reconfig`. No.
+   * Retry calls after a connection loss, until they are answered or the session ends. A write is repeated only if zxids
+   * prove that it was not applied. Otherwise it rejects with `CONNECTIONLOSS` and `outcomeUnknown`, as do transactions,
+   * `setACL` and `reconfig`. Default: false.
    */
   readonly retry?: boolean | undefined;
-  /** As {@link ZooKeeper.onState}, from the beginning. */
+  /** A state listener that is registered before the first connection. */
   readonly onState?: ((state: ClientState) => void) | undefined;
 }
 
+/** Options that every call accepts. */
 export interface CallOptions {
-  /**
-   * An `AbortSignal`. When it aborts, the call rejects with the signal's reason at once. A request that still waits for
-   * a connection is withdrawn; one that has gone out cannot be, and may be carried out all the same.
-   */
+  /** Rejects the call with the signal's reason. A request that was already sent may still be applied. */
   readonly signal?: AbortSignalLike | undefined;
   /** As {@link ClientOptions.retry}, for this call. */
   readonly retry?: boolean | undefined;
 }
+/** Options of a read that can set a watch. */
 export interface WatchOption extends CallOptions {
-  /** Called once, when what was read has changed, or when the session is over. */
+  /** Called once: when what was read changes, the watch is removed, or the session ends. */
   readonly watch?: WatchListener | undefined;
 }
+/** Options of a conditional write. */
 export interface VersionOption extends CallOptions {
-  /** The version the node must have; any when not given. */
+  /** Fail with `BADVERSION` unless the node has this version. Default: any version. */
   readonly version?: number | undefined;
 }
-/** Throws `BADARGUMENTS`. */
+/** Validates `hosts` and `options` and fills in the defaults. Throws `BADARGUMENTS`. */
 export function configOf(hosts: string, options: ClientOptions): ClientConfig {
   const d = DEFAULT_CLIENT_CONFIG;
   return Object.freeze({

@@ -20,6 +20,7 @@ export function parentOf(path: string): string | undefined {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
+/** Translates paths between the application's and the server's form. */
 export class Chroot {
   /** Without a slash at the end; empty when there is none. */
   readonly prefix: string;
@@ -29,13 +30,13 @@ export class Chroot {
     this.prefix = path === "/" ? "" : path;
   }
 
-  /** `sequential`: a number will follow, which makes of `/` a child of it. */
+  /** Adds the chroot. With `sequential`, `/` keeps its slash, because a number follows. */
   toServer(path: string, sequential = false): string {
     if (this.prefix === "") return path;
     return path === "/" && !sequential ? this.prefix : this.prefix + path;
   }
 
-  /** What lies outside, such as `CONFIG_NODE`, keeps its full path. */
+  /** Removes the chroot. A path outside it, such as `/zookeeper/config`, is unchanged. */
   toClient(path: string): string {
     const prefix = this.prefix;
     if (prefix === "" || !path.startsWith(prefix)) return path;

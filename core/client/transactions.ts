@@ -14,6 +14,7 @@ import type { CreateOptions, Data, Operation, Reply } from "./operations.ts";
 import { requirePath } from "./paths.ts";
 import type { Chroot } from "./paths.ts";
 
+/** One operation of a `multi`. A `check` changes nothing, but fails unless the node exists with `version`. */
 export type WriteOperation =
   | ({ readonly type: "create"; readonly path: string; readonly data?: Data | undefined } & CreateOptions)
   | { readonly type: "delete"; readonly path: string; readonly version?: number | undefined }
@@ -23,25 +24,30 @@ export type WriteOperation =
       readonly data: Data;
       readonly version?: number | undefined;
     }
-  /** Nothing is changed, but the transaction fails unless the node exists and has this version. */
   | { readonly type: "check"; readonly path: string; readonly version?: number | undefined };
 
+/** The result of one {@link WriteOperation}: a create's path, or a setData's new stat. */
 export type WriteResult =
   | { readonly type: "create"; readonly path: string }
   | { readonly type: "delete" }
   | { readonly type: "setData"; readonly stat: Stat }
   | { readonly type: "check" };
 
+/** One read of a `multiRead`. */
 export interface ReadOperation {
+  /** The kind of read. */
   readonly type: "getData" | "getChildren";
+  /** The node to read. */
   readonly path: string;
 }
 
+/** The result of one {@link ReadOperation}, or its error. */
 export type ReadResult =
   | { readonly type: "getData"; readonly data: Uint8Array | null; readonly stat: Stat }
   | { readonly type: "getChildren"; readonly children: string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
+/** Builds the request of {@link ZooKeeper.multi}, for {@link Client.submit}. Throws `BADARGUMENTS`. */
 export function multi(writes: readonly WriteOperation[]): Operation<WriteResult[]> {
   // The array is the caller's again before the reply is read.
   const operations = [...writes];
@@ -59,6 +65,7 @@ export function multi(writes: readonly WriteOperation[]): Operation<WriteResult[
   };
 }
 
+/** Builds the request of {@link ZooKeeper.multiRead}, for {@link Client.submit}. Throws `BADARGUMENTS`. */
 export function multiRead(reads: readonly ReadOperation[]): Operation<ReadResult[]> {
   const operations = [...reads];
   for (const { type, path } of operations) {

@@ -15,6 +15,7 @@ const BATCH_CHARACTERS_MAX = 128 * 1024;
 /** One listener is the common case, and a set for each would be most of the memory. */
 type Listeners = WatchListener | Set<WatchListener>;
 
+/** @internal The paths of one SetWatches request, by kind of watch. */
 export interface SetWatchesBatch {
   readonly data: string[];
   readonly exist: string[];

@@ -1,7 +1,5 @@
 /**
- * The client as an application sees it: promises over the actor, on any host (Java: ZooKeeper). Only here and in
- * following.ts does core have promises. What returns one never throws; arguments that are wrong reject with
- * `BADARGUMENTS` before anything is sent.
+ * The promise API over the client's actor, on any host (Java: ZooKeeper). With following.ts, the only promises in core.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Actor, Address, Context, Millis } from "../actor.ts";
@@ -39,19 +37,26 @@ import { requireWatcherType } from "./watches.ts";
 import { multi, multiRead } from "./transactions.ts";
 import type { ReadOperation, ReadResult, WriteOperation, WriteResult } from "./transactions.ts";
 
-/** What runs one client's actor. */
+/** Runs one client's actor on a transport. */
 export interface ClientHost {
   /** Runs `f` as an event of the actor. Never called during another one. */
   run(f: (cx: Context) => void): void;
-  /** Nothing more will come: lets go of everything. */
+  /** Releases the host's resources. No more events will be run. */
   close(): void;
-  /** Runs `f` when everybody else in the process had a turn, also after {@link ClientHost.close}. */
+  /** Runs `f` in a later turn of the event loop, even after {@link ClientHost.close}. */
   yield(f: () => void): void;
 }
 
-/** What it throws becomes an unhandled rejection; the client and its other listeners go on. */
+/** Receives each new state. An error that it throws becomes an unhandled rejection; the client continues. */
 export type StateListener = (state: ClientState) => void;
 
+/**
+ * A client with one session. Get one from `connect` or `open`. It reconnects by itself, and calls execute in order.
+ *
+ * Methods that return a promise never throw. They reject with a {@link ZooKeeperError}: `BADARGUMENTS` before anything
+ * is sent, `CONNECTIONLOSS` (check `outcomeUnknown`), `SESSIONEXPIRED` once the client has ended, `NOAUTH` if an ACL
+ * forbids the call, or a code that the method names. Reads come from the connected server, which may lag: see `sync`.
+ */
 export class ZooKeeper {
   readonly #client: Client;
   readonly #host: ClientHost;
@@ -64,15 +69,15 @@ export class ZooKeeper {
   readonly #repeater: Repeater;
 
   /**
-   * Begins to connect and returns at once; calls wait for the connection. `hosts`: see {@link ClientOptions} and
-   * `host[:port][,…][/chroot]`. `start` runs the actor. Throws `BADARGUMENTS`.
+   * Starts to connect to `hosts`, `host[:port][,…][/chroot]`; calls wait for the connection. `seed` drives the order of
+   * servers and the backoff, and `start` runs the actor. Throws `BADARGUMENTS`.
    */
   constructor(hosts: string, options: ClientOptions, seed: number, start: (actor: Actor) => ClientHost) {
     this.#retry = options.retry ?? false;
     if (options.onState !== undefined) this.#stateListeners.add(options.onState);
     let settle: Completion<void> | undefined;
     this.#connected = new Promise<void>((resolve, reject) => (settle = { resolve, reject }));
-    // Whoever does not wait for the connection hears of its failure through every call.
+    // Awaiting the connection is optional: every call reports the failure too.
     this.#connected.catch(() => {});
     const stateChanged = (state: ClientState, error: ZooKeeperError | undefined): void => {
       if (error !== undefined) settle!.reject(error);
@@ -89,28 +94,29 @@ export class ZooKeeper {
     this.#host = start(this.#client);
   }
 
+  /** The current connection state. */
   get state(): ClientState {
     return this.#client.state;
   }
-  /** What `options.session` of another client takes. Id 0 before the first connection. */
+  /** The id and password, for the `session` option of another client. The id is 0 before the first connection. */
   get session(): SessionKey {
     return this.#client.session;
   }
-  /** Milliseconds, as the server decided. */
+  /** The negotiated timeout in milliseconds; the requested one before the first connection. */
   get sessionTimeout(): Millis {
     return this.#client.sessionTimeout;
   }
   /**
-   * How often a connection has gone without a word from its server for longer than two fifths of the session's timeout, and
-   * then went on. The servers may have been about to let the session expire: it has not proved to be safe yet.
+   * How often a connection resumed after a silence of over 2/5 of the timeout. The session may then be about to expire.
    */
   get silences(): number {
     return this.#client.silences;
   }
+  /** The highest zxid seen in a reply or event. The client refuses servers that are behind it. */
   get lastZxidSeen(): number {
     return this.#client.lastZxidSeen;
   }
-  /** The server connected to, as `host:port`. */
+  /** The connected server as `host:port`; undefined while disconnected. */
   get server(): Address | undefined {
     return this.#client.server;
   }
@@ -120,71 +126,79 @@ export class ZooKeeper {
     return this.#connected;
   }
 
-  /** Calls `listener` with every new state. Returns what stops it. */
+  /** Calls `listener` with every new state. Returns a function that unsubscribes. */
   onState(listener: StateListener): () => void {
     this.#stateListeners.add(listener);
     return () => void this.#stateListeners.delete(listener);
   }
 
-  /** The state is a final one, or `close` has been called: every call is refused. */
+  /** Whether the state is final or `close` was called. All further calls reject. */
   get over(): boolean {
     return this.#client.over;
   }
 
-  /**
-   * Calls `listener` within `close`, before any server hears of it: until then nobody else can have what the session
-   * holds. Returns what stops it.
-   */
+  /** Calls `listener` inside `close`, while the session still holds its nodes. Returns a function that unsubscribes. */
   onClosing(listener: () => void): () => void {
     this.#closeListeners.add(listener);
     return () => void this.#closeListeners.delete(listener);
   }
 
-  /** The path as created: with a sequential mode, ten digits longer than the one given. */
+  /**
+   * Creates a node and resolves with its path, which has a ten-digit suffix in sequential modes. Rejects with
+   * `NODEEXISTS`, `NONODE` if the parent is missing, or `NOCHILDRENFOREPHEMERALS`.
+   */
   create(path: string, data?: Data, options?: CreateOptions & CallOptions): Promise<string> {
     return this.#call(() => operations.create(path, data, options), options);
   }
 
+  /** As `create`, and also returns the new node's stat. */
   create2(path: string, data?: Data, options?: CreateOptions & CallOptions): Promise<Created> {
     return this.#call(() => operations.create2(path, data, options), options);
   }
 
+  /** Deletes a node. Rejects with `NONODE`, `BADVERSION` or `NOTEMPTY`. */
   delete(path: string, options?: VersionOption): Promise<void> {
     return this.#call(() => operations.remove(path, options?.version), options);
   }
 
-  /** null when there is no such node. */
+  /** The node's stat, or null if it is missing. `watch` fires when it is created, deleted or its data is set. */
   exists(path: string, options?: WatchOption): Promise<Stat | null> {
     return this.#call(() => operations.exists(path, options?.watch), options);
   }
 
+  /** The node's data and stat. `watch` fires on a set or delete. Rejects with `NONODE`, and then sets no watch. */
   getData(path: string, options?: WatchOption): Promise<NodeData> {
     return this.#call(() => operations.getData(path, options?.watch), options);
   }
 
+  /** Replaces the node's data and resolves with the new stat. Rejects with `NONODE` or `BADVERSION`. */
   setData(path: string, data: Data, options?: VersionOption): Promise<Stat> {
     return this.#call(() => operations.setData(path, data, options?.version), options);
   }
 
+  /** The node's ACL and stat. Rejects with `NONODE`. */
   getACL(path: string, options?: CallOptions): Promise<NodeAcl> {
     return this.#call(() => operations.getACL(path), options);
   }
 
-  /** `version`: the ACL's own, `stat.aversion`. */
+  /**
+   * Replaces the ACL. `version` is compared with `stat.aversion`. Rejects with `NONODE`, `BADVERSION` or `INVALIDACL`.
+   */
   setACL(path: string, acl: readonly Acl[], options?: VersionOption): Promise<Stat> {
     return this.#call(() => operations.setACL(path, acl, options?.version), options);
   }
 
-  /** Names, in no order that may be relied on. */
+  /** The children's names, unordered. `watch` fires when they change or the node is deleted. Rejects with `NONODE`. */
   getChildren(path: string, options?: WatchOption): Promise<string[]> {
     return this.#call(() => operations.getChildren(path, options?.watch), options);
   }
 
+  /** As `getChildren`, and also returns the parent's stat. */
   getChildren2(path: string, options?: WatchOption): Promise<NodeChildren> {
     return this.#call(() => operations.getChildren2(path, options?.watch), options);
   }
 
-  /** Descendants at any depth. */
+  /** Counts the descendants at any depth. Rejects with `NONODE`. */
   getAllChildrenNumber(path: string, options?: CallOptions): Promise<number> {
     return this.#call(() => operations.getAllChildrenNumber(path), options);
   }
@@ -194,12 +208,12 @@ export class ZooKeeper {
     return this.#call(() => operations.getEphemerals(prefix), options);
   }
 
-  /** Resolves when the server has caught up with what the leader had committed when asked. */
+  /** Waits until the server has applied all that the leader had committed, so that the next read is not stale. */
   sync(path: string, options?: CallOptions): Promise<void> {
     return this.#call(() => operations.sync(path), options);
   }
 
-  /** All or nothing. Rejects with a `TransactionError`. */
+  /** Applies all of `writes` atomically, or none: a failed operation rejects with a {@link TransactionError}. */
   multi(writes: readonly WriteOperation[], options?: CallOptions): Promise<WriteResult[]> {
     return this.#call(() => multi(writes), options);
   }
@@ -209,19 +223,20 @@ export class ZooKeeper {
     return this.#call(() => multiRead(reads), options);
   }
 
+  /** Starts a builder for `multi`. Nothing is sent before its `commit`. */
   transaction(): Transaction {
     return new Transaction((writes, options) => this.multi(writes, options));
   }
 
   /**
-   * Calls `listener` with every change of the node, whether or not it exists, until removed; with mode
-   * `persistentRecursive` of all below it too, but then not with `nodeChildrenChanged`.
+   * Calls `listener` on every change of the node, which need not exist, until the watch is removed.
+   * `persistentRecursive` also covers all descendants, but reports no `nodeChildrenChanged`. Needs ZooKeeper 3.6.
    */
   addWatch(path: string, mode: AddWatchMode, listener: WatchListener, options?: CallOptions): Promise<void> {
     return this.#call(() => operations.addWatch(path, mode, listener), options);
   }
 
-  /** Rejects with `NOWATCHER` when `listener` does not watch the path in this way. */
+  /** Removes the watches of `listener` on `path`. Rejects with `NOWATCHER` if it has none of this type. */
   removeWatches(
     path: string,
     listener: WatchListener,
@@ -231,18 +246,18 @@ export class ZooKeeper {
     return this.#removeWatches(path, type, { listener }, options);
   }
 
+  /** Removes this client's watches of `type` on `path`, for all listeners. Rejects with `NOWATCHER` if there are none. */
   removeAllWatches(path: string, type: WatcherType = "any", options?: CallOptions): Promise<void> {
     return this.#removeWatches(path, type, undefined, options);
   }
 
   /**
-   * The node's state, now and after every change: `for await (const stat of zk.watch(path))`. null while there is no
-   * such node. Changes are those of the node and its data, not of its children or ACL.
+   * Yields the node's stat now and after each create, delete or set: `for await (const stat of zk.watch(path))`. Yields
+   * null while the node is missing.
    *
-   * Each state is read when it is asked for, so that it is the newest; whoever is slow skips what was in between, and
-   * no two in a row are the same. A lost connection is waited out. The iteration ends when the client is closed; it
-   * throws `SESSIONEXPIRED` when the session has expired, the signal's reason when that aborts, and whatever else a
-   * read rejects with, such as `NOAUTH`.
+   * Each value is read on demand, so a slow consumer skips states, and consecutive values differ. The iteration
+   * survives reconnects and ends on `close`. It throws `SESSIONEXPIRED`, the signal's reason, or a read's error, such
+   * as `NOAUTH`.
    */
   watch(path: string, { signal }: CallOptions = {}): AsyncIterableIterator<Stat | null, undefined> {
     return this.#follow<Stat>(
@@ -259,13 +274,13 @@ export class ZooKeeper {
     return this.#follow(path, signal, read, ({ stat }) => stat.mzxid);
   }
 
-  /** As {@link ZooKeeper.watch}, with the names of the node's children; changes are children that came or went. */
+  /** As {@link ZooKeeper.watch}, yielding the children's names whenever one is added or removed. */
   watchChildren(path: string, { signal }: CallOptions = {}): AsyncIterableIterator<NodeChildren | null, undefined> {
     const read = this.#orMissing(path, (options) => this.getChildren2(path, options));
     return this.#follow(path, signal, read, ({ stat }) => stat.pzxid);
   }
 
-  /** Credentials for this connection and all later ones. If the server refuses them, the client ends. */
+  /** Adds credentials to this and all later connections. If they are refused, the client ends with `AUTHFAILED`. */
   addAuth(scheme: string, auth: Data, options?: CallOptions): Promise<void> {
     return this.#promise(options, (completion) => {
       const credentials = credentialsOf(scheme, auth);
@@ -291,21 +306,28 @@ export class ZooKeeper {
     });
   }
 
-  /** As whom the server sees this connection. */
+  /** The identities that the server has authenticated for this connection. */
   whoAmI(options?: CallOptions): Promise<ClientInfo[]> {
     return this.#call(() => operations.whoAmI(), options);
   }
 
-  /** The ensemble's configuration as text, whatever the chroot. A watch on it is one of `/zookeeper/config`. */
+  /** Reads `/zookeeper/config`, the ensemble's configuration, regardless of the chroot. */
   getConfig(options?: WatchOption): Promise<NodeData> {
     return this.#call(() => operations.getConfig(options?.watch), options);
   }
 
+  /**
+   * Changes the membership and resolves with the new configuration. Rejects with `RECONFIGDISABLED`,
+   * `RECONFIGINPROGRESS`, `NEWCONFIGNOQUORUM` or `BADVERSION`.
+   */
   reconfig(options: ReconfigOptions & CallOptions): Promise<NodeData> {
     return this.#call(() => operations.reconfig(options), options);
   }
 
-  /** Ends the session; its ephemeral nodes go at once. What was called before is still answered. */
+  /**
+   * Closes the session after the calls already made, which deletes its ephemeral nodes. While disconnected it resolves
+   * at once, and the nodes stay until the session expires. It is safe to call twice.
+   */
   close(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (isFinal(this.state)) return resolve();
@@ -353,7 +375,7 @@ export class ZooKeeper {
     });
   }
 
-  /** What throws in `begin` is an argument's fault, and rejects. */
+  /** A throw in `begin` means a bad argument, and rejects the promise. */
   #promise<T>(options: CallOptions | undefined, begin: (completion: Completion<T>) => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       requireOptions(options);
@@ -373,7 +395,7 @@ export class ZooKeeper {
   #run(completion: Completion<never>, path: string | undefined, f: (cx: Context) => void): void {
     // The host of a client that has ended is closed and runs nothing.
     const refusal = this.#client.refusal(path);
-    // Not at once: whoever asks again until there is an answer would not let go of the process any more.
+    // Yield first, or a caller that retries in a loop would starve the event loop.
     if (refusal !== undefined) this.#host.yield(() => completion.reject(refusal));
     else this.#host.run(f);
   }
@@ -418,7 +440,7 @@ export class ZooKeeper {
   }
 }
 
-/** Collects operations and sends them as one request. */
+/** Collects operations for one atomic `multi`. Get one from {@link ZooKeeper.transaction}. */
 export class Transaction {
   readonly #operations: WriteOperation[] = [];
   readonly #commit: ZooKeeper["multi"];
@@ -427,21 +449,24 @@ export class Transaction {
     this.#commit = commit;
   }
 
+  /** Adds a create. */
   create(path: string, data: Data = null, options: CreateOptions = {}): this {
     return this.#add({ ...options, type: "create", path, data }, options);
   }
+  /** Adds a delete. */
   delete(path: string, options?: VersionOption): this {
     return this.#add({ type: "delete", path, version: options?.version }, options);
   }
+  /** Adds a write of the node's data. */
   setData(path: string, data: Data, options?: VersionOption): this {
     return this.#add({ type: "setData", path, data, version: options?.version }, options);
   }
-  /** Nothing is changed, but the transaction fails unless the node exists and has this version. */
+  /** Adds a condition: the transaction fails unless the node exists, with `version` if that is given. */
   check(path: string, options?: VersionOption): this {
     return this.#add({ type: "check", path, version: options?.version }, options);
   }
 
-  /** Results in the order of the operations. Rejects with a `TransactionError`. */
+  /** Sends the operations and resolves with their results in order. Rejects as {@link ZooKeeper.multi}. */
   commit(options?: CallOptions): Promise<WriteResult[]> {
     return this.#commit(this.#operations, options);
   }
@@ -453,7 +478,7 @@ export class Transaction {
   }
 }
 
-/** After what is running now. What it throws is nobody's to catch, and harms nobody else. */
+/** Runs `f` as a microtask. A throw becomes an unhandled rejection. */
 function later(f: () => void): void {
   void Promise.resolve().then(f);
 }

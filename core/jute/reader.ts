@@ -12,6 +12,7 @@ const TWO_32 = 0x1_0000_0000;
 /** Makes a bigint with one allocation instead of four. */
 const INT64 = new DataView(new ArrayBuffer(8));
 
+/** @internal Decodes jute records. */
 export class Reader {
   /** Set by the first read that did not fit; never cleared except by {@link reset}. */
   failed = false;

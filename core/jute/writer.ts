@@ -10,6 +10,7 @@ const TWO_32 = 0x1_0000_0000;
 /** Splits a bigint without allocating others. */
 const INT64 = new DataView(new ArrayBuffer(8));
 
+/** @internal Encodes jute records. */
 export class Writer {
   bytes: Uint8Array;
   /** Bytes written so far: the record is `bytes[0..length)`. */

@@ -4,20 +4,27 @@ import type { Zxid } from "../base/zxid.ts";
 import type { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
 
+/** An identity that an ACL can name. */
 export interface Id {
+  /** `world`, `auth`, `digest`, `ip`, `sasl` or `x509`. */
   readonly scheme: string;
+  /** The identity within the scheme, such as `anyone` for `world`. */
   readonly id: string;
 }
+/** One ACL entry: an identity and its permissions. */
 export interface Acl extends Id {
   /** Permission bits; any int is stored as it is. */
   readonly perms: number;
 }
 
+/** Permission bits for {@link Acl.perms}. CREATE and DELETE apply to children; ADMIN allows `setACL`. */
 export const Perms = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
 
+/** Gives every client all permissions. The default ACL of a create. */
 export const OPEN_ACL_UNSAFE: readonly Acl[] = Object.freeze([
   Object.freeze({ perms: Perms.ALL, scheme: "world", id: "anyone" }),
 ]);
+/** Gives every client read permission only. */
 export const READ_ACL_UNSAFE: readonly Acl[] = Object.freeze([
   Object.freeze({ perms: Perms.READ, scheme: "world", id: "anyone" }),
 ]);
@@ -26,18 +33,29 @@ export const CREATOR_ALL_ACL: readonly Acl[] = Object.freeze([
   Object.freeze({ perms: Perms.ALL, scheme: "auth", id: "" }),
 ]);
 
-/** What clients see of a node: cversion and ephemeralOwner in their visible forms. */
+/** A node's metadata. */
 export interface Stat {
+  /** The zxid that created the node. */
   readonly czxid: Zxid;
+  /** The zxid that last set its data. */
   readonly mzxid: Zxid;
+  /** When it was created, in milliseconds since 1970. */
   readonly ctime: Millis;
+  /** When its data was last set. */
   readonly mtime: Millis;
+  /** The number of changes to its data. */
   readonly version: number;
+  /** The number of changes to its children. */
   readonly cversion: number;
+  /** The number of changes to its ACL. */
   readonly aversion: number;
+  /** The owning session's id if the node is ephemeral, else 0. */
   readonly ephemeralOwner: bigint;
+  /** The length of its data in bytes. */
   readonly dataLength: number;
+  /** The number of its children. */
   readonly numChildren: number;
+  /** The zxid that last added or removed a child. */
   readonly pzxid: Zxid;
 }
 

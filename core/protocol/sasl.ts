@@ -4,6 +4,7 @@ import type { Millis } from "../actor.ts";
 /** Yields the tokens to send and is resumed with the peer's. `return(ABANDONED)` releases its resources. */
 export type SaslExchange = Generator<Uint8Array, SaslResult, Uint8Array>;
 
+/** The outcome of a SASL exchange. */
 export type SaslResult =
   | {
       readonly ok: true;

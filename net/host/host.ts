@@ -26,10 +26,11 @@ export interface NetHostOptions {
   readonly facts?: Facts | undefined;
 }
 
-/** How it ended. */
+/** How a server stopped. */
 export interface Halt {
   /** 0: it was asked to. Others are ZooKeeper's (org.apache.zookeeper.server.ExitCode). */
   readonly code: number;
+  /** The cause, as text. */
   readonly reason: string;
 }
 

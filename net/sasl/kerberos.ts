@@ -8,8 +8,11 @@ import type { Naming } from "./principals.ts";
 
 /** Options of Java's Krb5LoginModule. Without any, the ticket of `kinit` is used. */
 export interface KerberosLogin {
+  /** The principal to log in as. */
   readonly principal?: string | undefined;
+  /** The path of a keytab with its key. */
   readonly keyTab?: string | undefined;
+  /** The path of a credentials cache. */
   readonly ticketCache?: string | undefined;
 }
 

@@ -15,18 +15,23 @@ import type { Agenda, Micros, Subject } from "../kernel/events.ts";
 import type { Range } from "../kernel/range.ts";
 import { drawFrom } from "../kernel/range.ts";
 
+/** A disk's latencies, in microseconds, and its capacity. */
 export interface DiskProfile {
+  /** Of a write. */
   readonly append: Range;
+  /** Of an fsync. */
   readonly sync: Range;
+  /** Of a read. */
   readonly read: Range;
-  /** Everything that deals with names. */
+  /** Of a directory operation. */
   readonly names: Range;
-  /** Between an operation's taking effect and its actor's learning so: a crash may fall here too. */
+  /** From an operation's effect to its completion event. A crash can fall in between. */
   readonly notify: Range;
   /** Bytes. */
   readonly capacity: number;
 }
 
+/** The default disk: syncs take 50 to 400 microseconds, and it never fills up. */
 export const FAST_DISK: DiskProfile = Object.freeze<DiskProfile>({
   append: [1, 20],
   sync: [50, 400],
@@ -36,6 +41,7 @@ export const FAST_DISK: DiskProfile = Object.freeze<DiskProfile>({
   capacity: Infinity,
 });
 
+/** A kind of disk operation. */
 export type DiskVerb =
   "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
 

@@ -6,12 +6,11 @@ import type { DiskError } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { allocateBytes, copyBytes } from "../../core/base/bytes.ts";
 
-/**
- * What of the changes since the last sync is found after a loss of power.
- * `nothing`, `everything`; `prefix`: the earlier ones, the last of them torn at any byte; `suffix`: the later ones, the
- * first of them torn; `sectors`: any of the sectors that were written; `mixed`: one of these, drawn for every file.
- */
 export const SURVIVALS = ["nothing", "everything", "prefix", "suffix", "sectors", "mixed"] as const;
+/**
+ * Which unsynced writes survive a power loss. `prefix`: the earlier ones, the last torn at any byte. `suffix`: the
+ * later ones, the first torn. `sectors`: any of the written sectors. `mixed`: a random choice for each file.
+ */
 export type Survival = (typeof SURVIVALS)[number];
 
 const DRAWN: readonly Exclude<Survival, "mixed">[] = ["nothing", "everything", "prefix", "prefix", "suffix", "sectors"];

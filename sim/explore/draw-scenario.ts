@@ -25,16 +25,18 @@ import { drawSteps, drawTaste } from "./draw-steps.ts";
 import type { Settings } from "./settings.ts";
 import { withFeatures } from "./draw-features.ts";
 
+/** Options of {@link drawScenario}. */
 export interface DrawOptions extends Settings {
-  /** Voters, instead of the number that the seed gives. */
+  /** The number of voters. Default: 3 or 5, by seed. */
   readonly servers?: number;
-  /** Kinds of fault (table.ts) to draw from; all of them if absent. */
+  /** The kinds of fault to draw from. Default: all. */
   readonly only?: readonly string[];
 }
 
 /** Ticks in a run: short ones make more happen, long ones are what people have. */
 const TICKS: readonly Millis[] = [100, 200, 200, 500, 500, 1000];
 
+/** Generates a random scenario. The same seed and options give the same one. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
   const dice = new Prng(seed).fork("scenario");
   const rarely = (of: number): boolean => dice.chance(1, of);

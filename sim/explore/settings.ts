@@ -6,7 +6,9 @@ import { ENSEMBLE_SETTINGS, ScenarioError, SERVER_SETTINGS } from "../scenario/s
 
 /** As in a scenario. */
 export interface Settings {
+  /** Overrides of the server settings. */
   readonly config?: Partial<ServerConfig>;
+  /** Overrides of the ensemble settings. */
   readonly ensemble?: Partial<EnsembleConfig>;
 }
 

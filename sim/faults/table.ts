@@ -58,6 +58,7 @@ import { chosenFrom, exactly } from "../scenario/schema.ts";
 import type { When } from "./when.ts";
 import { hostsOfWhen, tellWhen, whenSchema } from "./when.ts";
 
+/** A fault as data, told apart by `kind`. docs/faults.md lists the kinds and their fields. */
 export type Fault =
   | Block
   | Crash
@@ -86,8 +87,11 @@ export type Fault =
   | Stop
   | Twin;
 
+/** A fault and its trigger. */
 export interface ScheduledFault {
+  /** The time or protocol point at which it strikes. */
   readonly when: When;
+  /** What happens. */
   readonly fault: Fault;
 }
 
@@ -96,7 +100,7 @@ const NETWORKS = [partition, block, cut, refuse, slow, narrow, slowReader, garbl
 const DISKS = [slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk] as const;
 const CLOCKS = [stepWall, drift] as const;
 const ROWS: readonly unknown[] = [...PROCESSES, ...NETWORKS, ...DISKS, ...CLOCKS, heal];
-/** In the order in which people are told of them. */
+/** Every kind of fault, with its schema and an example, in the order of docs/faults.md. */
 export const FAULT_KINDS: readonly FaultKind<FaultRecord>[] = ROWS as FaultKind<FaultRecord>[];
 const BY_KIND: ReadonlyMap<string, FaultKind<FaultRecord>> = new Map(FAULT_KINDS.map((row) => [row.kind, row]));
 
@@ -118,7 +122,7 @@ export const scheduledFaultSchema: Schema<ScheduledFault> = exactly({
   fault: faultSchema,
 });
 
-/** One line of a schedule, for people. */
+/** Describes a scheduled fault in one line: its trigger, then its effect. */
 export function tellFault({ when, fault }: ScheduledFault): string {
   return `${tellWhen(when)}, ${kindOf(fault).tell(fault)}`;
 }

@@ -1,7 +1,3 @@
-/**
- * When a fault strikes: at an instant, or at a point of the protocol, which is what makes rare bugs cheap. Everything
- * counts from the moment the fault is armed, over all runs of a host's actor.
- */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
@@ -14,6 +10,7 @@ import { TRACED } from "../kernel/trace.ts";
 import type { Schema } from "../scenario/schema.ts";
 import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../scenario/schema.ts";
 
+/** A fault's trigger: a time, or a protocol point. `nth` counts from when it is armed, across restarts. */
 export type When =
   /** Milliseconds after the world began. */
   | { readonly at: Millis }

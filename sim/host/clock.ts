@@ -6,6 +6,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { Micros } from "../kernel/events.ts";
 import { MICROS_PER_MILLI } from "../kernel/events.ts";
 
+/** A host's monotonic and wall clocks. */
 export interface ClockProfile {
   /** Parts per million that the process's clocks run fast (negative: slow). */
   readonly drift: number;
@@ -17,9 +18,10 @@ export interface ClockProfile {
   readonly timerSlack: Micros;
 }
 
-/** 2024-02-29T12:00:00Z: a plausible instant, so that what is written into stats looks like one. */
+/** The default wall time at the start of a run: 2024-02-29T12:00:00Z. */
 export const WALL_ORIGIN: Millis = 1_709_208_000_000;
 
+/** A clock without drift or timer slack. */
 export const STEADY_CLOCK: ClockProfile = Object.freeze({
   drift: 0,
   monotonicOrigin: 1000,

@@ -1,7 +1,3 @@
-/**
- * Runs one actor in the simulator: one event at a time, effects after it, exactly as the contract of core/actor.ts says
- * and as net/host/host.ts does it on a real machine. It survives its actor: crash, restart on the same disk, pause.
- */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { invariant } from "../../core/invariant.ts";
@@ -26,9 +22,13 @@ interface Call {
   readonly call: (cx: Context) => void;
 }
 
+/** A simulated machine that runs one actor, event by event. Its disk and clock survive the actor's crashes. */
 export class SimHost implements Subject, NetworkUser, DiskUser {
+  /** Its host name. */
   readonly name: string;
+  /** Its monotonic and wall clocks. */
   readonly clock: Clock;
+  /** The address and certificate subject that its connections present, if overridden. */
   identity: NetworkUser["identity"] = undefined;
   /** The longest series of deadline events that neither moved the deadline nor had an effect. */
   longestSpin = 0;
@@ -36,6 +36,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   readonly #world: HostWorld;
   readonly #parts: HostParts;
   readonly #facts: HostFacts;
+  /** Its disk. */
   readonly disk: Disk;
 
   #actor: Actor | undefined;
@@ -52,6 +53,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #lastCall: Micros = 0;
   readonly #effects: Effects;
 
+  /** @internal */
   constructor(world: HostWorld, parts: HostParts) {
     this.#world = world;
     this.#parts = parts;
@@ -64,6 +66,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#outbox = this.#newOutbox();
   }
 
+  /** Whether its actor is running, even if paused. */
   get running(): boolean {
     return this.#actor !== undefined;
   }
@@ -77,7 +80,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   get stopped(): boolean {
     return this.#pauseQueue.stopped;
   }
-  /** When it last went on after it was paused; -Infinity: never. */
+  /** When its last pause ended; -Infinity if it was never paused. */
   get resumedAt(): Micros {
     return this.#pauseQueue.resumedAt;
   }
@@ -85,7 +88,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   get downFor(): Micros {
     return this.running ? 0 : this.#restartAt - this.#world.agenda.now;
   }
-  /** How many runs of the actor there were. */
+  /** How often it has been started. */
   get runs(): number {
     return this.#run;
   }
@@ -100,7 +103,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
 
   // What the world does to a host.
 
-  /** A new run of the actor, on the disk as it is. */
+  /** Boots the actor on the existing disk. Throws if it is already running. */
   start(): void {
     invariant(this.#actor === undefined, "a host runs one actor at a time");
     this.#run++;
@@ -118,7 +121,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#world.agenda.schedule(this.#restartAt, this, Kind.restart, this.#run);
   }
 
-  /** Runs `call` as an event of its own (net's host has the same): how an application reaches its client. */
+  /** Runs `call` as an event of the actor, as an application calls its client. */
   run(call: (cx: Context) => void): void {
     const what: Call = { call };
     // Calls keep their order.
@@ -131,7 +134,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#schedule(this.#world.agenda.now, Kind.stop);
   }
 
-  /** The process ends. `survival`: power is lost, and this is what the disk keeps of what was not synced. */
+  /** Kills the actor. With `survival` the power fails too, and the disk keeps only that part of unsynced writes. */
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#restartAt = Infinity;
     if (this.#actor !== undefined) {
@@ -144,29 +147,30 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, true, { kind: "crashed" });
   }
 
+  /** Freezes the actor for `lasts` microseconds. */
   pause(lasts: Micros): void {
     if (this.#actor === undefined || this.#pauseQueue.stopped) return;
     this.#note("paused", `for ${lasts / MICROS_PER_MILLI} ms`);
     this.#pauseQueue.stop(lasts);
   }
-  /** Each of its events takes this much longer, or less again. */
+  /** Adds `by` microseconds, which may be negative, to the time that each event takes. */
   slow(by: Micros): void {
     this.#pauseQueue.slow(by);
   }
-  /** Its clocks run so many millionths faster from now on, or slower. */
+  /** Adds `by` parts per million to the rate of its clocks. */
   drift(by: number): void {
     this.clock.drift(this.#world.agenda.now, by);
     this.#wakeAt = Infinity;
     if (this.#actor !== undefined) this.#wake();
   }
-  /** It is started anew and takes itself for the server of this id; undefined: for itself. */
+  /** Restarts it with another server's id, or with its own if `as` is undefined. */
   pose(as: number | undefined): void {
     this.#alias = as;
     if (this.#actor === undefined) return;
     this.crash(undefined, this.#parts.prng);
     this.startLater(0);
   }
-  /** What made its process or its disk slow, stop or fail is over, and it is itself again. */
+  /** Ends the faults of its process, disk and clock rate. */
   heal(): void {
     this.disk.heal();
     this.#pauseQueue.heal();
@@ -174,10 +178,12 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (this.#alias !== undefined) this.pose(undefined);
   }
 
+  /** @internal */
   defer(subject: Subject, kind: number, n: number, what?: object): void {
     this.#pauseQueue.wait(subject, kind, n, what);
   }
 
+  /** @internal */
   happen(kind: number, run: number, what: object | undefined): void {
     if (run !== this.#run) return;
     if (kind === Kind.restart) {
@@ -247,6 +253,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#deliver("asked to stop", "onStopRequested", 0, "", (actor, cx) => actor.onStopRequested(cx));
   }
 
+  /** @internal */
   accepted(side: Side, port: Port, from: Address, subject?: string): ConnId {
     const conn = this.#outbox.nextConn();
     // The handler may already send on it.
@@ -259,11 +266,13 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     return conn;
   }
 
+  /** @internal */
   connected({ conn, to }: Side): void {
     const details = this.#wordy ? `conn ${conn} to ${to}` : "";
     this.#deliver("connected", "onConnected", conn, details, (actor, cx) => actor.onConnected(cx, conn));
   }
 
+  /** @internal */
   received(side: Side, bytes: Uint8Array): void {
     const actor = this.#begin("received", "onReceived", side.conn, bytes.length);
     const { trace } = this.#world;
@@ -277,11 +286,13 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#end("received");
   }
 
+  /** @internal */
   drained({ conn }: Side): void {
     const details = this.#wordy ? `conn ${conn}` : "";
     this.#deliver("drained", "onDrained", conn, details, (actor, cx) => actor.onDrained(cx, conn));
   }
 
+  /** @internal */
   closed(side: Side, cause: CloseCause): void {
     if (!this.#effects.release(side)) return;
     const { conn } = side;
@@ -290,6 +301,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#deliver("closed", "onClosed", conn, details, (actor, cx) => actor.onClosed(cx, conn, cause));
   }
 
+  /** @internal */
   diskDid(request: DiskRequest, outcome: DiskOutcome): void {
     const { trace } = this.#world;
     trace.begin(this.#world.agenda.now, this.name, this.#parts.number, "disk did", request.op, request.length);
@@ -300,6 +312,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#world.passed(this, "disk did", request, outcome);
   }
 
+  /** @internal */
   diskDone(op: DiskOp, outcome: DiskOutcome): void {
     if (this.#actor === undefined) return;
     const actor = this.#begin("disk done", "onDiskDone", op, outcome.kind.length);

@@ -16,8 +16,11 @@ export type Exit =
   | { readonly kind: "threw"; readonly error: unknown }
   | { readonly kind: "crashed" };
 
+/** An address that a host accepts connections on. */
 export interface Listening {
+  /** As `host:port`. */
   readonly address: Address;
+  /** The kind of port that the actor is told. */
   readonly port: Port;
 }
 

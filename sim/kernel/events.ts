@@ -5,7 +5,7 @@
  */
 import { invariant } from "../../core/invariant.ts";
 
-/** An instant of the world, or a span of it: whole microseconds since the world began. */
+/** A virtual time since the start of the run, or a duration, in whole microseconds. */
 export type Micros = number;
 
 export const MICROS_PER_MILLI = 1000;

@@ -1,7 +1,4 @@
-/**
- * Facts with a name on them: what each host's actor decided, passed on to whoever listens, which is the checkers and
- * the fault schedule's protocol points.
- */
+/** Passes each host's protocol events (facts) to the checkers and the fault triggers. */
 import type { DiskOutcome, Facts, Millis, RoleName, SyncMode } from "../../core/actor.ts";
 import type { DiskRequest } from "../disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
@@ -25,6 +22,7 @@ export const FACT_NAMES = [
   "committed",
   "activated",
 ] as const;
+/** The name of a protocol event: a method of `Facts`. */
 export type FactName = (typeof FACT_NAMES)[number];
 
 /** What `role` facts carry: the states of the election's wire, and one for a server that only reads. */
@@ -32,18 +30,19 @@ export const ROLE_CODES = { looking: 0, following: 1, leading: 2, observing: 3, 
 /** What `synced` facts carry: the packet types. */
 export const SYNC_CODES = { diff: 13, trunc: 14, snap: 15 } as const;
 
-/** Told of every fact, at the very moment the protocol decided it. Must not change the world: it is inside a handler. */
+/** Observes protocol events as they happen. It runs inside an actor's handler, so it must only read. */
 export interface FactListener {
   /** The facts that it needs; all if absent. */
   readonly hears?: readonly FactName[];
   /** `a` and `b` are the fact's arguments in order; 0 where there is none. */
   fact(host: string, name: FactName, a: number | bigint, b: number): void;
+  /** A host wrote a log line. */
   log?(host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void;
   /** An operation has taken effect on a host's disk, or failed; the actor does not know yet. */
   did?(host: string, request: DiskRequest, outcome: DiskOutcome): void;
   /** A fault is about to happen. `scheduled`: its record before roles such as `leader` were resolved. */
   struck?(fault: Fault, scheduled?: Fault): void;
-  /** A host's actor ended. `power`: and what its disk had not synced is gone or not, see the disk. */
+  /** A host's actor ended. `power`: by a power loss, which can lose unsynced writes. */
   ended?(host: string, power: boolean, exit: Exit): void;
 }
 

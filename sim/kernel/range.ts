@@ -1,6 +1,6 @@
-/** An interval of integers to draw from: `[least, most]`, both possible. */
 import type { Prng } from "../../core/base/prng.ts";
 
+/** An interval of integers to draw from, including both ends. */
 export type Range = readonly [least: number, most: number];
 
 export function drawFrom(prng: Prng, range: Range): number {

@@ -1,8 +1,3 @@
-/**
- * A world of actors in virtual time. One seed decides everything: which latencies, which cuts, which losses. It owns the
- * agenda, the network, the hosts and the fault schedule; it does not know what the actors are. The same seed and the
- * same inputs give the same run on every engine, and {@link Simulator.hash} says so.
- */
 import type { Actor, Address, DiskOutcome, Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { invariant } from "../../core/invariant.ts";
@@ -29,43 +24,49 @@ import { Trace } from "./trace.ts";
 import { withTripwires } from "./tripwires.ts";
 import { Listeners } from "./facts.ts";
 
+/** Options of a {@link Simulator}. */
 export interface SimulatorOptions {
   /** Any safe integer. There is no unseeded mode. */
   readonly seed: number;
+  /** Default: {@link FAST_NETWORK}. */
   readonly network?: NetworkProfile;
   /** Another number gives other network latencies, and leaves everything else that the seed decides. */
   readonly latencies?: number | undefined;
-  /** Told of every fact of every host. */
+  /** Receive every host's protocol events. */
   readonly listeners?: readonly FactListener[];
+  /** Faults to arm at the start. */
   readonly faults?: readonly ScheduledFault[];
   /** The hosts that have a role such as `leader` now. Without it, faults can name only hosts. */
   readonly hostsInRole?: ResolveName;
-  /** Told when a run of an actor ends, whyever it ends. May start it again ({@link SimHost.startLater}). */
+  /** Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. */
   readonly onExit?: (host: SimHost, exit: Exit) => void;
 }
 
+/** Options of {@link Simulator.addHost}. */
 export interface HostOptions {
+  /** Unique within the simulator. */
   readonly name: string;
-  /**
-   * A new run of the actor, on the disk as it is. `run` counts from 1. `alias` is the id of the server that it takes itself
-   * for, where an operator made that mistake.
-   */
+  /** Creates the actor at each start. `run` counts from 1. `alias` is a wrong server id from a `twin` fault. */
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
+  /** The addresses that it accepts connections on. */
   readonly listens?: readonly Listening[];
+  /** Default: {@link STEADY_CLOCK}. */
   readonly clock?: ClockProfile;
+  /** Default: {@link FAST_DISK}. */
   readonly disk?: DiskProfile;
   /** dataLogDir is not set: `log/…` and `data/…` are the same place. */
   readonly oneVolume?: boolean;
-  /** Between what an actor wants at once and its getting it. */
+  /** The delay before a call or an overdue deadline runs, in microseconds. Default: 1 to 40. */
   readonly turn?: Range;
 }
 
+/** When {@link Simulator.run} stops. The first limit reached applies. */
 export interface RunLimits {
-  /** Milliseconds since the world began. */
+  /** At this virtual time, in milliseconds. */
   readonly until?: Millis;
-  /** Events from now on. */
+  /** After this many more events. */
   readonly events?: number;
-  /** Asked after every event. */
+  /** When this returns true. It is called before every event. */
   readonly when?: () => boolean;
 }
 
@@ -76,9 +77,16 @@ const DEFAULT_TURN: Range = [1, 40];
 /** What happens to the simulator itself. */
 const Kind = { fault: 0, call: 1, end: 2 } as const;
 
+/**
+ * Runs any actors in virtual time, with a simulated network, disks and faults. The same seed and inputs give the same
+ * run, and the same {@link Simulator.hash}, on every JavaScript engine.
+ */
 export class Simulator implements Subject, FaultWorld {
+  /** The seed of the run. */
   readonly seed: number;
+  /** The hash and the optional transcript of all events. */
   readonly trace: Trace = new Trace();
+  /** The simulated TCP network. */
   readonly network: Network;
   readonly #agenda: Agenda = new Agenda();
   readonly #prng: Prng;
@@ -119,7 +127,7 @@ export class Simulator implements Subject, FaultWorld {
   get events(): number {
     return this.#agenda.happened;
   }
-  /** 53 bits over everything that happened. */
+  /** A 53-bit hash of everything that has happened. */
   get hash(): number {
     return this.trace.hash;
   }
@@ -129,16 +137,17 @@ export class Simulator implements Subject, FaultWorld {
     return this.#triggers.waiting;
   }
 
-  /** A stream of chance of its own for somebody outside: a workload, a checker. */
+  /** An independent random stream, derived from the seed and `label`. */
   fork(label: string): Prng {
     return this.#prng.fork(label);
   }
 
-  /** One more listener, from now on. */
+  /** Adds a listener. */
   hear(listener: FactListener): void {
     this.#listeners.add(listener);
   }
 
+  /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
   addHost(options: HostOptions): SimHost {
     const { name } = options;
     invariant(!this.#hosts.has(name), "a host's name is its own");
@@ -161,16 +170,18 @@ export class Simulator implements Subject, FaultWorld {
     return host;
   }
 
+  /** The host with this name. Throws a RangeError if there is none. */
   host(name: string): SimHost {
     const host = this.#hosts.get(name);
     if (host !== undefined) return host;
     throw new RangeError(`there is no ${name}; there are ${[...this.#hosts.keys()].join(", ")}`);
   }
+  /** All hosts, in the order in which they were added. */
   hosts(): Iterable<SimHost> {
     return this.#hosts.values();
   }
 
-  /** Has a fault happen when it says. */
+  /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
   arm(scheduled: ScheduledFault): void {
     const { when, fault } = scheduled;
     if ("at" in when) return this.#agenda.schedule(when.at * MICROS_PER_MILLI, this, Kind.fault, 0, fault);
@@ -178,7 +189,7 @@ export class Simulator implements Subject, FaultWorld {
     this.#triggers.arm({ when, fault });
   }
 
-  /** For a listener or a tap: the fault strikes as it would with a trigger for what was just heard. */
+  /** Injects a fault after the current event. Use it inside a listener or a tap. */
   strikeAfterEvent(fault: Fault): void {
     this.#triggers.fire(fault);
   }
@@ -188,7 +199,7 @@ export class Simulator implements Subject, FaultWorld {
     this.#agenda.schedule(instant * MICROS_PER_MILLI, this, Kind.call, 0, { call });
   }
 
-  /** A line of the transcript, and a part of the hash, for somebody outside. */
+  /** Adds a line to the transcript, and to the hash. */
   note(who: string, text: string): void {
     this.trace.begin(this.now, who, 0xff, "noted", 0, 0);
     this.trace.text(text);
@@ -196,7 +207,7 @@ export class Simulator implements Subject, FaultWorld {
     this.trace.end();
   }
 
-  /** Lets things happen until a limit is reached or nothing is left to happen; says which. */
+  /** Runs events until a limit is reached, and returns which; `quiet` if no events are left. */
   run(limits: RunLimits = {}): "quiet" | "time" | "events" | "when" {
     const { when } = limits;
     const until = (limits.until ?? Infinity) * MICROS_PER_MILLI;
@@ -216,21 +227,24 @@ export class Simulator implements Subject, FaultWorld {
     });
   }
 
+  /** Calls `end` after `delay`, unless all faults are healed first. */
   after(delay: Millis, end: () => void): void {
     if (delay === Infinity) return;
     this.#agenda.schedule(this.now + delay * MICROS_PER_MILLI, this, Kind.end, this.#healings, { call: end });
   }
+  /** Cancels the faults that wait for a protocol point, and the calls of `after`. */
   disarm(): void {
     this.#healings++;
     this.#triggers.disarm();
   }
 
+  /** @internal */
   happen(kind: number, healings: number, what: object | undefined): void {
     if (kind === Kind.fault) return this.strike(what as Fault);
     if (kind === Kind.call || healings === this.#healings) (what as { call: () => void }).call();
   }
 
-  /** Has a fault happen now. One that names a vacant role waits for it, until the world is healed. */
+  /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
   strike(fault: Fault): void {
     const names = kindOf(fault).hostsOf(fault);
     if (!names.some((name) => this.#isRole(name))) return this.#strikeHosts(fault, fault);

@@ -9,7 +9,7 @@
  */
 import type { Micros } from "./events.ts";
 
-/** What can be a line, in the transcript's words. The number goes into the hash: append only. */
+/** The kinds of event, as the transcript names them. The number goes into the hash: append only. */
 export const TRACED = {
   started: 0,
   accepted: 1,
@@ -30,11 +30,14 @@ export const TRACED = {
   fault: 16,
   noted: 17,
 } as const;
+/** A kind of event in a {@link Trace}. */
 export type Traced = keyof typeof TRACED;
 
 /** The lines of a run; index in `lines` equals index in `hashes`. */
 export interface Recording {
+  /** One line per event. */
   readonly lines: string[];
+  /** The run's hash after each event. */
   readonly hashes: number[];
 }
 
@@ -47,6 +50,7 @@ function codeOf(what: Traced): number {
   return what === "deadline" ? TRACED.deadline : TRACED[what];
 }
 
+/** A running hash of every event and effect, and on request a transcript. */
 export class Trace {
   #low = 0x811c9dc5 | 0;
   #high = 0x1b873593 | 0;
@@ -69,18 +73,20 @@ export class Trace {
     this.#listener = listener;
   }
 
-  /** True when details and effects should be put into words. */
+  /** Whether a transcript is being recorded. */
   get wordy(): boolean {
     return this.#recording !== undefined;
   }
+  /** The number of events so far. */
   get events(): number {
     return this.#events;
   }
-  /** 53 bits over everything that happened so far. */
+  /** A 53-bit hash of everything so far. */
   get hash(): number {
     return (this.#high >>> 11) * HIGH_UNIT + (this.#low >>> 0);
   }
 
+  /** @internal */
   begin(at: Micros, host: string, hostNumber: number, what: Traced, a: number, b: number): void {
     this.mix(at);
     this.mix((codeOf(what) << 16) ^ (hostNumber << 8) ^ Math.floor(at / HIGH_UNIT));
@@ -93,14 +99,16 @@ export class Trace {
     this.#effects = "";
   }
 
+  /** @internal */
   detail(text: string): void {
     this.#details = text;
   }
+  /** @internal */
   effect(text: string): void {
     this.#effects += this.#effects === "" ? text : `, ${text}`;
   }
 
-  /** One word of what happened: the lowest 32 bits of any safe integer. */
+  /** @internal Hashes the lowest 32 bits of a safe integer. */
   mix(word: number): void {
     const low = Math.imul(this.#low ^ word, 0x9e3779b1);
     this.#low = low ^ (low >>> 15);
@@ -108,6 +116,7 @@ export class Trace {
     this.#high = high ^ (high >>> 13) ^ low;
   }
 
+  /** @internal */
   bytes(bytes: Uint8Array, start: number, end: number): void {
     let hash = end - start;
     let i = start;
@@ -120,12 +129,14 @@ export class Trace {
     this.mix(hash);
   }
 
+  /** @internal */
   text(text: string): void {
     let hash = text.length;
     for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
     this.mix(hash);
   }
 
+  /** @internal */
   end(): void {
     const index = this.#events++;
     let line = "";

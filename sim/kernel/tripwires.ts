@@ -5,7 +5,7 @@
  */
 import { invariant } from "../../core/invariant.ts";
 
-/** Always a bug in the code under test. The simulator throws it out of the run; it is never a simulated crash. */
+/** An actor used the real clock, timers or randomness, which would break replay. It is thrown out of the run. */
 export class TripwireError extends Error {
   override readonly name = "TripwireError";
 }

@@ -14,6 +14,7 @@ import { drawFrom } from "../kernel/range.ts";
 import { CAUSES, Kind, NO_CONN, Side } from "./endpoint.ts";
 import type { NetworkUser } from "./endpoint.ts";
 
+/** The behaviour of a healthy network. Times are in microseconds. */
 export interface NetworkProfile {
   /** One way, per segment. Order within a direction is kept whatever is drawn. */
   readonly latency: Range;
@@ -30,6 +31,7 @@ export interface NetworkProfile {
   readonly connectTimeout: Range;
 }
 
+/** The default network, with a latency of 50 to 300 microseconds. */
 export const FAST_NETWORK: NetworkProfile = Object.freeze<NetworkProfile>({
   latency: [50, 300],
   segmentation: "some",

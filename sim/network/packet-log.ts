@@ -53,11 +53,14 @@ export interface Audible {
   standing(): Iterable<TappedEnd>;
 }
 
+/** The protocols that a {@link PacketLog} can decode. */
 export type Port = "election" | "quorum" | "client";
 /** Called for every packet with its sender, receiver and description. */
 export type Hear = (from: string, to: string, says: string) => void;
 
+/** Decodes the packets on a simulated network: `new PacketLog(["quorum"]).listen(world.network)`. */
 export class Conversation {
+  /** One line per packet, such as `server3 -> server1  PROPOSAL 2:1 create /a`. */
   readonly lines: string[] = [];
   readonly #ports: ReadonlySet<Port>;
   readonly #listeners: WeakMap<TappedEnd, Listener> = new WeakMap();
@@ -67,19 +70,20 @@ export class Conversation {
   readonly #pings: boolean;
   #end: (() => void) | undefined;
 
-  /** Without `hear` it becomes {@link lines}. Empty heartbeats are left out unless `pings` is set. */
+  /** With `hear`, packets go there instead of to {@link lines}. Pings are omitted unless `pings` is set. */
   constructor(ports: readonly Port[], hear?: Hear, { pings = false }: { readonly pings?: boolean } = {}) {
     this.#pings = pings;
     this.#ports = new Set(ports);
     this.#hear = hear ?? ((from, to, says) => void this.lines.push(`${from} -> ${to}  ${says}`));
   }
 
-  /** Listens from now on: connections that stand already are not understood. */
+  /** Starts to decode. Connections that are already open are ignored. */
   listen(network: Audible): this {
     for (const side of network.standing()) this.#listeners.set(side, DEAF);
     this.#end = network.overhear((side, to, bytes, start, end) => this.decode(side, to, bytes.subarray(start, end)));
     return this;
   }
+  /** Stops decoding. */
   stop(): void {
     this.#end?.();
   }

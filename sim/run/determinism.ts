@@ -1,19 +1,17 @@
-/**
- * The same seed twice. Two runs must agree event by event; when they do not, what helps is the first event that
- * differs, not the fact that the ends do.
- */
 import type { Trace } from "../kernel/trace.ts";
 
 /** How many lines before the divergence a report shows. */
 const CONTEXT_LINES = 10;
 
+/** The first difference between two runs of one seed. */
 export interface Divergence {
   /** The number of the first event that differs. */
   readonly event: number;
-  /** Its line in the first run and in the second; empty where a run had ended. */
+  /** Its line in the first run; empty if that run had ended. */
   readonly first: string;
+  /** Its line in the second run; empty if that run had ended. */
   readonly second: string;
-  /** The lines on which both still agreed. */
+  /** Up to ten lines before it. */
   readonly before: readonly string[];
 }
 
@@ -28,8 +26,8 @@ class Stop extends Error {
 }
 
 /**
- * Runs `run` twice and compares. `run` builds a world, hands its trace to `attach` before anything happens, and runs
- * it; whatever it depends on must come from the seed it was made with.
+ * Checks determinism: calls `run` twice and returns the first event that differs, if any. `run` must build a simulator,
+ * pass its trace to `attach`, and then run it.
  */
 export function findDivergence(run: (attach: (trace: Trace) => void) => void): Divergence | undefined {
   let lines: readonly string[] = [];
@@ -51,6 +49,7 @@ export function findDivergence(run: (attach: (trace: Trace) => void) => void): D
   return events === hashes.length ? undefined : divergence(lines, events, "");
 }
 
+/** Formats a divergence as text, with the lines before it. */
 export function formatDivergence(divergence: Divergence): string {
   const { event, first, second, before } = divergence;
   return [

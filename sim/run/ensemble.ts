@@ -1,8 +1,3 @@
-/**
- * An ensemble in a simulated world: n voters and m observers on hosts of their own, with the addresses and configuration
- * that lets them find one another, and what a test wants to do to them. What the servers are is the caller's `boot`; what
- * happens to them are fault records (faults.ts), so that a run can be told again.
- */
 import type { Actor, Address, Millis } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
@@ -18,17 +13,23 @@ import type { SimHost } from "../host/host.ts";
 import type { SimulatorOptions } from "../kernel/simulator.ts";
 import { address, Simulator } from "../kernel/simulator.ts";
 
+/** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
-  /** Voters; the observers' ids follow theirs. */
+  /** The number of voters. */
   readonly servers: number;
+  /** The number of observers, whose ids follow the voters'. Default 0. */
   readonly observers?: number;
-  /** Of the voters, which then form one group; 1 beyond the list. */
+  /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
-  /** A new run of a server. `config.serverId` says which. */
+  /** Creates a server's actor at each start. `config.serverId` says which server. */
   readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
+  /** Overrides of the server settings. */
   readonly config?: Partial<ServerConfig>;
+  /** Overrides of the ensemble settings. */
   readonly ensemble?: Partial<EnsembleConfig>;
+  /** Default: {@link FAST_DISK}. */
   readonly disk?: DiskProfile;
+  /** Each server's clock. Default: {@link STEADY_CLOCK}. */
   readonly clockOf?: (id: number) => ClockProfile;
   /** dataLogDir is not set. */
   readonly oneVolume?: boolean;
@@ -58,11 +59,15 @@ export const FAST_ELECTION: Partial<EnsembleConfig> = Object.freeze({
 /** Where every server listens, on a host of its own. */
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
 
+/** Configured servers on hosts of a {@link Simulator}, without clients or checkers. Call `start`, then `settle`. */
 export class Ensemble {
+  /** The simulator that the servers run in. */
   readonly world: Simulator;
-  /** In order of id, observers last. */
+  /** The servers' host names in order of id, observers last. */
   readonly names: readonly string[];
+  /** The host names of the initial voters. */
   readonly voters: readonly string[];
+  /** Each server's last reported role and epoch. */
   readonly roles: Roles = new Roles();
   /** The initial configuration. */
   readonly members: string;
@@ -102,14 +107,16 @@ export class Ensemble {
     this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble, members: this.members };
   }
 
-  /** Where clients go, in order of id. */
+  /** The servers' client addresses, in order of id. */
   get clientAddresses(): readonly Address[] {
     return this.names.map(clientAddressOf);
   }
 
+  /** The host with this name. Throws a RangeError if there is none. */
   host(name: string): SimHost {
     return this.world.host(name);
   }
+  /** Starts the named servers, by default all, unless they are running. */
   start(...names: readonly string[]): void {
     for (const name of names.length === 0 ? this.names : names) {
       if (!this.host(name).running) this.host(name).start();
@@ -119,25 +126,28 @@ export class Ensemble {
   stop(name: string): void {
     this.strike({ kind: "stop", host: name });
   }
-  /** The process ends, and with `power` what its disk had not synced may be lost. It stays down. */
+  /** Kills a server, which stays down. With `power`, unsynced writes may be lost too. */
   crash(name: string, power?: Survival): void {
     this.strike({ kind: "crash", host: name, seed: this.world.seed, down: Infinity, ...(power && { power }) });
   }
+  /** Cuts the network between the groups, by default until `heal`. */
   partition(groups: readonly (readonly string[])[], lasts: Millis = Infinity, oneWay = false): void {
     this.strike({ kind: "partition", groups, oneWay, lasts });
   }
-  /** From all other servers; clients still reach it. */
+  /** Partitions a server from all other servers. Clients still reach it. */
   isolate(name: string, lasts: Millis = Infinity): void {
     this.partition([[name], this.names.filter((other) => other !== name)], lasts);
   }
+  /** Ends all faults. */
   heal(): void {
     this.strike({ kind: "heal" });
   }
+  /** Injects a fault now. */
   strike(fault: Fault): void {
     this.world.strike(fault);
   }
 
-  /** The server that leads the newest established epoch and is still at it. */
+  /** The running leader of the latest epoch, if any. */
   leader(): string | undefined {
     const leading = this.names.filter(
       (name) => this.host(name).running && this.roles.of(name).code === ROLE_CODES.leading,
@@ -145,23 +155,23 @@ export class Ensemble {
     leading.sort((a, b) => this.roles.of(b).epoch - this.roles.of(a).epoch);
     return leading[0];
   }
-  /** Those who serve in the epoch of one leader, which is among them; nobody while there is none. */
+  /** The leader and the servers that serve in its epoch; empty if there is no leader. */
   led(): readonly string[] {
     const leader = this.leader();
     if (leader === undefined) return [];
     const { epoch } = this.roles.of(leader);
     return this.names.filter((name) => {
       const role = this.roles.of(name);
-      // Who serves reads only names the epoch of what it has, and follows nobody.
+      // A read-only server reports its last epoch, but follows no leader.
       return this.host(name).running && role.epoch === epoch && role.code !== ROLE_CODES.readonly;
     });
   }
-  /** One leader, and `names` (all of them) serve in its epoch. */
+  /** Whether there is a leader and `names` (default: all) serve in its epoch. */
   united(names: readonly string[] = this.names): boolean {
     const led = this.led();
     return led.length > 0 && names.every((name) => led.includes(name));
   }
-  /** Servers that serve clients, by what they said last. */
+  /** The running servers whose last reported role serves clients. */
   serving(): string[] {
     return this.names.filter((name) => this.host(name).running && this.roles.of(name).code !== ROLE_CODES.looking);
   }
@@ -171,7 +181,7 @@ export class Ensemble {
     const now = Math.ceil(this.world.now / 1000);
     return this.world.run({ until: now + within, when: condition }) === "when";
   }
-  /** Runs until one server leads and `names` (all of them) follow it. */
+  /** Runs until {@link united}; false if that takes longer than `within` milliseconds. */
   settle(within: Millis, names: readonly string[] = this.names): boolean {
     return this.until(() => this.united(names), within);
   }
@@ -239,9 +249,11 @@ export class Roles implements FactListener {
   }
 }
 
+/** The host name of the server with this id: `server1`. */
 export function nameOf(id: number): string {
   return `server${id}`;
 }
+/** A server's client address: `server1:2181`. */
 export function clientAddressOf(name: string): Address {
   return address(`${name}:${PORTS.client}`);
 }

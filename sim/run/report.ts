@@ -1,4 +1,3 @@
-/** What a run takes besides its scenario, and what it returns. */
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
@@ -9,30 +8,37 @@ import type { ProbeStart } from "../probes/run-probes.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
 
+/** A violated invariant. */
 export interface Violation {
-  /** An id from checkers/invariants.ts. */
+  /** Its id in docs/invariants.md, such as `I6`. */
   readonly invariant: string;
+  /** What was observed. */
   readonly what: string;
-  /** When it happened, which may have come out later: milliseconds after the world began. */
+  /** When it happened, in virtual milliseconds. It may have been detected later. */
   readonly at: Millis;
 }
 
+/** Options of {@link runScenario}. */
 export interface RunOptions {
+  /** Bugs to plant in the servers. */
   readonly mutants?: ReadonlySet<MutantName>;
-  /** Gets the run before anything happens. `truth`: what is on the servers' disks. */
+  /** Called before the first event, to observe the run. `truth`: what is on the servers' disks. */
   readonly attach?: (world: Simulator, history: ClientHistory, truth: DiskTruth) => void;
+  /** Receive every host's protocol events. */
   readonly listeners?: readonly FactListener[];
   /** Skips the `idle` phase. */
   readonly brief?: boolean;
-  /** What need not hold, instead of what the faults may cost at worst. */
+  /** The guarantees to waive. Default: those that the scenario's faults can break. */
   readonly budget?: Budget;
 }
 
+/** The result of {@link runScenario}. */
 export interface Report {
-  /** Over every event of the run. */
+  /** A hash of every event. Equal hashes mean identical runs. */
   readonly hash: number;
-  /** The first thing that went wrong. */
+  /** The first violation; undefined if all invariants held. */
   readonly violation: Violation | undefined;
+  /** The number of events. */
   readonly events: number;
   /** Milliseconds of virtual time. */
   readonly lasted: Millis;

@@ -1,4 +1,3 @@
-/** Runs a scenario with every checker listening, phase by phase. */
 import { hasGivenUp, isOwed } from "../faults/budget.ts";
 import { checkSpins } from "../checkers/spins.ts";
 import { withTripwires } from "../kernel/tripwires.ts";
@@ -15,6 +14,10 @@ import { runStandalone } from "./standalone.ts";
 
 export type { Report, RunOptions, Violation } from "./report.ts";
 
+/**
+ * Runs a scenario, heals its faults, and checks every invariant. It is synchronous and deterministic. A violation is
+ * returned in the report, not thrown. The scenario is not validated: {@link readScenario} does that.
+ */
 export function runScenario(given: Scenario, options: RunOptions = {}): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };

@@ -1,7 +1,3 @@
-/**
- * A run as data: who there is, what clients do, what goes wrong and when. Nothing of it depends on how it was made: drawn
- * from a seed, shrunk, or written by hand, it is the same file and the same run. What is left out has a default.
- */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
@@ -45,15 +41,17 @@ import { stepSchema } from "../workload/steps.ts";
 import type { ProbeName } from "../probes/run-probes.ts";
 import { allowsProbes, PROBE_NAMES } from "../probes/run-probes.ts";
 
+/** One client of a {@link Scenario}. Clients are named `client1`, `client2`, … */
 export interface ClientPlan {
-  /** What it asks for; servers keep it between minSessionTimeout and maxSessionTimeout. */
+  /** The session timeout to request. Default 1000. */
   readonly sessionTimeout: Millis;
-  /** Requests under way at most. */
+  /** The maximum number of requests in flight. Default 4. */
   readonly pipeline: number;
+  /** What it does, in order. */
   readonly steps: readonly Step[];
-  /** Instead of steps: decides by what it hears. */
+  /** A recipe to run instead of steps. */
   readonly plays?: RecipePlan;
-  /** A server that serves reads only will do, until there is another one. Absent: no. */
+  /** Accepts a read-only server. Default: false. */
   readonly readOnly?: boolean;
   /** Takes its steps through core/client instead of speaking the protocol itself. Absent: no. */
   readonly library?: boolean;
@@ -65,36 +63,45 @@ export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", 
 export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
 export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number];
 
+/** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/scenarios.md. */
 export interface Scenario {
+  /** Its name in reports. */
   readonly name: string;
   /** One sentence for a catalogue. */
   readonly about: string;
-  /** Latencies, and where streams are cut, come from it; nothing else does. */
+  /** Decides the latencies and the segmentation of streams. */
   readonly seed: number;
+  /** The number of voters. Default 3. */
   readonly voters: number;
+  /** The number of observers. Default 0. */
   readonly observers: number;
   /** Runs a standalone server instead of an ensemble. Needs `voters: 1`. */
   readonly standalone?: boolean;
-  /** What differs from the defaults: those of sim/run/ensemble.ts and core/config.ts. */
+  /** Overrides of the server settings. */
   readonly config: Partial<ServerConfig>;
+  /** Overrides of the ensemble settings. */
   readonly ensemble: Partial<EnsembleConfig>;
   /** dataLogDir is not set. */
   readonly oneVolume: boolean;
+  /** Default: {@link FAST_NETWORK}. */
   readonly network: NetworkProfile;
+  /** Default: {@link FAST_DISK}. */
   readonly disk: DiskProfile;
-  /** Of servers, by id from 1; those beyond the list have steady ones. */
+  /** The servers' clocks, by id from 1; {@link STEADY_CLOCK} beyond the list. */
   readonly clocks: readonly ClockProfile[];
+  /** The clients and their steps. */
   readonly clients: readonly ClientPlan[];
+  /** The fault schedule. */
   readonly faults: readonly ScheduledFault[];
-  /** From here on nothing goes wrong any more, and everybody has to come round. */
+  /** When all faults heal and the ensemble must start to recover. Default 3000. */
   readonly calmAt: Millis;
-  /** The optional phases that run after `calmAt`. Absent: {@link DEFAULT_PHASES}. */
+  /** The optional phases that run after `calmAt`. Default: all except `quorum`. */
   readonly phases?: readonly PhaseName[];
-  /** What is wrong with a leader at the end of all, for good, so that the others have to find another one. Absent: nothing. */
+  /** A permanent fault of the leader at the end of the run, after which the others must elect another. */
   readonly trouble?: TroubleName;
   /** Small internal sizes: bytes of batches, reads and windows; nodes per snapshot slice; committed txns in memory. */
   readonly sizes?: { readonly bytes: number; readonly nodes: number; readonly txns: number };
-  /** Of the voters' votes, by id from 1; 1 beyond the list. */
+  /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
   /** Servers authenticate each other with DIGEST-MD5. */
   readonly quorumSasl?: boolean;
@@ -129,7 +136,7 @@ export const DEFAULT_SCENARIO: Scenario = Object.freeze<Scenario>({
   calmAt: 3000,
 });
 
-/** A scenario from what is said of it. */
+/** Fills in the defaults of a partial scenario. It does not validate it. */
 export function scenario(
   said: Partial<Omit<Scenario, "clients">> & { clients?: readonly Partial<ClientPlan>[] },
 ): Scenario {
@@ -148,6 +155,7 @@ export function clientsOf({ clients }: Pick<Scenario, "clients">): string[] {
   return clients.map((_, i) => `client${i + 1}`);
 }
 
+/** A scenario or its settings are invalid. The message says where and why. */
 export class ScenarioError extends Error {
   override readonly name = "ScenarioError";
 }
@@ -340,7 +348,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   $schema: v.optional(text),
 });
 
-/** Throws a {@link ScenarioError} that says where the text is wrong and what would be right. */
+/** Parses and validates a scenario file. Throws a {@link ScenarioError} that says where it is wrong. */
 export function readScenario(json: string): Scenario {
   let input: unknown;
   try {
@@ -416,7 +424,7 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
   }
 }
 
-/** The file that {@link readScenario} reads: what stands at its default is left out. A step and a fault are a line each. */
+/** Serializes a scenario for {@link readScenario}, without defaults, and with one line per step and fault. */
 export function writeScenario(scenario: Scenario): string {
   const lines: string[] = [];
   const short = {

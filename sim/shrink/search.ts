@@ -28,8 +28,11 @@ export interface Size {
 
 /** A scenario that fails. */
 export interface Failure {
+  /** The scenario. */
   readonly scenario: Scenario;
+  /** How it fails. */
   readonly violation: Violation;
+  /** The measures that shrinking minimizes. */
   readonly size: Size;
   /** When each fault struck; those that are not here never did. */
   readonly struck: ReadonlyMap<Fault, Micros>;

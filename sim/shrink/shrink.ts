@@ -1,7 +1,3 @@
-/**
- * Makes a failing scenario small enough to be read: fewer faults, requests, clients and servers, plainer surroundings,
- * sooner and at rounder instants. What fails at the end is what failed at the beginning, by the id of its invariant.
- */
 import type { MutantName } from "../../core/mutants.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -14,21 +10,25 @@ import { plainFaults, simplerFaults, simplerSteps } from "./simpler.ts";
 import { sketches, varied } from "./vary.ts";
 import { rounderInstants, sooner, untilFailure } from "./sooner.ts";
 
+/** Options of {@link shrink}. */
 export interface ShrinkOptions {
+  /** The planted bugs that the scenario fails with. */
   readonly mutants?: ReadonlySet<MutantName>;
-  /** Runs at most. With this bound alone the result is always the same. */
+  /** The maximum number of runs. With only this limit, the result is deterministic. Default 10000. */
   readonly runs?: number;
-  /** Asked before every run: the time is somebody else's to know. */
+  /** Called before every run; return false to stop, for example at a deadline. */
   readonly goOn?: () => boolean;
-  /** Told of everything smaller that still fails. */
+  /** Called with each smaller scenario that still fails. */
   readonly onFound?: (failure: Failure, runs: number) => void;
 }
 
+/** The result of {@link shrink}. */
 export interface Shrunk extends Failure {
+  /** The number of runs used. */
   readonly runs: number;
-  /** Of {@link SEEDS} other seeds, those with which it fails too. Few: it takes luck, and may pass after any change. */
+  /** With how many of a sample of other seeds it also fails. If few, it depends on timing and is fragile. */
   readonly seeds: number;
-  /** Nothing that is tried makes it smaller any more. */
+  /** True if no further reduction works; false if a limit ended the search. */
   readonly done: boolean;
 }
 
@@ -45,7 +45,10 @@ const SEEDS_TO_SIMPLIFY = 2;
 /** Attempts with something else for each thing that is left. */
 const VARIATIONS = 20;
 
-/** Undefined when the scenario does not fail. */
+/**
+ * Minimizes a failing scenario: fewer faults, requests, clients and servers, default settings, earlier times. The
+ * result violates the same invariant. Returns undefined if the scenario does not fail.
+ */
 export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk | undefined {
   const { runs = RUNS, goOn = () => true, onFound = () => {}, ...rest } = options;
   const search = Search.from(scenario, { ...rest, runs, goOn, onFound });

@@ -1,7 +1,3 @@
-/**
- * The timeline of a run: leaders, faults, requests and replies, then the verdict. A long one keeps its milestones,
- * the operations that the violation names, and its end.
- */
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { budgetFor } from "../scenario/bounds.ts";
 import { MICROS_PER_MILLI } from "../kernel/events.ts";
@@ -26,6 +22,7 @@ import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../probes/conformance/table.ts";
 import type { ProbeStart } from "../probes/run-probes.ts";
 
+/** Options of {@link timelineOf}. */
 export interface StoryOptions extends RunOptions {
   /** Leave nothing out. */
   readonly full?: boolean;
@@ -35,15 +32,19 @@ export interface StoryOptions extends RunOptions {
   readonly weightOf?: (event: RunEvent) => Weight | undefined;
 }
 
+/** A readable account of a run. Print it with {@link formatTimeline}. */
 export interface Story {
+  /** The run's result. */
   readonly report: Report;
-  /** Heading, events and verdict. Lines have no terminator. */
+  /** The heading, as lines without terminators. */
   readonly opening: readonly string[];
+  /** The events, each with its time in microseconds. */
   readonly lines: readonly Line[];
+  /** The violation and its causes, or what was checked. */
   readonly verdict: readonly string[];
   /** Names that keep their letter case at the start of a line. */
   readonly names?: readonly string[];
-  /** What servers are at an instant of {@link Line}. */
+  /** The servers' states at a time in microseconds. */
   readonly standingsAt: (at: number) => ServerStates;
 }
 
@@ -51,6 +52,10 @@ const WIDTH = 110;
 const REASONS_MAX = 3;
 const TOLD_MAX = 5;
 
+/**
+ * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
+ * set, a long one keeps only its milestones, the operations that the violation names, and its end.
+ */
 export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
   const log = new EventLog();
   const report = runScenario(scenario, {
@@ -130,7 +135,7 @@ export function tellStory(
   };
 }
 
-/** As text. */
+/** Formats a timeline as text, wrapped at `width` columns (default 110). */
 export function formatStory({ opening, lines, verdict, names }: Omit<Story, "report">, width: number = WIDTH): string {
   const told = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);

@@ -81,6 +81,7 @@ export type Request =
   | { readonly op: "addAuth"; readonly user: string }
   | { readonly op: "closeSession" };
 
+/** What a client does in a {@link Step}: a request, a change of connection or session, or an admin command. */
 export type Act =
   | Request
   /** Leaves its server in the middle of things; the session goes on at the next one (`to`, if given). */
@@ -106,6 +107,7 @@ export interface ExpectedReply {
 /** "OK", the name of an error such as "NONODE", "CONNECTIONLOSS" for no reply, or the fields of the reply. */
 export type ExpectedResult = string | ExpectedReply;
 
+/** An action of a client. Steps run in order, no earlier than `at`, and wait for a connection. */
 export type Step = Act & {
   /** Milliseconds after the world began. */
   readonly at: Millis;

@@ -41,7 +41,9 @@ export interface ProcessHost {
 export type Boot = (host: ProcessHost, prng: Prng, run: number) => ProcessActor;
 
 export interface ServerWatch {
+  /** The id of the session that set it. */
   readonly session: bigint;
+  /** The watched path. */
   readonly path: string;
   /** `data` is set by `exists`, `getData` and `addWatch`; `children` by `getChildren` and a non-recursive `addWatch`. */
   readonly kind: "data" | "children";

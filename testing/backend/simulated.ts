@@ -34,11 +34,11 @@ const EVENTS_MAX = 3_000_000;
 
 export interface BackendOptions {
   readonly seed: number;
-  /** Voters. */
+  /** The number of voters. Default 3. */
   readonly servers?: number;
   /** Keys of zoo.cfg, as numbers and booleans. By default `tickTime` is 100 and `maxSessionTimeout` 2000. */
   readonly config?: Partial<ServerConfig>;
-  /** Those that only ensembles have, such as `localSessionsEnabled`. */
+  /** Settings that only ensembles have, such as `localSessionsEnabled`. */
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Aliases for servers and processes: `{ "zk1.example.com": "server1" }`. */
   readonly names?: Readonly<Record<string, string>>;
