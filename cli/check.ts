@@ -4,7 +4,7 @@ import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { Recorded, Verdict } from "../check/index.ts";
 import {
-  findComplaint,
+  findInvalidOperation,
   findOrder,
   FormatError,
   guessModel,
@@ -87,7 +87,7 @@ async function check(file: string, options: CheckOptions): Promise<number> {
       const what = recorded.model ?? `line ${recorded.lines[0]}, ${JSON.stringify(recorded.operations[0]!.input)}`;
       return complain(name, `no model for ${what}; there are ${Object.keys(MODELS).join(", ")}`);
     }
-    const complaint = findComplaint(recorded, known.model);
+    const complaint = findInvalidOperation(recorded, known.model);
     if (complaint !== undefined) return complain(name, complaint);
     for (const warning of findIgnored(recorded, modelName!))
       process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);

@@ -1,7 +1,7 @@
 /** `vivarium scenarios`: the catalogue, for people or as JSON, and each of its scenarios as a file to begin from. */
 import type { Command } from "commander";
-import { STORIES, storyNamed, THEMES } from "../scenarios/catalogue.ts";
-import type { Story } from "../scenarios/catalogue.ts";
+import { SCENARIOS, findScenario, THEMES } from "../scenarios/catalogue.ts";
+import type { NamedScenario } from "../scenarios/catalogue.ts";
 import { writeScenario } from "../sim/scenario/scenario.ts";
 import { wrap } from "../sim/timeline/format.ts";
 import { nearest } from "./options/nearest.ts";
@@ -44,14 +44,14 @@ export function showScenarios(
   { print, complain }: Terminal,
 ): number {
   if (name === undefined) {
-    print(json === true ? JSON.stringify(STORIES.map(describe), undefined, 2) : tellThemes(columns));
+    print(json === true ? JSON.stringify(SCENARIOS.map(describe), undefined, 2) : tellThemes(columns));
     return 0;
   }
-  const story = storyNamed(name);
+  const story = findScenario(name);
   if (story === undefined) {
     const names = nearest(
       name,
-      STORIES.map(({ scenario }) => scenario.name),
+      SCENARIOS.map(({ scenario }) => scenario.name),
     );
     const near = names.length === 0 ? '"vivarium scenarios" lists them' : `is it ${names.join(", or ")}?`;
     complain(`there is no scenario "${name}"; ${near}`);
@@ -61,23 +61,23 @@ export function showScenarios(
   return 0;
 }
 
-function describe({ scenario, historic, mutant }: Story): object {
+function describe({ scenario, historic, mutant }: NamedScenario): object {
   const { name, about, voters, observers } = scenario;
   return { name, about, voters, observers, historic, mutant, real: differencesOf(scenario).length === 0 };
 }
 
 function tellThemes(columns: number): string {
-  const names = STORIES.map(({ scenario }) => scenario.name.length);
+  const names = SCENARIOS.map(({ scenario }) => scenario.name.length);
   const width = Math.max(...names);
   const lines = THEMES.flatMap(({ title, stories }) => [
     title,
-    ...stories.flatMap((story) => tellStory(story, width, columns)),
+    ...stories.flatMap((story) => buildTimeline(story, width, columns)),
     "",
   ]);
   return [...lines, '"vivarium replay NAME" runs one of them.'].join("\n");
 }
 
-function tellStory(story: Story, width: number, columns: number): string[] {
+function buildTimeline(story: NamedScenario, width: number, columns: number): string[] {
   const { scenario, historic } = story;
   const text = historic === undefined ? scenario.about : `${scenario.about} (${historic})`;
   const [first, ...rest] = wrap(text, Math.max(30, columns - width - 2 * GAP.length));

@@ -21,8 +21,8 @@ import { nameOf } from "../sim/checkers/session-name.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientEvents } from "../sim/timeline/event-log.ts";
 import type { Stage } from "../sim/timeline/transcript.ts";
-import type { Story } from "../sim/timeline/timeline.ts";
-import { tellStory } from "../sim/timeline/timeline.ts";
+import type { Timeline } from "../sim/timeline/timeline.ts";
+import { buildTimeline } from "../sim/timeline/timeline.ts";
 import { SimClient } from "../sim/workload/client.ts";
 import { ClientHistory } from "../sim/workload/history.ts";
 import { lastSteps } from "../sim/workload/last-steps.ts";
@@ -56,7 +56,7 @@ export interface RealOptions {
 export interface RealReport {
   /** The first thing that went wrong. */
   readonly violation: Violation | undefined;
-  readonly story: Omit<Story, "report">;
+  readonly story: Omit<Timeline, "report">;
   readonly log: EventLog;
   /** How often each invariant's premise occurred. */
   readonly premises: ReadonlyMap<string, number>;
@@ -265,7 +265,7 @@ class Play {
     const violation = this.#violation;
     return {
       violation,
-      story: tellStory(this.#scenario, eventLog, { violation, end }, this.#options),
+      story: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
       log: eventLog,
       premises: judged.premises,
       marks: marks.seen,

@@ -11,7 +11,7 @@ import { hasGivenUp } from "../sim/faults/budget.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
 import { SaidPoints } from "../sim/faults/said.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { kindOf, tellFault } from "../sim/faults/table.ts";
+import { kindOf, formatFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { WritePoints } from "../sim/faults/writes.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
@@ -64,9 +64,9 @@ export function differencesOf(
     differences.push("left out: library (these clients speak the protocol themselves)");
   const ofFaults = faults.flatMap((scheduled) => {
     const why = whyNotReal(scheduled);
-    if (why !== undefined) return [`left out: ${tellFault(scheduled)} (${why})`];
+    if (why !== undefined) return [`left out: ${formatFault(scheduled)} (${why})`];
     const real = asReal(scheduled.fault);
-    return real === scheduled.fault ? [] : [`milder: ${tellFault(scheduled)} (${kindOf(real).tell(real)})`];
+    return real === scheduled.fault ? [] : [`milder: ${formatFault(scheduled)} (${kindOf(real).tell(real)})`];
   });
   return [...differences, ...ofFaults];
 }

@@ -6,9 +6,6 @@
  * await mutex.run(({ token, signal }) => writeReport({ fencingToken: token, signal }));
  * ```
  */
-import type { KeepAliveOptions } from "./keep-alive.ts";
-import type { QueuedLock } from "./queued-lock.ts";
-
 export { Counter } from "./counter.ts";
 export { DoubleBarrier } from "./double-barrier.ts";
 export { GroupMember } from "./group-member.ts";
@@ -38,7 +35,6 @@ export { TreeCache } from "./tree-cache.ts";
 export type { TreeCacheOptions } from "./tree-cache.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
 
-/** @deprecated Use {@link QueuedLock}. */
-export type LineLock = QueuedLock;
-/** @deprecated Use {@link KeepAliveOptions}. */
-export type UpkeepOptions = KeepAliveOptions;
+// Names of earlier releases.
+export type { /** @deprecated Use `QueuedLock`. */ QueuedLock as LineLock } from "./queued-lock.ts";
+export type { /** @deprecated Use `KeepAliveOptions`. */ KeepAliveOptions as UpkeepOptions } from "./keep-alive.ts";

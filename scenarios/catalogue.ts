@@ -2,14 +2,14 @@
  * `vivarium/scenarios`: named failure scenarios, many of them from ZooKeeper's issue tracker.
  *
  * ```ts
- * import { runStory, storyNamed } from "vivarium/scenarios";
+ * import { runNamedScenario, findScenario } from "vivarium/scenarios";
  *
- * const story = storyNamed("write-of-a-leader-alone")!;
- * runStory(story).violation; // undefined
- * runStory(story, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant; // "I6"
+ * const story = findScenario("write-of-a-leader-alone")!;
+ * runNamedScenario(story).violation; // undefined
+ * runNamedScenario(story, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant; // "I6"
  * ```
  *
- * A {@link Story} is a scenario with its expected results. See docs/scenarios.md.
+ * A {@link NamedScenario} is a scenario with its expected results. See docs/scenarios.md.
  */
 import { DISKS } from "./disks.ts";
 import { ELECTIONS } from "./elections.ts";
@@ -20,19 +20,19 @@ import { RECONFIGURATION } from "./reconfiguration.ts";
 import { RESTORES } from "./restores.ts";
 import { SESSIONS } from "./sessions.ts";
 import { STORAGE } from "./storage.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 import { SURROUNDINGS } from "./surroundings.ts";
 import { SYNCHRONISATION } from "./synchronisation.ts";
 import { UNSETTLED } from "./unsettled.ts";
 
-export { runStory } from "./story.ts";
-export type { Story, StoryReport } from "./story.ts";
+export { runNamedScenario } from "./story.ts";
+export type { NamedScenario, NamedScenarioReport } from "./story.ts";
 
 /** A group of related scenarios. */
 export interface Theme {
   /** Its heading in `vivarium scenarios`. */
   readonly title: string;
-  readonly stories: readonly Story[];
+  readonly stories: readonly NamedScenario[];
 }
 
 /** The catalogue, by topic. */
@@ -51,9 +51,16 @@ export const THEMES: readonly Theme[] = [
   { title: "Observers, clocks and networks", stories: SURROUNDINGS },
 ];
 /** Every scenario of the catalogue. */
-export const STORIES: readonly Story[] = THEMES.flatMap(({ stories }) => stories);
+export const SCENARIOS: readonly NamedScenario[] = THEMES.flatMap(({ stories }) => stories);
 
 /** The scenario with this name, or undefined. */
-export function storyNamed(name: string): Story | undefined {
-  return STORIES.find(({ scenario }) => scenario.name === name);
+export function findScenario(name: string): NamedScenario | undefined {
+  return SCENARIOS.find(({ scenario }) => scenario.name === name);
 }
+
+// Names of earlier releases.
+export { /** @deprecated Use `SCENARIOS`. */ SCENARIOS as STORIES };
+export { /** @deprecated Use `findScenario`. */ findScenario as storyNamed };
+export { /** @deprecated Use `runNamedScenario`. */ runNamedScenario as runStory } from "./story.ts";
+export type { /** @deprecated Use `NamedScenario`. */ NamedScenario as Story } from "./story.ts";
+export type { /** @deprecated Use `NamedScenarioReport`. */ NamedScenarioReport as StoryReport } from "./story.ts";

@@ -1,9 +1,9 @@
 /** Disks that are slow, full, broken or gone. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const DISKS: readonly Story[] = [
+export const DISKS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "disk-that-fails-once",

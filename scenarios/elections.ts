@@ -1,9 +1,9 @@
 /** Leaders die, stand still, or are cut off, and one that has everything leads. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const ELECTIONS: readonly Story[] = [
+export const ELECTIONS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "leader-dies-before-it-answers",

@@ -2,12 +2,12 @@
 import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
 /** What NEWLEADER is acknowledged with. */
 const SECOND_EPOCH = 0x2_0000_0000;
 
-export const EPOCHS: readonly Story[] = [
+export const EPOCHS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "promised-a-later-epoch",

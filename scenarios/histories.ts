@@ -2,12 +2,12 @@
 import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
 /** The second txn of the first epoch: the one after the session that is opened. */
 const SECOND = 0x1_0000_0002;
 
-export const HISTORIES: readonly Story[] = [
+export const HISTORIES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "confirmed-and-not-applied",

@@ -2,7 +2,7 @@
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
 /** For 200 ms from then on the others take no new clients. */
 function onlyAt(server: string, at: number): ScheduledFault[] {
@@ -23,7 +23,7 @@ const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
   { when: { at: 450 }, fault: { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 } },
 ];
 
-export const READS: readonly Story[] = [
+export const READS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "old-until-synced",

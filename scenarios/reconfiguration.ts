@@ -3,9 +3,9 @@ import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withoutVote, withVote } from "./membership.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const RECONFIGURATION: readonly Story[] = [
+export const RECONFIGURATION: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "smaller-quorum",

@@ -3,7 +3,7 @@ import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
 /** /kept is in the backup, and /undone is not. */
 const BACKUP: readonly Step[] = [
@@ -12,7 +12,7 @@ const BACKUP: readonly Step[] = [
   { at: 400, op: "create", path: "/undone" },
 ];
 
-export const RESTORES: readonly Story[] = [
+export const RESTORES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "restore-at-a-follower",

@@ -1,9 +1,9 @@
 /** Sessions live as long as their clients, wherever those are; what belongs to them goes with them. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const SESSIONS: readonly Story[] = [
+export const SESSIONS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "client-that-dies",

@@ -2,9 +2,9 @@
 import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const STORAGE: readonly Story[] = [
+export const STORAGE: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "lights-out",

@@ -2,7 +2,7 @@ import type { MutantName } from "../core/pipeline/state.ts";
 import { budgetOf } from "../sim/faults/budget.ts";
 import type { FactListener } from "../sim/kernel/facts.ts";
 import type { Fault } from "../sim/faults/table.ts";
-import { tellFault } from "../sim/faults/table.ts";
+import { formatFault } from "../sim/faults/table.ts";
 import type { Mark } from "../sim/run/marks.ts";
 import type { Report, RunOptions } from "../sim/run/run-scenario.ts";
 import { runScenario } from "../sim/run/run-scenario.ts";
@@ -12,7 +12,7 @@ import type { ClientHistory } from "../sim/workload/history.ts";
 import { testimony } from "./client-results.ts";
 
 /** An entry of the catalogue: a scenario and its expected results. */
-export interface Story {
+export interface NamedScenario {
   /** The run, with its name and description. */
   readonly scenario: Scenario;
   /** Marks (protocol branches) that the run must reach. */
@@ -28,13 +28,13 @@ export interface Story {
 }
 
 /** The result of {@link runNamedScenario}. */
-export interface StoryReport extends Report {
+export interface NamedScenarioReport extends Report {
   /** Why the run missed the intended situation; undefined if it reached it. */
   readonly missing: string | undefined;
 }
 
 /** As `runScenario`, and also checks the entry's marks and client results. */
-export function runStory(story: Story, options: RunOptions = {}): StoryReport {
+export function runNamedScenario(story: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   let history: ClientHistory | undefined;
   const struck = new Set<Fault>();
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
@@ -58,7 +58,10 @@ export function runStory(story: Story, options: RunOptions = {}): StoryReport {
 }
 
 /** Describes the first expected client result that is missing. */
-export function untoldOf({ told }: Story, history: Pick<ClientHistory, "calls" | "connections">): string | undefined {
+export function untoldOf(
+  { told }: NamedScenario,
+  history: Pick<ClientHistory, "calls" | "connections">,
+): string | undefined {
   const lines = testimony(history);
   const untold = told?.find((line) => !lines.has(line));
   return untold === undefined ? undefined : `expected the client result "${untold}", got: ${[...lines].join("; ")}`;
@@ -66,12 +69,12 @@ export function untoldOf({ told }: Story, history: Pick<ClientHistory, "calls" |
 
 /** Why the run missed the intended situation; undefined if it reached it. */
 export function missingOf(
-  { scenario, shows, never = [] }: Story,
+  { scenario, shows, never = [] }: NamedScenario,
   { marks }: Pick<Report, "marks">,
   struck: ReadonlySet<Fault>,
 ): string | undefined {
   const idle = scenario.faults.find(({ fault }) => !struck.has(fault));
-  if (idle !== undefined) return `this fault did not trigger: ${tellFault(idle)}`;
+  if (idle !== undefined) return `this fault did not trigger: ${formatFault(idle)}`;
   const mark = shows.find((name) => !marks.has(name));
   if (mark !== undefined) return `there was no "${mark}"`;
   const other = never.find((name) => marks.has(name));

@@ -2,9 +2,9 @@
 import { FAST_NETWORK } from "../sim/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const SURROUNDINGS: readonly Story[] = [
+export const SURROUNDINGS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "observer-follows-along",

@@ -2,9 +2,9 @@
 import { FAST_NETWORK } from "../sim/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
-export const SYNCHRONISATION: readonly Story[] = [
+export const SYNCHRONISATION: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "write-of-a-leader-alone",

@@ -6,7 +6,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withVote } from "./membership.ts";
-import type { Story } from "./story.ts";
+import type { NamedScenario } from "./story.ts";
 
 function crash(when: When, host: string, down: Millis): ScheduledFault {
   return { when, fault: { kind: "crash", host, power: "nothing", seed: 0, down } };
@@ -36,7 +36,7 @@ const CHANGES: readonly Step[] = [
 const JOINED = 0x1_0000_0003;
 const WRITTEN = 0x1_0000_0004;
 
-export const UNSETTLED: readonly Story[] = [
+export const UNSETTLED: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "joiner-with-the-highest-id",

@@ -2,14 +2,14 @@
  * `vivarium/sim`: runs an ensemble in virtual time under a schedule of faults, and checks ZooKeeper's guarantees.
  *
  * ```ts
- * import { formatStory, runScenario, scenario, storyOf } from "vivarium/sim";
+ * import { formatTimeline, runScenario, scenario, timelineOf } from "vivarium/sim";
  *
  * const leaderCrash = scenario({
  *   clients: [{ steps: [{ at: 300, op: "create", path: "/a" }] }],
  *   faults: [{ when: { at: 301 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } }],
  * });
  * runScenario(leaderCrash).violation; // undefined: all invariants held
- * console.log(formatStory(storyOf(leaderCrash))); // the timeline
+ * console.log(formatTimeline(timelineOf(leaderCrash))); // the timeline
  * ```
  *
  * A {@link Scenario} is a run as data. {@link drawScenario} generates one from a seed, and {@link shrink} minimizes a
@@ -17,7 +17,7 @@
  */
 export { STEADY_CLOCK, WALL_ORIGIN } from "./host/clock.ts";
 export type { ClockProfile } from "./host/clock.ts";
-export { Conversation } from "./network/packet-log.ts";
+export { PacketLog } from "./network/packet-log.ts";
 export type { Port } from "./network/packet-log.ts";
 export { findDivergence, formatDivergence } from "./run/determinism.ts";
 export type { Divergence } from "./run/determinism.ts";
@@ -28,7 +28,7 @@ export { clientAddressOf, Ensemble, nameOf } from "./run/ensemble.ts";
 export type { EnsembleOptions } from "./run/ensemble.ts";
 export type { Micros } from "./kernel/events.ts";
 export type { FactListener, FactName } from "./kernel/facts.ts";
-export { FAULT_KINDS, tellFault } from "./faults/table.ts";
+export { FAULT_KINDS, formatFault } from "./faults/table.ts";
 export type { Fault, ScheduledFault } from "./faults/table.ts";
 export type { When } from "./faults/when.ts";
 export { drawScenario } from "./explore/draw-scenario.ts";
@@ -46,8 +46,16 @@ export { shrink } from "./shrink/shrink.ts";
 export type { Shrunk, ShrinkOptions } from "./shrink/shrink.ts";
 export { address, Simulator } from "./kernel/simulator.ts";
 export type { HostOptions, RunLimits, SimulatorOptions } from "./kernel/simulator.ts";
-export { formatStory, storyOf } from "./timeline/timeline.ts";
-export type { Story, StoryOptions } from "./timeline/timeline.ts";
+export { formatTimeline, timelineOf } from "./timeline/timeline.ts";
+export type { Timeline, TimelineOptions } from "./timeline/timeline.ts";
 export type { Recording, Trace, Traced } from "./kernel/trace.ts";
 export { TripwireError } from "./kernel/tripwires.ts";
 export type { Act, Step } from "./workload/steps.ts";
+
+// Names of earlier releases.
+export { /** @deprecated Use `timelineOf`. */ timelineOf as storyOf } from "./timeline/timeline.ts";
+export { /** @deprecated Use `formatTimeline`. */ formatTimeline as formatStory } from "./timeline/timeline.ts";
+export { /** @deprecated Use `formatFault`. */ formatFault as tellFault } from "./faults/table.ts";
+export { /** @deprecated Use `PacketLog`. */ PacketLog as Conversation } from "./network/packet-log.ts";
+export type { /** @deprecated Use `Timeline`. */ Timeline as Story } from "./timeline/timeline.ts";
+export type { /** @deprecated Use `TimelineOptions`. */ TimelineOptions as StoryOptions } from "./timeline/timeline.ts";

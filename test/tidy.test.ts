@@ -201,13 +201,18 @@ test("every page of documentation has one title", () => {
   expect(wrong).toEqual([]);
 });
 
-test("links between our own pages and files lead somewhere", () => {
+test("links lead somewhere, and those of the package's pages stay inside the package", () => {
+  const patterns: string[] = [...JSON.parse(read("package.json")).files, "README.md", "LICENSE"];
+  const isPacked = (file: string): boolean =>
+    patterns.findLast((pattern) => `${file}/`.startsWith(`${pattern.replace(/^!/, "")}/`))?.startsWith("!") === false;
   const wrong: string[] = [];
   for (const file of FILES.filter((name) => name.endsWith(".md"))) {
     for (const [, link] of read(file).matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)) {
       if (/^[a-z]+:/.test(link!)) continue;
       const target = normalize(join(dirname(file), link!)).replace(/\/$/, "");
       if (!FILES.some((name) => name === target || name.startsWith(`${target}/`))) wrong.push(`${file}: ${link}`);
+      else if (isPacked(file) && !isPacked(target))
+        wrong.push(`${file}: ${link} is not packed; name it without a link`);
     }
   }
   expect(wrong).toEqual([]);

@@ -1,7 +1,7 @@
 /** What a test exercised, in one run and over all of them. A test whose faults never strike proves nothing. */
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { tellFault } from "../sim/faults/table.ts";
+import { formatFault } from "../sim/faults/table.ts";
 import type { Audible } from "../sim/network/packet-log.ts";
 import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
@@ -80,7 +80,7 @@ export class RunCoverage {
 
   /** Tracks a hand-armed fault by object identity. `site` is where it was armed; its numbers and servers may vary by seed. */
   arm(scheduled: ScheduledFault, site: string, optional: boolean): void {
-    const name = tellFault(scheduled);
+    const name = formatFault(scheduled);
     const json = JSON.stringify(scheduled).replace(/"server\d+"/g, "server");
     const unmet = `"${name}" never struck. Correct its trigger, make the run last until then, or mark it with optional: true`;
     const goal = this.goal(

@@ -5,7 +5,7 @@ import { running } from "./runtime/runtime.ts";
 import { TEST } from "./supervisor.ts";
 import { ENTERS } from "../sim/faults/when.ts";
 import { overlapOf } from "../sim/checkers/overlap.ts";
-import { ask } from "./violation.ts";
+import { ask, ONE_AT_A_TIME } from "./violation.ts";
 import type { World } from "./world.ts";
 
 /** Options of {@link exclusive}. */
@@ -84,7 +84,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
       return { name: process.name, kind, since, paused, awake: (now - resumedAt) / MICROS_PER_MILLI };
     });
     const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => ask(() => fits(kinds))));
-    if (overlap !== undefined) world.blame(fits === isAlone ? `one at a time: ${name}` : name, overlap);
+    if (overlap !== undefined) world.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap);
   };
   world.watch(look);
   return {

@@ -50,7 +50,7 @@ export async function outlastAbandonedSessions(world: World): Promise<void> {
 export function checkHistories(world: World): void {
   for (const { property, missing, isHistory } of world.promises) {
     const what = isHistory === true && world.violation === undefined ? world.observe(missing) : undefined;
-    if (typeof what === "string") world.blame(property, what);
+    if (typeof what === "string") world.reportViolation(property, what);
   }
 }
 
@@ -141,7 +141,7 @@ class Attempt {
     if (this.isHolding || now < this.#deadline + (this.#calledAt === undefined ? 0 : ASYNC_GRACE)) return false;
     const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;
     const breaks = this.#breaks === 0 ? "" : `; it held before, but never for ${staysFor} ms`;
-    this.#world.blame(property, `${this.#missing}${limit}${breaks}`);
+    this.#world.reportViolation(property, `${this.#missing}${limit}${breaks}`);
     return true;
   }
 

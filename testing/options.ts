@@ -38,6 +38,7 @@ const OPTIONS = exactly({
       Array.isArray(input) && typeof input[0] === "string" ? kinds : schedule,
     ),
   ),
+  faultPeriod: v.exactOptional(lasting),
   troubleFor: v.exactOptional(lasting),
   doneWithin: v.exactOptional(lasting),
   servers: v.exactOptional(count),
@@ -46,8 +47,8 @@ const OPTIONS = exactly({
   names: v.exactOptional(v.record(v.string(), text, "expected names and servers")),
 } satisfies Record<keyof SimulateOptions, unknown>);
 
-/** Throws a TypeError. `troubleFor` is the default fault period. */
-export function validateOptions(options: SimulateOptions, body: unknown, troubleFor: Millis): void {
+/** Throws a TypeError. `faultPeriod` is the default fault period. */
+export function validateOptions(options: SimulateOptions, body: unknown, faultPeriod: Millis): void {
   const refuse = (complaints: string): Error => new TypeError(`simulate: ${complaints}`);
   if (typeof body !== "function") throw refuse("expected options, which may be {}, and then a function");
   const fake = findFakeTimers();
@@ -58,10 +59,12 @@ export function validateOptions(options: SimulateOptions, body: unknown, trouble
   const parsed = read(OPTIONS, JSON.parse(json), refuse);
   if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")
     throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
-  const calmAt = parsed.troubleFor ?? scaled(troubleFor, parsed);
+  const calmAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
     if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < calmAt) continue;
-    throw refuse(`faults.${i}.when.at: the fault period ends at ${calmAt} ms; use an earlier time or raise troubleFor`);
+    throw refuse(
+      `faults.${i}.when.at: the fault period ends at ${calmAt} ms; use an earlier time or raise faultPeriod`,
+    );
   }
 }
 

@@ -13,17 +13,17 @@ const WITHIN: Millis = 10_000;
 
 /** Fails the run when `holds` is false after a step of a process or a change of the tree. It must only read. */
 export function always(world: World, property: string, holds: () => boolean): void {
-  world.watchClosely((blame) => {
+  world.watchClosely((report) => {
     const value = valueOf(holds);
-    if (!value) blame(property, `the condition became false${value === false ? "" : ` (${describeValue(value)})`}`);
+    if (!value) report(property, `the condition became false${value === false ? "" : ` (${describeValue(value)})`}`);
   }, property);
 }
 
 /** The negation of {@link always}: fails the run as soon as `happens` is true. */
 export function never(world: World, property: string, happens: () => boolean): void {
-  world.watchClosely((blame) => {
+  world.watchClosely((report) => {
     const value = valueOf(happens);
-    if (value) blame(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
+    if (value) report(property, `the condition became true${value === true ? "" : ` (${describeValue(value)})`}`);
   }, property);
 }
 

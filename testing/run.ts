@@ -24,6 +24,8 @@ export interface RunPlan extends BackendOptions {
   /** The schedule in `faults` was generated in an earlier run, and is armed at the same point as there. */
   readonly drawn?: boolean;
   /** How long faults are injected before they heal. Default 3000. */
+  readonly faultPeriod?: Millis;
+  /** @deprecated Use `faultPeriod`. */
   readonly troubleFor?: Millis;
   /** How long after the fault period all processes must have finished. Default 30000. */
   readonly doneWithin?: Millis;
@@ -57,7 +59,7 @@ export interface RunObserver {
   detach?(): void;
 }
 
-export const TROUBLE_FOR: Millis = 3000;
+export const FAULT_PERIOD: Millis = 3000;
 /** How long services run after the fault period, at least. */
 const RECOVERY: Millis = 1000;
 const DONE_WITHIN: Millis = 30_000;
@@ -94,7 +96,7 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
 export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Omit<Outcome, "hash" | "events">> {
   const {
     drawn = isDrawn(plan.faults),
-    troubleFor = world.scaled(TROUBLE_FOR),
+    faultPeriod = plan.troubleFor ?? world.scaled(FAULT_PERIOD),
     doneWithin = world.scaled(DONE_WITHIN),
   } = plan;
   const { coverage } = world;
@@ -103,14 +105,17 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   const hasServices = (): boolean => plan.jobsOnly !== true && world.supervisors.some(({ isService }) => isService);
   // Random schedules are drawn for the processes that the body starts first.
   await world.pass(drawn ? SETUP_MAX : 1, () => world.clients.length > 0 || isDone());
-  const faults = armSchedule(world, drawn, world.now + troubleFor);
-  const isIdle = (): boolean => isDone() && (troubleFor === Infinity || !hasServices());
-  const isQuiet = (await world.pass(troubleFor, isIdle)) || (await letFaultsEnd(world, isIdle));
+  const faults = armSchedule(world, drawn, world.now + faultPeriod);
+  const isIdle = (): boolean => isDone() && (faultPeriod === Infinity || !hasServices());
+  const isQuiet = (await world.pass(faultPeriod, isIdle)) || (await letFaultsEnd(world, isIdle));
   const targets = world.clients;
   if (!isQuiet) {
     world.heal();
     if (!(await world.pass(doneWithin, isDone))) {
-      world.blame(EVERYBODY_GETS_DONE, `${doneWithin} ms after the last fault not done: ${world.busy.join(", ")}`);
+      world.reportViolation(
+        EVERYBODY_GETS_DONE,
+        `${doneWithin} ms after the last fault not done: ${world.busy.join(", ")}`,
+      );
     }
   }
   // Before the recovery period, which would otherwise add to their time limits.
@@ -122,7 +127,7 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   const late = world.clients.find((name) => !targets.includes(name));
   if (coverage.hasGeneratedFaults && late !== undefined)
     coverage.notes.add(
-      `${late} started after the fault period, so no fault struck it. Start it sooner, or raise troubleFor.`,
+      `${late} started after the fault period, so no fault struck it. Start it sooner, or raise faultPeriod.`,
     );
   return { violation: world.violation, faults, drawn, lasted: world.now, coverage };
 }
@@ -133,7 +138,8 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
  */
 async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolean> {
   // A test that sets the period, or whose body is still running, may count on the time of the healing.
-  const mayProlong = world.plan.troubleFor === undefined && !world.unfinished.includes(TEST);
+  const mayProlong =
+    (world.plan.faultPeriod ?? world.plan.troubleFor) === undefined && !world.unfinished.includes(TEST);
   const left = world.calls.placedUntil - world.now;
   if (mayProlong && left > 0 && (await world.pass(left, isIdle))) return true;
   while (world.supervisors.some(({ isRedeploying }) => isRedeploying))
@@ -153,7 +159,10 @@ async function recover(world: World, within: Millis): Promise<void> {
     // A short `doneWithin` can end the wait while a healthy start is still young.
     if (lastFailedAt < since && process.actor!.alive) continue;
     if (failures > 1 || !world.coverage.hasFaults)
-      world.blame(`${process.name} fails`, `it crashes at every start, even without faults: ${process.failure}`);
+      world.reportViolation(
+        `${process.name} fails`,
+        `it crashes at every start, even without faults: ${process.failure}`,
+      );
   }
   checkHistories(world);
 }

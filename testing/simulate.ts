@@ -19,7 +19,7 @@ import { decodeValues, encodeValues, readRun } from "./report/saved-run.ts";
 import { shrinkFaults } from "./report/shrink.ts";
 import { SimulationError } from "./report/simulation-error.ts";
 import type { Body, Outcome, RunPlan } from "./run.ts";
-import { runOnce, TROUBLE_FOR } from "./run.ts";
+import { runOnce, FAULT_PERIOD } from "./run.ts";
 import { keepDate } from "./runtime/globals.ts";
 import { callers } from "./runtime/platform.ts";
 import { running } from "./runtime/runtime.ts";
@@ -95,7 +95,7 @@ export async function runTest<Values>(
 ): Promise<Summary> {
   if (running() !== undefined) throw new Error("a simulation cannot run in a process of another one");
   keepDate();
-  validateOptions(options, body, TROUBLE_FOR);
+  validateOptions(options, body, FAULT_PERIOD);
   simulateVitestTimers();
   const test = currentTest();
   const {

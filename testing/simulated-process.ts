@@ -92,7 +92,6 @@ export class SimulatedProcess<T = unknown> {
     return this.#world.expire(this.actor!);
   }
 
-
   /** @internal It will not restart. */
   abandon(): void {
     this.#ended = true;

@@ -13,10 +13,25 @@ export interface Violation {
   readonly error?: unknown;
 }
 /** Reports a violation of `property`, which ends the run. Only the first one counts. */
-export type Blame = (property: string, what: string) => void;
+export type ReportViolation = (property: string, what: string) => void;
 
 /** The property that every run has. */
 export const EVERYBODY_GETS_DONE = "everybody gets done";
+
+/** The prefix of the property of `exclusive`. Saved runs and users' tests name properties, so these cannot change. */
+export const ONE_AT_A_TIME = "one at a time: ";
+
+/** A violation as reports word it. */
+export function wordingOf({ property, what }: Violation): { readonly invariant: string; readonly what: string } {
+  if (!property.startsWith(ONE_AT_A_TIME)) return { invariant: property, what };
+  return { invariant: "mutual exclusion is violated", what: `${what} "${property.slice(ONE_AT_A_TIME.length)}"` };
+}
+
+/** The first line of a report. It always contains the property's name, which tests match. */
+export function headlineOf(violation: Violation): string {
+  const { invariant, what } = wordingOf(violation);
+  return `${invariant}: ${what}${invariant === violation.property ? "" : ` [${violation.property}]`}`;
+}
 
 /** What a simulated process throws when it calls `process.exit`. */
 export class ProcessExit extends Error {

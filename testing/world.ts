@@ -29,7 +29,7 @@ import type { ProcessActor } from "./runtime/process-actor.ts";
 import type { Main, ProcessControl, ProcessOptions } from "./simulated-process.ts";
 import { SimulatedProcess } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
-import type { Blame, Violation } from "./violation.ts";
+import type { ReportViolation, Violation } from "./violation.ts";
 import { describeError, describeValue, EVERYBODY_GETS_DONE, TreeUnavailable, valueOf } from "./violation.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
@@ -55,7 +55,7 @@ export interface ActiveWatch extends ServerWatch {
 
 interface Watcher {
   readonly property: string;
-  readonly look: (say: Blame) => void;
+  readonly check: (report: ReportViolation) => void;
 }
 
 /**
@@ -112,6 +112,8 @@ export class World implements ProcessControl {
     };
   }
 
+  /** @deprecated Use `reportViolation`. */
+  readonly blame: ReportViolation = (property, what) => this.reportViolation(property, what);
   /** @deprecated The former name of `backend`. */
   get ground(): Backend {
     return this.backend;
@@ -163,7 +165,6 @@ export class World implements ProcessControl {
     return outOfSimulation(() => this.#directories.of(name));
   }
 
-
   /** Connects a client for the test body, which runs as a process that generated faults do not strike. */
   connect(options?: ConnectOptions): Promise<ZooKeeper> {
     return this.#environment!.connect(options);
@@ -192,7 +193,6 @@ export class World implements ProcessControl {
   settle(within?: Millis): Promise<void> {
     return this.until(() => this.backend.united, within);
   }
-
 
   /** Injects a fault now; docs/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
   strike(fault: Fault): void {
@@ -300,7 +300,6 @@ export class World implements ProcessControl {
     return [...new Map(all.map((session) => [session.id, session])).values()];
   }
 
-
   /** Names of processes under test. */
   get clients(): readonly string[] {
     return [...this.#processes.keys()].filter((name) => name !== TEST);
@@ -318,19 +317,19 @@ export class World implements ProcessControl {
     return this.#violation;
   }
   /** Fails the run with a violation of `property`. Only the first one counts. */
-  readonly blame: Blame = (property, what) => {
+  readonly reportViolation: ReportViolation = (property, what) => {
     if (running()?.isInterrupted !== true) this.#violation ??= { property, what, at: this.now };
   };
   /** Calls `check` whenever code under test has run. It reports through its argument; a throw violates `property`. */
-  watch(look: (say: Blame) => void, property: string = "a property"): void {
-    this.#watchers.push({ property, look });
+  watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
+    this.#watchers.push({ property, check });
   }
   /**
    * As `watch`, and also after each change of the tree. That call is inside a server's event, so `check` must only
    * read.
    */
-  watchClosely(look: (say: Blame) => void, property?: string): void {
-    this.watch(look, property);
+  watchClosely(check: (report: ReportViolation) => void, property?: string): void {
+    this.watch(check, property);
     this.#closeWatchers.push(this.#watchers.at(-1)!);
   }
   /** Runs a callback of the test on the test's host, so that its clocks, timers and randomness are simulated. */
@@ -343,7 +342,8 @@ export class World implements ProcessControl {
       this.look();
       return this.violation !== undefined || isOver();
     });
-    if (end === "endless") this.blame(EVERYBODY_GETS_DONE, "the event limit was reached before the run ended");
+    if (end === "endless")
+      this.reportViolation(EVERYBODY_GETS_DONE, "the event limit was reached before the run ended");
     return end !== "late";
   }
   /** Sessions that may still be open, although no running process is connected with them. */
@@ -436,9 +436,9 @@ export class World implements ProcessControl {
   }
 
   #ask(watchers: readonly Watcher[]): void {
-    for (const { property, look } of watchers) {
+    for (const { property, check } of watchers) {
       try {
-        this.observe(() => look(this.blame));
+        this.observe(() => check(this.reportViolation));
       } catch (error) {
         if (error instanceof TreeUnavailable) continue;
         this.fail(property, error);

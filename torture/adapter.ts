@@ -7,13 +7,13 @@ export interface Adapter {
   /** The client's name in reports. */
   readonly name: string;
   /** Resolves once there is a session. Called by code of a simulated process. */
-  connect(its: Environment, asked: Asked): Promise<Session>;
+  connect(its: Environment, asked: SessionOptions): Promise<Session>;
   /** The client's own recipes. A mode whose recipe is missing is skipped. */
   readonly recipes: Recipes;
 }
 
 /** What a failure mode requests of a new session. */
-export interface Asked {
+export interface SessionOptions {
   /** `host:port,…` */
   readonly hosts: string;
   /** The session timeout to request, in milliseconds. */

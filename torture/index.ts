@@ -8,10 +8,17 @@
  * }
  * ```
  */
-export type { Adapter, Asked, NodeRead, NodeStat, Session, SessionState, Watch } from "./adapter.ts";
-export type { Mode, Scene, ScenePlan } from "./mode.ts";
+export type { Adapter, SessionOptions, NodeRead, NodeStat, Session, SessionState, Watch } from "./adapter.ts";
+export type { Mode, ModeTest, ModePlan } from "./mode.ts";
 export { MODES } from "./modes.ts";
-export type { Barrier, Cache, Closable, Counter, Held, Latch, Locksmith, Queue, Recipe, Recipes } from "./recipes.ts";
-export { tell, torture } from "./torture.ts";
+export type { Barrier, Cache, Closable, Counter, Held, Latch, Lock, Queue, Recipe, Recipes } from "./recipes.ts";
+export { timelineOfSeed, torture } from "./torture.ts";
 export type { Failure, Seeds } from "./torture.ts";
 export { VIVARIUM } from "./vivarium-client.ts";
+
+// Names of earlier releases.
+export { /** @deprecated Use `timelineOfSeed`. */ timelineOfSeed as tell } from "./torture.ts";
+export type { /** @deprecated Use `SessionOptions`. */ SessionOptions as Asked } from "./adapter.ts";
+export type { /** @deprecated Use `Lock`. */ Lock as Locksmith } from "./recipes.ts";
+export type { /** @deprecated Use `ModeTest`. */ ModeTest as Scene } from "./mode.ts";
+export type { /** @deprecated Use `ModePlan`. */ ModePlan as ScenePlan } from "./mode.ts";

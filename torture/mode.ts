@@ -3,7 +3,7 @@ import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
 
 /** The body of a simulation: processes, what happens to them, and what must hold. */
-export type Scene = (world: World) => unknown;
+export type ModeTest = (world: World) => unknown;
 
 /** A known failure of ZooKeeper client code, as a test for any client. */
 export interface Mode {
@@ -18,17 +18,17 @@ export interface Mode {
   /** The property that naive code violates. */
   readonly breaks: string;
   /** The options of its runs. */
-  readonly plan: ScenePlan;
+  readonly plan: ModePlan;
   /** The test with naive code on top of this client. It is expected to fail. */
-  readonly naive: (client: Adapter) => Scene;
+  readonly naive: (client: Adapter) => ModeTest;
   /** The test with the client's own recipe, which must pass. Undefined if the client has none. */
-  readonly careful: (client: Adapter) => Scene | undefined;
+  readonly careful: (client: Adapter) => ModeTest | undefined;
 }
 /** The options of a mode's runs: faults, time limits and server settings. */
-export type ScenePlan = Omit<RunPlan, "seed" | "listeners">;
+export type ModePlan = Omit<RunPlan, "seed" | "listeners">;
 
 interface Play<Part> extends Omit<Mode, "naive" | "careful" | "plan"> {
-  readonly plan?: ScenePlan;
+  readonly plan?: ModePlan;
   /** One scene for both: they differ in one part only. */
   readonly play: (world: World, part: Part) => unknown;
   readonly naive: (client: Adapter) => Part;

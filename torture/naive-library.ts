@@ -14,11 +14,11 @@ import { Reader } from "../core/jute/reader.ts";
 import { Code } from "../core/protocol/codes.ts";
 import { readConnectResponse, readReplyHeader, readWatcherEvent, Xids } from "../core/protocol/headers.ts";
 import type { Environment } from "../testing/index.ts";
-import type { Asked, Session, Watch } from "./adapter.ts";
+import type { SessionOptions, Session, Watch } from "./adapter.ts";
 
 /** What scenes ask of a client that only looks. */
 export type Looking = Pick<Session, "exists" | "children" | "close">;
-export type ConnectToLook = (its: Environment, asked: Asked) => Promise<Looking>;
+export type ConnectToLook = (its: Environment, asked: SessionOptions) => Promise<Looking>;
 
 export const connectNaively: ConnectToLook = async (_its, asked) => {
   const library = new NaiveLibrary(asked);
@@ -41,7 +41,7 @@ class NaiveLibrary implements Looking {
   readonly connected: Promise<void>;
   #onConnected: () => void = () => {};
   readonly #servers: readonly string[];
-  readonly #asked: Asked;
+  readonly #asked: SessionOptions;
   readonly #packets: PacketWriter = new PacketWriter();
   readonly #watches: Map<string, Watch> = new Map();
   #waiting: Call[] = [];
@@ -54,7 +54,7 @@ class NaiveLibrary implements Looking {
   #lastZxid: Zxid = 0 as Zxid;
   #next = 0;
 
-  constructor(asked: Asked) {
+  constructor(asked: SessionOptions) {
     this.#servers = asked.hosts.split(",");
     this.#asked = asked;
     this.connected = new Promise((resolve) => (this.#onConnected = resolve));

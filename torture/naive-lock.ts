@@ -4,13 +4,13 @@
  */
 import type { Adapter, Session } from "./adapter.ts";
 import { isCode } from "./adapter.ts";
-import type { Closable, Held, Locksmith, Recipe } from "./recipes.ts";
+import type { Closable, Held, Lock, Recipe } from "./recipes.ts";
 
-export function naiveLock(client: Adapter): Recipe<Locksmith> {
+export function naiveLock(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => new NaiveLocksmith(await client.connect(its, asked), path);
 }
 
-export class NaiveLocksmith implements Locksmith, Closable {
+export class NaiveLocksmith implements Lock, Closable {
   readonly #zk: Session;
   readonly #path: string;
 

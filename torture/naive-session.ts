@@ -1,5 +1,5 @@
 /** Client libraries that make mistakes: another library, with some of its calls changed. */
-import type { Adapter, Asked, Session, Watch } from "./adapter.ts";
+import type { Adapter, SessionOptions, Session, Watch } from "./adapter.ts";
 
 export function withConnect(client: Adapter, connect: Adapter["connect"]): Adapter {
   return { name: `a naive ${client.name}`, connect, recipes: client.recipes };
@@ -23,7 +23,7 @@ export function sessionWith(session: Session, changes: Partial<Session>): Sessio
 export function forgetfulOfWatches(client: Adapter): Adapter {
   return withConnect(client, async (its, asked) => {
     let connection = 0;
-    const onState: Asked["onState"] = (state) => {
+    const onState: SessionOptions["onState"] = (state) => {
       if (state === "suspended") connection++;
       asked.onState?.(state);
     };

@@ -1,12 +1,12 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "../testing/index.ts";
-import type { Asked } from "./adapter.ts";
+import type { SessionOptions } from "./adapter.ts";
 
 /** Starts a recipe inside a simulated process, with its own connection. By default `path` exists and is empty. */
 export type Recipe<Part, More extends readonly unknown[] = []> = (
   its: Environment,
   path: string,
-  asked: Asked,
+  asked: SessionOptions,
   ...more: More
 ) => Promise<Part & Closable>;
 
@@ -19,9 +19,9 @@ export interface Closable {
 /** The recipes that a client offers. Omit those that it lacks. */
 export interface Recipes {
   /** An exclusive lock. */
-  readonly lock?: Recipe<Locksmith> | undefined;
+  readonly lock?: Recipe<Lock> | undefined;
   /** A lock with up to `permits` holders. */
-  readonly semaphore?: Recipe<Locksmith, [permits: number]> | undefined;
+  readonly semaphore?: Recipe<Lock, [permits: number]> | undefined;
   /** A leader election that continues across sessions. */
   readonly latch?: Recipe<Latch> | undefined;
   /** A barrier for `count` processes. */
@@ -37,11 +37,11 @@ export interface Recipes {
 }
 
 /** A lock or semaphore. */
-export interface Locksmith {
+export interface Lock {
   /** Waits until it is acquired. */
   acquire(): Promise<Held>;
   /** Gives up after `timeout` milliseconds, and resolves with undefined. */
-  acquireWithin(patience: Millis): Promise<Held | undefined>;
+  acquireWithin(timeout: Millis): Promise<Held | undefined>;
 }
 /** An acquired lock or permit. */
 export interface Held {

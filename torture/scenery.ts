@@ -1,13 +1,13 @@
 /** What many scenes have in common: who asks for what, and what goes wrong. */
 import type { Millis } from "../core/actor.ts";
 import type { Environment, Exclusive, World } from "../testing/index.ts";
-import type { Asked } from "./adapter.ts";
+import type { SessionOptions } from "./adapter.ts";
 import type { Latch } from "./recipes.ts";
 
 export const SESSION: Millis = 1000;
 
 /** A client of all servers, whose sessions end soon. */
-export function anyServer(world: World): Asked {
+export function anyServer(world: World): SessionOptions {
   return { hosts: world.connectString, sessionTimeout: SESSION };
 }
 

@@ -3,7 +3,7 @@ import "../testing/register.ts";
 import { Recorder } from "../testing/report/recorder.ts";
 import { runOnce } from "../testing/run.ts";
 import type { Violation } from "../testing/violation.ts";
-import type { Mode, Scene } from "./mode.ts";
+import type { Mode, ModeTest } from "./mode.ts";
 
 /** A range of consecutive seeds. */
 export interface Seeds {
@@ -22,7 +22,7 @@ export interface Failure {
 }
 
 /** Runs `scene` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
-export async function torture({ plan }: Mode, scene: Scene, { first, count }: Seeds): Promise<Failure | undefined> {
+export async function torture({ plan }: Mode, scene: ModeTest, { first, count }: Seeds): Promise<Failure | undefined> {
   for (let seed = first; seed < first + count; seed++) {
     const { violation } = await runOnce({ ...plan, seed }, scene);
     if (violation !== undefined) return { seed, violation };
@@ -31,14 +31,14 @@ export async function torture({ plan }: Mode, scene: Scene, { first, count }: Se
 }
 
 /** Runs one seed and resolves with its timeline as text. */
-export async function tell({ plan, title }: Mode, scene: Scene, seed: number): Promise<string> {
+export async function timelineOfSeed({ plan, title }: Mode, scene: ModeTest, seed: number): Promise<string> {
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, scene, recorder);
   return recorder.tell(title, outcome);
 }
 
 /** Writes the run page of one seed, and returns a line that says where. */
-export async function draw({ plan, title }: Mode, scene: Scene, seed: number, file: string): Promise<string> {
+export async function draw({ plan, title }: Mode, scene: ModeTest, seed: number, file: string): Promise<string> {
   const recorder = new Recorder();
   return recorder.draw(file, title, await runOnce({ ...plan, seed }, scene, recorder));
 }

@@ -13,8 +13,8 @@ import {
 } from "../recipes/index.ts";
 import type { Carried, Lock } from "../recipes/index.ts";
 import type { Environment } from "../testing/index.ts";
-import type { Adapter, Asked, Session, SessionState } from "./adapter.ts";
-import type { Closable, Held, Locksmith } from "./recipes.ts";
+import type { Adapter, SessionOptions, Session, SessionState } from "./adapter.ts";
+import type { Closable, Held, Lock as LockRecipe } from "./recipes.ts";
 
 const TEXT = new TextDecoder();
 
@@ -85,7 +85,7 @@ export const VIVARIUM: Adapter = {
 /** To know of a session how far it has seen. */
 const CLIENTS: WeakMap<Session, ZooKeeper> = new WeakMap();
 
-function open(its: Environment, asked: Asked, carried: Carried = {}): Promise<ZooKeeper> {
+function open(its: Environment, asked: SessionOptions, carried: Carried = {}): Promise<ZooKeeper> {
   const { hosts, sessionTimeout, onState, after } = asked;
   const lastZxidSeen = after && CLIENTS.get(after)?.lastZxidSeen;
   return its.connect({
@@ -122,7 +122,7 @@ function sessionOf(zk: ZooKeeper): Session {
   return session;
 }
 
-function locksmithOf(zk: ZooKeeper, lock: Mutex | Semaphore): Locksmith & Closable {
+function locksmithOf(zk: ZooKeeper, lock: Mutex | Semaphore): LockRecipe & Closable {
   return {
     acquire: async () => heldOf(zk, await lock.acquire()),
     async acquireWithin(patience) {

@@ -40,7 +40,7 @@ export function guessModel({ operations: [first] }: Recorded): string | undefine
 }
 
 /** Validates the operations against `model`. Returns `line N: message` for the first invalid one, or undefined. */
-export function findComplaint({ operations, lines }: Recorded, model: AnyModel): string | undefined {
+export function findInvalidOperation({ operations, lines }: Recorded, model: AnyModel): string | undefined {
   const isBuiltIn = Object.values(MODELS).some((known) => known.model === model);
   for (const [index, operation] of operations.entries()) {
     const complaint =

@@ -6,7 +6,7 @@ import { tellChoices, tellFailure } from "../../sim/explore/tell-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/scenario/failure-file.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
-import { formatStory, storyOf } from "../../sim/timeline/timeline.ts";
+import { formatTimeline, timelineOf } from "../../sim/timeline/timeline.ts";
 import { recordScenario } from "../../viewer/record/run.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
@@ -57,8 +57,8 @@ export function reportFailure(
       print(`Shrinking seed ${seed} for up to ${seconds} s of CPU time (Ctrl-C keeps the smallest so far)\n`);
     const shrunk = shrinks ? await shrinkInThread({ scenario: found, mutants, seconds }) : undefined;
     const scenario = shrunk?.scenario ?? found;
-    const story = storyOf(scenario, { mutants });
-    if (options.timeline) print(`${formatStory(story)}\n`);
+    const story = timelineOf(scenario, { mutants });
+    if (options.timeline) print(`${formatTimeline(story)}\n`);
     if (shrunk !== undefined) {
       print(describeShrinking(found, shrunk));
       if (!shrunk.done) print('"vivarium shrink FILE" continues the search.');

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
 import { decodeText } from "../../net/config/read-file.ts";
-import { STORIES, storyNamed } from "../../scenarios/catalogue.ts";
+import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { scenarioToReplay } from "../../sim/explore/explore-seed.ts";
@@ -35,7 +35,7 @@ export async function scenarioFrom(what: string, choices: Choices, bugs: readonl
     if (!Number.isSafeInteger(seed)) throw new UsageError(`${what} is too large for a seed`);
     return { scenario: scenarioToReplay(seed, choices, mutantsFrom(bugs)) };
   }
-  const written = storyNamed(what) ?? (isFile(what) ? await fromFile(what) : undefined);
+  const written = findScenario(what) ?? (isFile(what) ? await fromFile(what) : undefined);
   if (written !== undefined) {
     if (Object.values(choices).every((choice) => choice === false)) return written;
     throw new UsageError(
@@ -44,7 +44,7 @@ export async function scenarioFrom(what: string, choices: Choices, bugs: readonl
   }
   const names = nearest(
     what,
-    STORIES.map(({ scenario }) => scenario.name),
+    SCENARIOS.map(({ scenario }) => scenario.name),
   );
   const near = names.length === 0 ? " (vivarium scenarios lists them)" : `; is it ${names.join(", or ")}?`;
   throw new UsageError(`"${what}" is not a seed (a whole number), a file or a scenario name${near}`);

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
-import { storyNamed } from "../../scenarios/catalogue.ts";
+import { findScenario } from "../../scenarios/catalogue.ts";
 import { writeEdn, writeJson } from "../../check/index.ts";
 import type { Micros } from "../../sim/kernel/events.ts";
 import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
@@ -15,8 +15,8 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
 import type { Stage } from "../../sim/timeline/transcript.ts";
 import { Transcript } from "../../sim/timeline/transcript.ts";
-import type { Story } from "../../sim/timeline/timeline.ts";
-import { formatLine, formatStory, storyOf } from "../../sim/timeline/timeline.ts";
+import type { Timeline } from "../../sim/timeline/timeline.ts";
+import { formatLine, formatTimeline, timelineOf } from "../../sim/timeline/timeline.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
 import { plannerOption, servers, settings, standaloneOption } from "../explore/options.ts";
 import { StartError } from "../../net/start-error.ts";
@@ -152,7 +152,7 @@ export async function replay(what: string, options: ReplayOptions, terminal: Ter
     if (options.save !== undefined) save(options.save, writeScenario(scenario));
     if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
       terminal.print("The recorded planted bug is left out: real servers have none.");
-    if (options.real === true) return await playWithProcesses(scenario, hosts, storyNamed(what), options, terminal);
+    if (options.real === true) return await playWithProcesses(scenario, hosts, findScenario(what), options, terminal);
     return await simulate({ ...source, scenario }, hosts, options, terminal);
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof StartError)) throw error;
@@ -174,7 +174,7 @@ async function simulate(
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ transcript, packets, from, until, ...(hosts.length > 0 && { hosts }) });
   let clientHistory: ClientHistory | undefined;
-  const story = storyOf(scenario, {
+  const story = timelineOf(scenario, {
     mutants,
     full: options.full === true || options.step === true,
     attach(world, history) {
@@ -243,7 +243,7 @@ async function playWithProcesses(
 
 /** `wordByWord`: a transcript to show in place of the timeline. */
 async function show(
-  told: Omit<Story, "report">,
+  told: Omit<Timeline, "report">,
   wordByWord: readonly Stop[] | undefined,
   options: ReplayOptions,
   print: Terminal["print"],
@@ -256,7 +256,7 @@ async function show(
     await walk(stops, (at) => story.standingsAt(at).lines(), process.stdin, process.stdout);
     print(`\n${story.verdict.join("\n")}`);
   } else if (wordByWord !== undefined) print([...stops.map(({ text }) => text), "", ...story.verdict].join("\n"));
-  else print(formatStory(story));
+  else print(formatTimeline(story));
 }
 
 function spanOf({ from = 0, until = Infinity }: ReplayOptions): readonly [Micros, Micros] {

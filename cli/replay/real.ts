@@ -2,10 +2,10 @@
  * `vivarium replay --real`: prints the unsupported faults, the timeline, and how it differed from the scenario's
  * intent.
  */
-import type { Story as CatalogueEntry } from "../../scenarios/catalogue.ts";
+import type { NamedScenario as CatalogueEntry } from "../../scenarios/catalogue.ts";
 import { missingOf, untoldOf } from "../../scenarios/story.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
-import type { Story } from "../../sim/timeline/timeline.ts";
+import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { tellIneffective } from "../../sim/timeline/ineffective.ts";
 import type { RealOptions, RealReport } from "../../real/play.ts";
 import { playForReal } from "../../real/play.ts";
@@ -37,7 +37,7 @@ class Interrupted extends Error {}
 export async function replayForReal(
   replay: RealReplay,
   print: (text: string) => void,
-  show: (story: Omit<Story, "report">) => Promise<void>,
+  show: (story: Omit<Timeline, "report">) => Promise<void>,
 ): Promise<number> {
   const { scenario } = replay;
   print(["Replayed with real processes.", ...differencesOf(scenario), ...tellIneffective(scenario), ""].join("\n"));

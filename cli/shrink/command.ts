@@ -10,7 +10,7 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/scenario/failure-file.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";
 import { writeTest } from "../../sim/shrink/write-test.ts";
-import { formatStory, storyOf } from "../../sim/timeline/timeline.ts";
+import { formatTimeline, timelineOf } from "../../sim/timeline/timeline.ts";
 import { prepareDirectory } from "../../net/directories.ts";
 import { StartError } from "../../net/start-error.ts";
 import { replace } from "../explore/directory.ts";
@@ -116,9 +116,9 @@ function tell(
   const { scenario, violation, seeds } = shrunk;
   const file = path.join(out, `${fileNameOf(scenario.name)}.json`);
   const test = path.join(out, `${fileNameOf(scenario.name)}.test.ts`);
-  const run = storyOf(scenario, { mutants });
+  const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
-  const story = formatStory(run);
+  const story = formatTimeline(run);
   try {
     replace(file, written);
     replace(test, writeTest(scenario, violation, { mutants: [...mutants], seeds }));

@@ -11,6 +11,7 @@ import { loadAdapter } from "./trial.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
+import { headlineOf } from "../../testing/violation.ts";
 
 export interface TortureOptions extends Trials {
   readonly only?: readonly Mode[];
@@ -34,7 +35,7 @@ export function register(command: Command): void {
         .argParser(whole(0))
         .default(availableParallelism(), "all"),
     )
-    .option("--story", "print the timeline of each failed run, including the naive client's")
+    .option("--story, --timeline", "print the timeline of each failed run, including the naive client's")
     .addHelpText(
       "after",
       `
@@ -43,7 +44,7 @@ code, which is expected to fail, and then with the client's own handling or reci
 
 Examples:
   vivarium torture                             all modes, with Vivarium's client and recipes
-  vivarium torture --only 1 --story            the timeline of mode 1
+  vivarium torture --only 1 --timeline         the timeline of mode 1
   vivarium torture --client ./my-adapter.mjs   another client; docs/torture.md shows how
 
 Exit code: 0 the client passes, 1 it fails or the adapter throws, 2 the arguments or the module
@@ -91,8 +92,8 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     for (const timeline of timelines) print(`\n${timeline}\n`);
     for (const page of pages) print(`    ${page}`);
     const again = `vivarium torture${file === undefined ? "" : ` --client ${file}`} --only ${number}`;
-    const explain = ({ seed, violation: { property, what } }: Failure, who: string): void =>
-      void failures.push(`${number}${who}: ${property}: ${what}\n    ${again} --from ${seed} --seeds 1 --story`);
+    const explain = ({ seed, violation }: Failure, who: string): void =>
+      void failures.push(`${number}${who}: ${headlineOf(violation)}\n    ${again} --from ${seed} --seeds 1 --timeline`);
     if (naive !== undefined && naive.violation.property !== breaks) explain(naive, ", a naive client");
     if (typeof careful !== "string") explain(careful, "");
   };

@@ -2,7 +2,7 @@
 import path from "node:path";
 import { importUserModule } from "../options/user-module.ts";
 import type { Adapter, Failure } from "../../torture/index.ts";
-import { MODES, tell, torture, VIVARIUM } from "../../torture/index.ts";
+import { MODES, timelineOfSeed, torture, VIVARIUM } from "../../torture/index.ts";
 import { draw } from "../../torture/torture.ts";
 
 export interface Trials {
@@ -11,7 +11,7 @@ export interface Trials {
   /** How many seeds the client must pass. */
   readonly seeds: number;
   readonly from: number;
-  readonly story?: true;
+  readonly timeline?: true;
 }
 
 export interface Trial extends Trials {
@@ -36,20 +36,20 @@ export async function work(trial: Trial): Promise<Verdict> {
   return tryClient(await loadAdapter(trial.client), trial.number, trial);
 }
 
-export async function tryClient(client: Adapter, number: number, { seeds, from, story }: Trials): Promise<Verdict> {
+export async function tryClient(client: Adapter, number: number, { seeds, from, timeline }: Trials): Promise<Verdict> {
   const mode = MODES.find((one) => one.number === number)!;
   const naive = mode.naive(client);
   const careful = mode.careful(client);
   const naiveFailure = portable(await torture(mode, naive, { first: from, count: NAIVE_SEEDS }));
   const failed = portable(careful && (await torture(mode, careful, { first: from, count: seeds })));
   const timelines: string[] = [];
-  if (story && naiveFailure !== undefined) timelines.push(await tell(mode, naive, naiveFailure.seed));
-  if (story && failed !== undefined) timelines.push(await tell(mode, careful!, failed.seed));
+  if (timeline && naiveFailure !== undefined) timelines.push(await timelineOfSeed(mode, naive, naiveFailure.seed));
+  if (timeline && failed !== undefined) timelines.push(await timelineOfSeed(mode, careful!, failed.seed));
   const pages: string[] = [];
   const file = (name: string, seed: number): string =>
     path.join(".vivarium", `torture-${number}-${name}-seed-${seed}.html`);
   // The naive code is expected to fail, so it gets a page only on request or if it fails in another way.
-  if (naiveFailure !== undefined && (story || naiveFailure.violation.property !== mode.breaks))
+  if (naiveFailure !== undefined && (timeline || naiveFailure.violation.property !== mode.breaks))
     pages.push(await draw(mode, naive, naiveFailure.seed, file("naive", naiveFailure.seed)));
   if (failed !== undefined) pages.push(await draw(mode, careful!, failed.seed, file("client", failed.seed)));
   return { naive: naiveFailure, careful: failed ?? (careful === undefined ? "none" : "survives"), timelines, pages };

@@ -3,7 +3,7 @@ import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
-import { Conversation } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/network/packet-log.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
@@ -120,7 +120,7 @@ class Run {
     this.#ensemble = this.#newEnsemble();
     const { network } = this.#ensemble;
     // Before the injector's taps, so that a step is recorded before the fault that it triggers.
-    new Conversation(["client"], (...line) => this.#heard(...line), { pings: true }).listen(network);
+    new PacketLog(["client"], (...line) => this.#heard(...line), { pings: true }).listen(network);
     const injector = (this.#injector = new Injector(this.#ensemble));
     this.#commands = new Commands(injector, {
       printed: (client, line) => {

@@ -12,8 +12,8 @@ import type { Violation } from "../../sim/run/run-scenario.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { plural } from "../../sim/timeline/format.ts";
-import type { Story } from "../../sim/timeline/timeline.ts";
-import { formatStory, tellStory } from "../../sim/timeline/timeline.ts";
+import type { Timeline } from "../../sim/timeline/timeline.ts";
+import { formatTimeline, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 
@@ -24,7 +24,7 @@ export interface Rendered {
     readonly servers: readonly string[];
     readonly clients: readonly string[];
     readonly log: EventLog;
-    readonly story: Omit<Story, "report">;
+    readonly story: Omit<Timeline, "report">;
     readonly violation: Violation;
   };
 }
@@ -106,8 +106,8 @@ export class Trace {
         : []),
     ];
     const played = scenario({ name, voters: servers.length, calmAt: Infinity });
-    const story = { ...tellStory(played, log, { violation, end: "" }, { full: true }), opening };
-    return { timeline: `${formatStory(story)}\n`, page: { servers, clients, log, story, violation } };
+    const story = { ...buildTimeline(played, log, { violation, end: "" }, { full: true }), opening };
+    return { timeline: `${formatTimeline(story)}\n`, page: { servers, clients, log, story, violation } };
   }
 
   #truncate(): void {

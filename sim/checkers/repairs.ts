@@ -7,7 +7,7 @@ import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
 import type { FactName } from "../kernel/facts.ts";
 import { ROLE_CODES } from "../kernel/facts.ts";
 import type { Audible } from "../network/packet-log.ts";
-import { Conversation } from "../network/packet-log.ts";
+import { PacketLog } from "../network/packet-log.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
@@ -27,7 +27,7 @@ export class Repairs implements Checker {
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #wiped = new Set<string>();
-  #packets: Conversation | undefined;
+  #packets: PacketLog | undefined;
 
   constructor(blame: Blame, truth: DiskTruth) {
     this.#blame = blame;
@@ -51,7 +51,7 @@ export class Repairs implements Checker {
     this.#truth.rememberHeld(host);
     this.waiting.add(host);
     if (this.network === undefined) return;
-    this.#packets ??= new Conversation(["quorum"], (from, to, packet) => {
+    this.#packets ??= new PacketLog(["quorum"], (from, to, packet) => {
       if (!this.waiting.has(from) || !packet.startsWith("ACKEPOCH") || packet.endsWith(showZxid(-1))) return;
       this.#blame("R1", `${from} is not repaired yet, and sent ${to} an ACKEPOCH that counts towards a quorum`);
     }).listen(this.network);

@@ -1,5 +1,5 @@
 /** Campaigns and their failures in English, and as JUnit's XML for programs that know nothing else. */
-import { tellFault } from "../faults/table.ts";
+import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -78,7 +78,7 @@ export function tellFailure({ seed, invariant, what, at }: Failure, scenario: Sc
     `seed ${seed} violates ${labelOf(invariant)} at ${at} ms: ${what}`,
     ...(rule === undefined ? [] : [`  ${rule.holds}`]),
     `  ${who.join(", ")}; faults heal at ${calmAt} ms`,
-    ...faults.map((fault) => `  ${tellFault(fault)}`),
+    ...faults.map((fault) => `  ${formatFault(fault)}`),
   ];
 }
 

@@ -1,6 +1,6 @@
 /** Points that are reached when somebody has said something, in the words of a transcript. Reads along only while one waits. */
 import type { Audible } from "../network/packet-log.ts";
-import { Conversation } from "../network/packet-log.ts";
+import { PacketLog } from "../network/packet-log.ts";
 import type { Fault } from "./table.ts";
 import type { SaidPoint } from "./when.ts";
 
@@ -14,7 +14,7 @@ export class SaidPoints<F = Fault> {
   readonly #network: Audible;
   readonly #strike: (fault: F) => void;
   #waiting: Waiting<F>[] = [];
-  #conversation: Conversation | undefined;
+  #conversation: PacketLog | undefined;
   #keepsListening = false;
 
   constructor(network: Audible, strike: (fault: F) => void) {
@@ -35,7 +35,7 @@ export class SaidPoints<F = Fault> {
     this.#listen();
   }
   #listen(): void {
-    this.#conversation ??= new Conversation(["election", "quorum", "client"], (from, to, says) =>
+    this.#conversation ??= new PacketLog(["election", "quorum", "client"], (from, to, says) =>
       this.#heard(from, to, says),
     ).listen(this.#network);
   }

@@ -123,7 +123,7 @@ export const scheduledFaultSchema: Schema<ScheduledFault> = exactly({
 });
 
 /** Describes a scheduled fault in one line: its trigger, then its effect. */
-export function tellFault({ when, fault }: ScheduledFault): string {
+export function formatFault({ when, fault }: ScheduledFault): string {
   return `${tellWhen(when)}, ${kindOf(fault).tell(fault)}`;
 }
 

@@ -59,7 +59,7 @@ export type Port = "election" | "quorum" | "client";
 export type Hear = (from: string, to: string, says: string) => void;
 
 /** Decodes the packets on a simulated network: `new PacketLog(["quorum"]).listen(world.network)`. */
-export class Conversation {
+export class PacketLog {
   /** One line per packet, such as `server3 -> server1  PROPOSAL 2:1 create /a`. */
   readonly lines: string[] = [];
   readonly #ports: ReadonlySet<Port>;

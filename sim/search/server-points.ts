@@ -8,7 +8,7 @@ import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { FactListener, FactName } from "../kernel/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
 import type { Simulator } from "../kernel/simulator.ts";
-import { Conversation } from "../network/packet-log.ts";
+import { PacketLog } from "../network/packet-log.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { FaultPoint } from "./planner.ts";
 import { messageKind } from "./message-kinds.ts";
@@ -58,7 +58,7 @@ export class ServerPoints implements FactListener {
   readonly #scenario: Scenario;
   readonly #world: Simulator;
   readonly #faults: FaultNames;
-  readonly #conversation: Conversation;
+  readonly #conversation: PacketLog;
   readonly #onPoint: (point: ServerPoint) => void;
   /** For each fault that has struck, the number of events before it. */
   readonly #struck = new Map<Fault, number>();
@@ -71,7 +71,7 @@ export class ServerPoints implements FactListener {
     this.#faults = faults;
     this.#onPoint = onPoint;
     const ports = ["election", "quorum", "client"] as const;
-    this.#conversation = new Conversation(ports, (...said) => this.#heard(...said)).listen(world.network);
+    this.#conversation = new PacketLog(ports, (...said) => this.#heard(...said)).listen(world.network);
     world.hear(this);
   }
 

@@ -2,7 +2,7 @@ import type { MutantName } from "../../core/pipeline/state.ts";
 import { budgetFor } from "../scenario/bounds.ts";
 import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { ScheduledFault } from "../faults/table.ts";
-import { tellFault } from "../faults/table.ts";
+import { formatFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
@@ -23,7 +23,7 @@ import { isConformance } from "../probes/conformance/table.ts";
 import type { ProbeStart } from "../probes/run-probes.ts";
 
 /** Options of {@link timelineOf}. */
-export interface StoryOptions extends RunOptions {
+export interface TimelineOptions extends RunOptions {
   /** Leave nothing out. */
   readonly full?: boolean;
   /** Above this many requests between two milestones, they are counted instead of listed. Default 5. */
@@ -33,7 +33,7 @@ export interface StoryOptions extends RunOptions {
 }
 
 /** A readable account of a run. Print it with {@link formatTimeline}. */
-export interface Story {
+export interface Timeline {
   /** The run's result. */
   readonly report: Report;
   /** The heading, as lines without terminators. */
@@ -56,7 +56,7 @@ const TOLD_MAX = 5;
  * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
  * set, a long one keeps only its milestones, the operations that the violation names, and its end.
  */
-export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
+export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
   const log = new EventLog();
   const report = runScenario(scenario, {
     ...options,
@@ -70,7 +70,7 @@ export function storyOf(scenario: Scenario, options: StoryOptions = {}): Story {
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const missed = missedOf(scenario.faults, log);
   const stalled = report.marks.has("too many damaged to repair");
-  const story = tellStory(
+  const story = buildTimeline(
     scenario,
     log,
     { violation, end, missed, conformance, stalled },
@@ -93,12 +93,12 @@ export interface Ending {
 }
 
 /** What happened, given by a log of it. */
-export function tellStory(
+export function buildTimeline(
   scenario: Scenario,
   log: EventLog,
   { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length }: Ending,
-  options: Pick<StoryOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
-): Omit<Story, "report"> {
+  options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
+): Omit<Timeline, "report"> {
   const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = budgetFor(scenario) } = options;
   const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isTrial?.(event) !== true);
@@ -136,7 +136,10 @@ export function tellStory(
 }
 
 /** Formats a timeline as text, wrapped at `width` columns (default 110). */
-export function formatStory({ opening, lines, verdict, names }: Omit<Story, "report">, width: number = WIDTH): string {
+export function formatTimeline(
+  { opening, lines, verdict, names }: Omit<Timeline, "report">,
+  width: number = WIDTH,
+): string {
   const told = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
   return [...opening.flatMap(plain), "", ...told, "", ...verdict.flatMap(plain)].join("\n");
@@ -204,7 +207,7 @@ function tellUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
 function tellMissed(missed: readonly ScheduledFault[]): string[] {
   if (missed.length === 0) return [];
   const more = missed.length > REASONS_MAX ? [`${missed.length - REASONS_MAX} more`] : [];
-  const told = [...missed.slice(0, REASONS_MAX).map(tellFault), ...more].join("; ");
+  const told = [...missed.slice(0, REASONS_MAX).map(formatFault), ...more].join("; ");
   return [`${plural(missed.length, "fault")} never triggered: ${told}.`];
 }
 

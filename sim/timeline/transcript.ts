@@ -1,6 +1,6 @@
 /** The full transcript of a run: every event with its effects, every packet, or both. */
 import type { Audible } from "../network/packet-log.ts";
-import { Conversation } from "../network/packet-log.ts";
+import { PacketLog } from "../network/packet-log.ts";
 import type { Micros } from "../kernel/events.ts";
 import type { Trace } from "../kernel/trace.ts";
 
@@ -45,7 +45,7 @@ export class Transcript {
       world.trace?.listen((_index, _hash, line) => this.#add({ at: world.now, hosts: [hostOf(line)], text: line }));
     }
     if (packets !== true) return;
-    const conversation = new Conversation(["election", "quorum", "client"], (from, to, says) => {
+    const conversation = new PacketLog(["election", "quorum", "client"], (from, to, says) => {
       const seconds = (world.now / 1_000_000).toFixed(6).padStart(22);
       this.#add({ at: world.now, hosts: [from, hostAt(to)], text: `${seconds}  ${from} -> ${hostAt(to)}  ${says}` });
     });

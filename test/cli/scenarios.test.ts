@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { beforeEach, expect, test } from "vitest";
 import type { ScenariosOptions } from "../../cli/scenarios.ts";
 import { showScenarios } from "../../cli/scenarios.ts";
-import { STORIES, storyNamed } from "../../scenarios/catalogue.ts";
+import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { readScenario } from "../../sim/scenario/scenario.ts";
 import { runScenario } from "../../sim/run/run-scenario.ts";
 
@@ -23,7 +23,7 @@ function run(name?: string, options: ScenariosOptions = {}, columns = 80): numbe
 
 test("every story is listed under its theme, in lines that fit", () => {
   expect(run()).toBe(0);
-  for (const { scenario } of STORIES) expect(out).toContain(`\n  ${scenario.name} `);
+  for (const { scenario } of SCENARIOS) expect(out).toContain(`\n  ${scenario.name} `);
   expect(out).toMatch(/^Leaders and elections\n/);
   expect(Math.max(...out.split("\n").map((line) => line.length))).toBeLessThanOrEqual(82);
 });
@@ -31,12 +31,12 @@ test("every story is listed under its theme, in lines that fit", () => {
 test("programs get the same as JSON", () => {
   expect(run(undefined, { json: true })).toBe(0);
   const listed = JSON.parse(out) as { readonly name: string }[];
-  expect(listed.map(({ name }) => name)).toEqual(STORIES.map(({ scenario }) => scenario.name));
+  expect(listed.map(({ name }) => name)).toEqual(SCENARIOS.map(({ scenario }) => scenario.name));
 });
 
 test("a name gives the scenario's file", () => {
   expect(run("two-leaders")).toBe(0);
-  expect(readScenario(out)).toEqual(storyNamed("two-leaders")!.scenario);
+  expect(readScenario(out)).toEqual(findScenario("two-leaders")!.scenario);
 });
 
 test("a wrong name gives the right one, and exit code 2", () => {

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { CONFIG_KEYS } from "../../net/config/keys.ts";
-import { STORIES } from "../../scenarios/catalogue.ts";
+import { SCENARIOS } from "../../scenarios/catalogue.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
@@ -56,7 +56,7 @@ export function vocabulary(): Surface {
     faults: FAULT_KINDS.map(({ kind }) => kind),
     invariants: INVARIANTS.map(({ id }) => id),
     mutants: [...MUTANT_NAMES],
-    scenarios: STORIES.map(({ scenario }) => scenario.name!),
+    scenarios: SCENARIOS.map(({ scenario }) => scenario.name!),
     shell: [...COMMAND_NAMES],
   };
 }

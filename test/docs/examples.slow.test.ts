@@ -5,7 +5,16 @@
  */
 import type { ChildProcess } from "node:child_process";
 import { execFile, spawn } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -63,7 +72,7 @@ async function check(block: Block, next: Block | undefined): Promise<void> {
     case "console":
       return checkTranscript(block);
     case "js":
-      return checkScript(block, next);
+      return block.text.includes('from "vitest"') ? checkFailingTest(block, next!) : checkScript(block, next);
     case "properties":
       return checkConfiguration(block);
     case "json":
@@ -106,6 +115,22 @@ async function checkScript(block: Block, next: Block | undefined): Promise<void>
   expect(code, output).toBe(0);
   if (next?.language !== "text") return expect(output).toBe("");
   expect(normal(output, next.varies)).toBe(normal(next.text, next.varies));
+}
+
+/** A test that is shown to fail: vitest reports the text of the next block. */
+async function checkFailingTest(block: Block, next: Block): Promise<void> {
+  mkdirSync(path.join(place, "node_modules"));
+  symlinkSync(ROOT, path.join(place, "node_modules/vivarium"));
+  symlinkSync(path.join(ROOT, "node_modules/vitest"), path.join(place, "node_modules/vitest"));
+  writeFileSync(path.join(place, "lock.test.js"), block.text);
+  // As in an installed package, vitest leaves Vivarium's modules to Node.
+  writeFileSync(
+    path.join(place, "vitest.config.mjs"),
+    "export default { test: { server: { deps: { external: [/dist/] } } } };",
+  );
+  const { code, output } = await shell(`"${process.execPath}" node_modules/vitest/vitest.mjs run --no-color`);
+  expect(normal(output, next.varies)).toContain(normal(next.text, next.varies));
+  expect(code).toBe(1);
 }
 
 /** It is read without a complaint, and becomes the reader's zoo.cfg. */

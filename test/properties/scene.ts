@@ -11,7 +11,7 @@ import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
 import { majorityOf } from "../../sim/checkers/checker.ts";
-import { Conversation } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/network/packet-log.ts";
 import type { Port } from "../../sim/network/packet-log.ts";
 import { Ensemble, clientAddressOf } from "../../sim/run/ensemble.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
@@ -90,8 +90,8 @@ export class Scene {
   }
 
   /** From here on what is said on these ports is written down. */
-  listen(...ports: readonly Port[]): Conversation {
-    return new Conversation(ports).listen(this.ensemble.world.network);
+  listen(...ports: readonly Port[]): PacketLog {
+    return new PacketLog(ports).listen(this.ensemble.world.network);
   }
 
   settle(names: readonly string[] = this.ensemble.names): void {

@@ -4,10 +4,10 @@
  */
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
-import type { Conversation } from "../../sim/network/packet-log.ts";
+import type { PacketLog } from "../../sim/network/packet-log.ts";
 import { Scene } from "./scene.ts";
 
-async function matches(name: string, { lines }: Conversation): Promise<void> {
+async function matches(name: string, { lines }: PacketLog): Promise<void> {
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(`transcripts/${name}.txt`);
 }
 

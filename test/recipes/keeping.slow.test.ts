@@ -110,7 +110,7 @@ test("a persistent node that is closed while somebody else has its name leaves n
 });
 
 test("a persistent node is gone when it is closed, although its last session is still there", () =>
-  simulate({ runs: 1, faults: [], troubleFor: 10_000 }, async (world) => {
+  simulate({ runs: 1, faults: [], faultPeriod: 10_000 }, async (world) => {
     const own = new Sessions((carried) => world.connect(carried));
     const node = new PersistentNode(own, "/ann", "here");
     await node.ready();
@@ -136,7 +136,7 @@ test("a persistent node comes back when there is a quorum again", () =>
   }));
 
 test("a persistent node is gone when it is closed, although its client began without a quorum", () =>
-  simulate({ runs: 1, faults: [], troubleFor: 10_000, config: { readOnlyModeEnabled: true } }, async (world) => {
+  simulate({ runs: 1, faults: [], faultPeriod: 10_000, config: { readOnlyModeEnabled: true } }, async (world) => {
     world.partition([["server1", "test"], world.servers.filter((name) => name !== "server1")], 6000);
     const own = new Sessions((carried) => world.connect({ readOnly: true, hosts: "server1:2181", ...carried }));
     expect((await own.current()).state).toBe("connectedReadOnly");
@@ -362,7 +362,7 @@ test("a shared value is seen by everybody, and updates of many are all made", as
 });
 
 test("no value is older than one that was seen, whatever a server without a quorum says", () =>
-  simulate({ runs: 1, faults: [], troubleFor: 30_000, config: { readOnlyModeEnabled: true } }, async (world) => {
+  simulate({ runs: 1, faults: [], faultPeriod: 30_000, config: { readOnlyModeEnabled: true } }, async (world) => {
     const seen: (string | undefined)[] = [];
     const options = { readOnly: true, connectTimeout: 2000, sessionTimeout: 1000 };
     const own = new Sessions((carried) => world.connect({ ...options, ...carried }));

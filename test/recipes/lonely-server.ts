@@ -8,7 +8,7 @@ const SESSION_TIMEOUT = 20_000;
 /** `loseNext`: the next write is carried out, and the client is not told; there is a quorum again five seconds later. */
 export function withLonelyServer(body: (world: World, zk: ZooKeeper, loseNext: () => void) => unknown): Promise<void> {
   const config = { readOnlyModeEnabled: true, maxSessionTimeout: SESSION_TIMEOUT };
-  return simulate({ runs: 1, faults: [], troubleFor: 10_000, config }, async (world) => {
+  return simulate({ runs: 1, faults: [], faultPeriod: 10_000, config }, async (world) => {
     const zk = await world.connect({ readOnly: true, hosts: "server1:2181", sessionTimeout: SESSION_TIMEOUT });
     const groups = [["server1", "test"], world.servers.filter((name) => name !== "server1")];
     await body(world, zk, () => {

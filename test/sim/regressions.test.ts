@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { clientAt } from "../../scenarios/client-at.ts";
 import type { Scenario } from "../../sim/index.ts";
-import { Conversation, runScenario, scenario } from "../../sim/index.ts";
+import { PacketLog, runScenario, scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/workload/steps.ts";
 
 const violations = (given: Scenario, length: number) =>
@@ -85,7 +85,7 @@ test("two pipelined removals leave no persistent watch on the server", () => {
     { at: 500, op: "create", path },
     { at: 600, op: "setData", path },
   ];
-  const conversation = new Conversation(["client"]);
+  const conversation = new PacketLog(["client"]);
   const given = scenario({ clients: [{ library: true, steps }], phases: [], calmAt: 700 });
   expect(runScenario(given, { attach: ({ network }) => conversation.listen(network) }).violation).toBeUndefined();
   expect(conversation.lines.filter((line) => line.includes("  event "))).toHaveLength(1);

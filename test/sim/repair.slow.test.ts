@@ -1,7 +1,7 @@
 /** Repair from peers, with every checker listening and nothing waived. */
 import { expect, test } from "vitest";
 import { REPAIR_WAITING } from "../../core/server/repair.ts";
-import { storyNamed } from "../../scenarios/catalogue.ts";
+import { findScenario } from "../../scenarios/catalogue.ts";
 import type { FactListener, Scenario, ScheduledFault, Simulator } from "../../sim/index.ts";
 import { FAST_DISK, runScenario, scenario } from "../../sim/index.ts";
 
@@ -78,7 +78,7 @@ test("with autoRepair=false a damaged member does not start", () => {
 });
 
 test("a server that votes before it is repaired is caught", () => {
-  const plan = storyNamed("damaged-server-waits-for-the-other-copy")!.scenario;
+  const plan = findScenario("damaged-server-waits-for-the-other-copy")!.scenario;
   expect(runScenario(plan, { mutants: new Set(["votes-before-repair"]) }).violation?.invariant).toBe("R1");
 });
 

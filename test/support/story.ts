@@ -16,7 +16,7 @@ export type Name = (typeof SERVERS)[number];
 const DIRECTORY = "log/version-2";
 const LOG = `${DIRECTORY}/log.1`;
 
-export class Story {
+export class Timeline {
   readonly blamed: string[] = [];
   readonly checkers: EnsembleCheckers;
   readonly #opened: Set<Name> = new Set();

@@ -173,7 +173,7 @@ test.each([500, 2500])("a node of a dead session satisfies no final check (resta
 
 test("staysFor needs a time without a break, however short the break is", async () => {
   const flapUntil = (end: number) =>
-    simulate({ ...ONCE, troubleFor: 100 }, (world) => {
+    simulate({ ...ONCE, faultPeriod: 100 }, (world) => {
       const main = async ({ connect, sleep }: Environment) => {
         const zk = await connect();
         for (await zk.create("/up"); world.now < end; await sleep(300))
@@ -191,7 +191,7 @@ test("staysFor needs a time without a break, however short the break is", async 
 
 test("a final check may be async", async () => {
   const check = (holds: (world: World) => Promise<boolean>) =>
-    simulate({ ...ONCE, troubleFor: 100 }, (world) => {
+    simulate({ ...ONCE, faultPeriod: 100 }, (world) => {
       world.process("api", () => createServer((_, response) => response.end(`${world.now > 600}`)).listen(80), DAEMON);
       eventually(world, "ready", () => holds(world), 1000);
     });

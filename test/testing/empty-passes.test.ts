@@ -14,7 +14,7 @@ afterEach(() => {
 });
 
 const run = (main: Main, options: ProcessOptions = { restartAfter: 100 }) =>
-  simulate({ ...ONCE, troubleFor: 500, doneWithin: 3000 }, (world) => void world.process("ann", main, options));
+  simulate({ ...ONCE, faultPeriod: 500, doneWithin: 3000 }, (world) => void world.process("ann", main, options));
 const messageOf = async (test: Promise<unknown>) => (await failureOf(test)).message;
 
 test.each<[string, Main]>([

@@ -64,14 +64,18 @@ async function failTwice(test: (isReplay: boolean) => Promise<unknown>) {
 test("a saved run replays with its values, even after the generator has changed", async () => {
   const records = (isReplay: boolean) => fc.record({ n: isReplay ? fc.constant(0n) : fc.bigInt(0n, 1000n) });
   const failures = await failTwice((isReplay) =>
-    forAll({ ...ONCE, runs: 9 }, records(isReplay), (world, { n }) => n > 40n && world.blame("small", `${n}`)),
+    forAll(
+      { ...ONCE, runs: 9 },
+      records(isReplay),
+      (world, { n }) => n > 40n && world.reportViolation("small", `${n}`),
+    ),
   );
   expect(failures).toEqual(["41", "41"]);
 });
 
 test("so does one of simulate with the option values", async () => {
   const failures = await failTwice((isReplay) =>
-    simulate({ ...ONCE, values: [isReplay] }, (world, value) => world.blame("p", `${value.pop()}`)),
+    simulate({ ...ONCE, values: [isReplay] }, (world, value) => world.reportViolation("p", `${value.pop()}`)),
   );
   expect(failures).toEqual(["false", "false"]);
 });

@@ -126,7 +126,7 @@ test("whoever waits for their own node is told so", async () => {
 
 test("whoever is started again and again is told why", async () => {
   const failure = await failureOf(
-    simulate({ runs: 1, faults: [], troubleFor: 100, doneWithin: 1000, shrinkFor: 0 }, (world) => {
+    simulate({ runs: 1, faults: [], faultPeriod: 100, doneWithin: 1000, shrinkFor: 0 }, (world) => {
       const main = async ({ sleep }: Environment): Promise<void> => {
         await sleep(10);
         throw new Error("unavailable");
@@ -154,8 +154,8 @@ const wrong: readonly (readonly [options: object, complaint: string])[] = [
     "faults.0.fault.kind: expected a kind of fault: crash, ",
   ],
   [
-    { faults: [{ when: { at: 500 }, fault: { kind: "heal" } }], troubleFor: 400 },
-    "faults.0.when.at: the fault period ends at 400 ms; use an earlier time or raise troubleFor",
+    { faults: [{ when: { at: 500 }, fault: { kind: "heal" } }], faultPeriod: 400 },
+    "faults.0.when.at: the fault period ends at 400 ms; use an earlier time or raise faultPeriod",
   ],
   [
     {

@@ -1,6 +1,6 @@
 /** Recordings agree with the runs that they show. The pages themselves are tested in test/interop/run-page.interop.ts. */
 import { expect, test } from "vitest";
-import { STORIES } from "../../scenarios/catalogue.ts";
+import { SCENARIOS } from "../../scenarios/catalogue.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import type { Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
@@ -10,7 +10,7 @@ import { windowed } from "../../viewer/recording.ts";
 const record = (...clients: Step[][]) =>
   recordScenario(scenario({ clients: clients.map((steps) => ({ steps })) }), new Set()).recording;
 
-test.each(STORIES.map((story) => [story.scenario.name, story] as const))(
+test.each(SCENARIOS.map((story) => [story.scenario.name, story] as const))(
   "%s is recorded without changing it",
   (_, story) => {
     const mutants = new Set(story.mutant && [story.mutant]);

@@ -2,7 +2,7 @@
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
-import { isPrecondition } from "../violation.ts";
+import { headlineOf, isPrecondition } from "../violation.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
 import type { RealOptions } from "./real.ts";
 import { RealBackend } from "./real.ts";
@@ -62,7 +62,7 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     const { violation } = outcome;
     if (violation === undefined) return outcome.coverage;
     if (isPrecondition(violation.error)) throw violation.error;
-    const summary = `${violation.property}: ${violation.what}`;
+    const summary = headlineOf(violation);
     const story = tell(name, world, backend, outcome, said);
     const again = `This run used real time: seed ${plan.seed} repeats its faults, but the outcome may differ.`;
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;

@@ -16,7 +16,7 @@ import type { Audible } from "../../sim/network/packet-log.ts";
 import type { Micros } from "../../sim/kernel/events.ts";
 import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
 import type { Fault } from "../../sim/faults/table.ts";
-import { tellFault } from "../../sim/faults/table.ts";
+import { formatFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
@@ -243,7 +243,7 @@ export class RealBackend implements Backend {
   #isReal(when: When, fault: Fault): boolean {
     const isUnsaid = this.#kind === "apache" && "fact" in when;
     const why = isUnsaid ? "Apache's servers do not report internal events" : whyNotReal({ when, fault });
-    if (why !== undefined) this.leftOut.add(`${tellFault({ when, fault })} (${why})`);
+    if (why !== undefined) this.leftOut.add(`${formatFault({ when, fault })} (${why})`);
     return why === undefined;
   }
 }

@@ -5,7 +5,7 @@ import type { Body, Outcome, RunPlan } from "../run.ts";
 import { runOnce } from "../run.ts";
 import { findFakeTimers } from "../runtime/real-work.ts";
 import type { RunningTest } from "../settings.ts";
-import { isPrecondition } from "../violation.ts";
+import { headlineOf, isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
 import { Recorder } from "./recorder.ts";
 import { commandFor } from "./replay-command.ts";
@@ -70,7 +70,7 @@ export async function explain(
   const isSame = again.violation?.property === failed.violation!.property;
   const violation = isSame ? again.violation! : failed.violation!;
   const findings = new Set([...notes, ...failed.coverage.notes, ...again.coverage.notes]);
-  const paragraphs = [`${violation.property}: ${violation.what}`, ...findings];
+  const paragraphs = [headlineOf(violation), ...findings];
   if (!isSame || again.hash !== failed.hash) {
     paragraphs.push(
       `Seed ${seed} behaved differently when repeated: the code under test depends on something outside the seed, such as a file that it changes or module state that outlives a run. Start the process from a module to get fresh state.`,

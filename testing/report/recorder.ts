@@ -12,7 +12,7 @@ import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Weight } from "../../sim/timeline/interval.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf } from "../../sim/timeline/operations.ts";
-import { formatStory, missedOf, tellStory } from "../../sim/timeline/timeline.ts";
+import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
 import { tellAct } from "../../sim/workload/steps.ts";
 import { renderPage } from "../../viewer/html.ts";
@@ -20,7 +20,7 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
-import { EVERYBODY_GETS_DONE } from "../violation.ts";
+import { EVERYBODY_GETS_DONE, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
@@ -107,7 +107,7 @@ type Ending = Pick<Outcome, "violation" | "faults">;
 
 /** `end` summarizes the size of the run. */
 export function tellRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
-  return formatStory(runOf(name, world, eventLog, outcome, end).story);
+  return formatTimeline(runOf(name, world, eventLog, outcome, end).story);
 }
 
 /** Writes the run page and returns a line about it. It never throws, since that would hide the failure itself. */
@@ -145,7 +145,7 @@ function runOf(
     faults: [...faults],
     calmAt: world.calmSince,
   });
-  const wrong = violation && { invariant: violation.property, what: violation.what, at: violation.at };
+  const wrong = violation && { ...wordingOf(violation), at: violation.at };
   const missed = missedOf(faults, eventLog);
   const { hits, faults: struck } = world.coverage;
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
@@ -156,7 +156,7 @@ function runOf(
   };
   const ending = { violation: wrong, end, missed, struck: struck.length };
   const story = {
-    ...tellStory(told, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
+    ...buildTimeline(told, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
     names: [...world.clients, TEST],
   };
   return { servers: world.servers, clients: world.clients, log: eventLog, story, violation: wrong };

@@ -95,7 +95,8 @@ export class Search {
     this.#isComplete = placements.length < count;
     const warn = (text: string): void => void this.warnings.push(text);
     if (missed > 0) warn(`Seed ${seed} missed ${missed} of its points when repeated. ${ADVICE}`);
-    if (late > 0) warn(`${late} kinds of point come only after the fault period and were not tried. Raise troubleFor.`);
+    if (late > 0)
+      warn(`${late} kinds of point come only after the fault period and were not tried. Raise faultPeriod.`);
     if (!this.#isComplete)
       warn(`The exhaustive search stopped after ${count} runs. It needs runs: ${placements.length + 1}.`);
   }

@@ -3,7 +3,7 @@ import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { again, NaiveLocksmith } from "../naive-lock.ts";
-import type { Locksmith, Recipe } from "../recipes.ts";
+import type { Lock, Recipe } from "../recipes.ts";
 import { anyServer, SESSION } from "../scenery.ts";
 
 export const nodeOfADyingSession: Mode = mode({
@@ -30,15 +30,15 @@ export const nodeOfADyingSession: Mode = mode({
       });
     }
   },
-  plan: { troubleFor: 3 * SESSION },
+  plan: { faultPeriod: 3 * SESSION },
 });
 
 /** So that no answer can be lost, the node has a name in it by which its owner finds it again. */
-function lockWithName(client: Adapter): Recipe<Locksmith> {
+function lockWithName(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);
     const locksmith = new NaiveLocksmith(zk, path);
-    const acquire: Locksmith["acquire"] = async () => {
+    const acquire: Lock["acquire"] = async () => {
       const found = (await again(() => zk.children(path))).find((name) => name.startsWith(`${its.name}-`));
       const own = found && `${path}/${found}`;
       return locksmith.standBehind(own ?? (await zk.create(`${path}/${its.name}-lock-`, "", "ephemeral_sequential")));

@@ -28,7 +28,7 @@ export const staleCandidate: Mode = mode({
     // Whoever leads next gives every session its whole time again, and its nodes with it.
     for (const server of world.servers) world.crash(server, 1.6 * SESSION);
   },
-  plan: { troubleFor: 7 * SESSION },
+  plan: { faultPeriod: 7 * SESSION },
 });
 
 /** Whoever's name is in the first node leads. */

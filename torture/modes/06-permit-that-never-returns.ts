@@ -2,7 +2,7 @@ import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { again, changeOf } from "../naive-lock.ts";
-import type { Held, Locksmith, Recipe } from "../recipes.ts";
+import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../scenery.ts";
 
 export const permitThatNeverReturns: Mode = mode({
@@ -29,7 +29,7 @@ export const permitThatNeverReturns: Mode = mode({
 });
 
 /** A node says how many are left. */
-function countingSemaphore(client: Adapter): Recipe<Locksmith, [permits: number]> {
+function countingSemaphore(client: Adapter): Recipe<Lock, [permits: number]> {
   return async (its, path, asked, permits) => {
     const zk = await client.connect(its, asked);
     await again(() => zk.create(`${path}/left`, String(permits))).catch(() => {});

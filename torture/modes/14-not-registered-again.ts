@@ -13,7 +13,7 @@ export const notRegisteredAgain: Mode = mode({
   breaks: "ann is found",
   naive: registeredOnce,
   careful: ({ recipes }) => recipes.registration,
-  plan: { troubleFor: 5 * SESSION },
+  plan: { faultPeriod: 5 * SESSION },
   async play(world, registration) {
     await (await world.connect()).create("/services");
     eventually(world, "ann is found", () => world.tree().has("/services/ann"));

@@ -4,7 +4,7 @@ import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import type { Held, Locksmith, Recipe } from "../recipes.ts";
+import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer, SESSION } from "../scenery.ts";
 
 export const deposedWriter: Mode = mode({
@@ -45,7 +45,7 @@ export const deposedWriter: Mode = mode({
 });
 
 /** What has to be written is written, with another session if need be. */
-function persistentWriter(client: Adapter): Recipe<Locksmith> {
+function persistentWriter(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const locksmith = await naiveLock(client)(its, path, asked);
     const acquire = async (): Promise<Held> => {

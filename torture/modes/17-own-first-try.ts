@@ -31,7 +31,7 @@ export const ownFirstTry: Mode = mode({
       return number.add(0);
     });
     const sum = await carl.done;
-    if (sum !== 6) world.blame("what is added counts once", `1 was added 6 times, and the sum is ${sum}`);
+    if (sum !== 6) world.reportViolation("what is added counts once", `1 was added 6 times, and the sum is ${sum}`);
   },
 });
 

@@ -27,7 +27,8 @@ export const backInTime: Mode = mode({
       await session.close();
       const next = await client.connect(its, { ...anyServer(world), hosts: addressesOf([lagging]), after: session });
       const { data } = await next.get("/news");
-      if (data !== "new") world.blame("ann reads nothing older than before", `she wrote "new", and reads "${data}"`);
+      if (data !== "new")
+        world.reportViolation("ann reads nothing older than before", `she wrote "new", and reads "${data}"`);
       await next.close();
     });
     await ann.done;

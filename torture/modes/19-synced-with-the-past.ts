@@ -39,7 +39,7 @@ export const syncedWithThePast: Mode = mode({
       while (!isWritten) await its.sleep(5);
       const data = await read(session, "/news");
       if (data !== "new")
-        world.blame("ann reads what was written before", `"new" was written, and she reads "${data}"`);
+        world.reportViolation("ann reads what was written before", `"new" was written, and she reads "${data}"`);
       await session.close();
     });
     await world.until(() => world.leader !== old);

@@ -3,7 +3,7 @@ import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { NaiveLocksmith } from "../naive-lock.ts";
-import type { Locksmith, Recipe } from "../recipes.ts";
+import type { Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../scenery.ts";
 
 export const immortalContainer: Mode = mode({
@@ -33,7 +33,7 @@ export const immortalContainer: Mode = mode({
   },
 });
 
-function parentFirst(client: Adapter): Recipe<Locksmith> {
+function parentFirst(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);
     await zk.create(path, "", "container");

@@ -17,7 +17,7 @@ export const replacedServer: Mode = mode({
   breaks: "ann finds the new server",
   naive: resolvingOnce,
   careful: (client) => client,
-  plan: { names: { [NAME]: "server1" }, troubleFor: 6 * SESSION },
+  plan: { names: { [NAME]: "server1" }, faultPeriod: 6 * SESSION },
   async play(world, client) {
     await (await world.connect({ hosts: "server3:2181" })).create("/found");
     let found = false;
@@ -28,7 +28,7 @@ export const replacedServer: Mode = mode({
         () => true,
         () => false,
       );
-      if (!found) world.blame("ann finds the new server", "her session ends before she does");
+      if (!found) world.reportViolation("ann finds the new server", "her session ends before she does");
     });
     await world.sleep(100);
     world.crash("server1", Infinity);

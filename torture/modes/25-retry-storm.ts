@@ -1,4 +1,4 @@
-import { Conversation } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/network/packet-log.ts";
 import type { Adapter, Session } from "../adapter.ts";
 import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
@@ -23,13 +23,16 @@ export const retryStorm: Mode = mode({
   breaks: "ann asks as often as she needs to",
   naive: (client): Poller => ({ client, poll: pollAndRetry }),
   careful: (client): Poller => ({ client, poll: pollOneByOne }),
-  plan: { troubleFor: LASTS + 1000 },
+  plan: { faultPeriod: LASTS + 1000 },
   async play(world, { client, poll }) {
     await (await world.connect()).create("/polled");
     let reads = 0;
-    new Conversation(["client"], (from, _to, says) => {
+    new PacketLog(["client"], (from, _to, says) => {
       if (from !== "ann" || !says.startsWith("getData /polled") || ++reads <= READS_MAX) return;
-      world.blame("ann asks as often as she needs to", `${reads} reads by now, where one every 20 ms is meant`);
+      world.reportViolation(
+        "ann asks as often as she needs to",
+        `${reads} reads by now, where one every 20 ms is meant`,
+      );
     }).listen(world.backend.network);
     for (let nth = 5; nth < READS_MAX; nth *= 2) loseRequest(world, "ann", "getData /polled", nth);
     world.process(

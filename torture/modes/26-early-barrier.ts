@@ -24,7 +24,10 @@ export const earlyBarrier: Mode = mode({
         arrived++;
         await door.enter();
         if (arrived < MEMBERS.length) {
-          world.blame("nobody begins before all are there", `${name} begins when ${arrived} of ${MEMBERS.length} are`);
+          world.reportViolation(
+            "nobody begins before all are there",
+            `${name} begins when ${arrived} of ${MEMBERS.length} are`,
+          );
         }
         await its.sleep(100);
         await door.close();

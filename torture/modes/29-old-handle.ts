@@ -14,7 +14,7 @@ export const oldHandle: Mode = mode({
   breaks: "ann's cache has what the servers have",
   naive: cacheWithItsFirstClient,
   careful: ({ recipes }) => recipes.cache,
-  plan: { troubleFor: 5 * SESSION },
+  plan: { faultPeriod: 5 * SESSION },
   async play(world, cache) {
     const zk = await world.connect();
     await zk.create("/settings", "old");

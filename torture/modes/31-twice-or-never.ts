@@ -30,7 +30,7 @@ export const twiceOrNever: Mode = mode({
     });
     const taken = await bob.done;
     if (taken !== "one, two, three")
-      world.blame("everything is taken once", `one, two, three were offered, and taken: ${taken}`);
+      world.reportViolation("everything is taken once", `one, two, three were offered, and taken: ${taken}`);
   },
 });
 

@@ -1,9 +1,9 @@
-import { Conversation } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/network/packet-log.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { again, firstOf } from "../naive-lock.ts";
-import type { Held, Locksmith, Recipe } from "../recipes.ts";
+import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../scenery.ts";
 
 const CONTENDERS = 12;
@@ -18,7 +18,7 @@ export const herd: Mode = mode({
   careful: ({ recipes }) => recipes.lock,
   async play(world, lock) {
     let notifications = 0;
-    new Conversation(["client"], (_from, _to, says) => void (notifications += says.startsWith("event") ? 1 : 0)).listen(
+    new PacketLog(["client"], (_from, _to, says) => void (notifications += says.startsWith("event") ? 1 : 0)).listen(
       world.backend.network,
     );
     await (await world.connect()).create("/lock");
@@ -30,7 +30,10 @@ export const herd: Mode = mode({
         await held.release();
         await locksmith.close();
         if (notifications > 2 * CONTENDERS) {
-          world.blame("a release wakes few", `${notifications} notifications for at most ${CONTENDERS} releases`);
+          world.reportViolation(
+            "a release wakes few",
+            `${notifications} notifications for at most ${CONTENDERS} releases`,
+          );
         }
       });
     }
@@ -38,7 +41,7 @@ export const herd: Mode = mode({
 });
 
 /** Looks again whenever anything changes. */
-function lockOfAll(client: Adapter): Recipe<Locksmith> {
+function lockOfAll(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);
     const acquire = async (): Promise<Held> => {

@@ -3,7 +3,7 @@ import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { again } from "../naive-lock.ts";
-import type { Held, Locksmith, Recipe } from "../recipes.ts";
+import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../scenery.ts";
 
 export const everybodysOwnClock: Mode = mode({
@@ -36,7 +36,7 @@ export const everybodysOwnClock: Mode = mode({
 const LEASE = 10_000;
 
 /** The node says until when it is somebody's; whoever comes later may have it. */
-function lockWithDeadline(client: Adapter): Recipe<Locksmith> {
+function lockWithDeadline(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);
     const acquire = async (): Promise<Held> => {

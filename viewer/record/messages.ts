@@ -1,7 +1,7 @@
 /** Records every packet of a simulation with the times at which it was sent and read. */
 import type { Side } from "../../sim/network/endpoint.ts";
 import type { Hear } from "../../sim/network/packet-log.ts";
-import { Conversation } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/network/packet-log.ts";
 import type { Pipe } from "../../sim/network/pipe.ts";
 import type { Simulator } from "../../sim/kernel/simulator.ts";
 import { eventName } from "../../sim/workload/watches.ts";
@@ -17,8 +17,7 @@ interface Stream {
 export function recordMessages(world: Simulator, items: Item[]): void {
   const streams = new Map<Pipe, Stream>();
   let stream: Stream;
-  const decoder = (hear: Hear): Conversation =>
-    new Conversation(["election", "quorum", "client"], hear, { pings: true });
+  const decoder = (hear: Hear): PacketLog => new PacketLog(["election", "quorum", "client"], hear, { pings: true });
   const sending = decoder((lane, to, says) => {
     const label = says.replace(/^event (\d) at/, (_, type) => eventName(Number(type))).replace(": done, ", ": OK, ");
     const zxid = /^(?:PROPOSAL|ACK|COMMIT|INFORM)\w* (\w+:\w+)/.exec(says)?.[1];

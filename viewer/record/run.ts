@@ -9,8 +9,8 @@ import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, errorOf, Operations } from "../../sim/timeline/operations.ts";
-import type { Story } from "../../sim/timeline/timeline.ts";
-import { storyOf } from "../../sim/timeline/timeline.ts";
+import type { Timeline } from "../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../sim/timeline/timeline.ts";
 import { tellAct } from "../../sim/workload/steps.ts";
 import type { Item, PageData, Recording, StateChange } from "../recording.ts";
 import { lanesIn, markCauses } from "./causes.ts";
@@ -24,7 +24,7 @@ export interface Run {
   readonly clients: readonly string[];
   readonly standalone?: boolean;
   readonly log: EventLog;
-  readonly story: Omit<Story, "report">;
+  readonly story: Omit<Timeline, "report">;
   readonly violation: Violation | undefined;
   /** Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
@@ -34,7 +34,7 @@ export interface Run {
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;
-  const story = storyOf(scenario, {
+  const story = timelineOf(scenario, {
     mutants,
     full: true,
     listeners: [log],

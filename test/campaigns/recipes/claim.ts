@@ -61,7 +61,7 @@ export async function believe(
 export function growing(world: World): (token: number) => void {
   let last = 0;
   return (token) => {
-    if (token <= last) world.blame("tokens grow", `${token} comes after ${last}`);
+    if (token <= last) world.reportViolation("tokens grow", `${token} comes after ${last}`);
     last = token;
   };
 }

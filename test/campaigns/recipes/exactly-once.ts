@@ -60,7 +60,8 @@ const queue: Claim = {
             while (!producers.every(({ ended }) => ended) || (await own.peek()) !== undefined) {
               const element = await takes.call(() => own.tryTake());
               if (element === undefined) await its.sleep(20);
-              else if (taken.has(text(element))) world.blame("taken once", `${text(element)} was taken twice`);
+              else if (taken.has(text(element)))
+                world.reportViolation("taken once", `${text(element)} was taken twice`);
               else taken.add(text(element));
             }
           }),
@@ -88,7 +89,7 @@ const counter: Claim = {
             const own = new Counter(zk, "/counter");
             for (let count = 0; count < 5; count++) {
               const sum = await adds.call(() => own.add());
-              if (sums.has(sum)) world.blame("no two see the same sum", `${sum} was seen twice`);
+              if (sums.has(sum)) world.reportViolation("no two see the same sum", `${sum} was seen twice`);
               sums.add(sum);
               await its.sleep(its.random() * 300);
             }
@@ -131,7 +132,7 @@ const doubleBarrier: Claim = {
               entering.set(name, open);
               try {
                 await barrier.enter({ signal });
-                if (entering.get(name) !== true) world.blame("members enter together", `${name} is in alone`);
+                if (entering.get(name) !== true) world.reportViolation("members enter together", `${name} is in alone`);
                 rounds++;
                 await its.sleep(its.random() * 100);
                 await barrier.leave({ signal: AbortSignal.timeout(3000) });

@@ -49,7 +49,7 @@ const treeCache: Claim = {
         const cache = new TreeCache(sessionsOf(its, drawTimeout(its)), "/tree", {
           onChange(path, node) {
             if (node === undefined) return;
-            if (node.stat.mzxid < (newest.get(path) ?? 0)) world.blame("no node goes back", path);
+            if (node.stat.mzxid < (newest.get(path) ?? 0)) world.reportViolation("no node goes back", path);
             newest.set(path, node.stat.mzxid);
           },
         });

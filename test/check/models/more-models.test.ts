@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MutexInput, Operation } from "../../../check/index.ts";
-import { findComplaint, findOrder, guessModel, MODELS, mutex, readHistory } from "../../../check/index.ts";
+import { findInvalidOperation, findOrder, guessModel, MODELS, mutex, readHistory } from "../../../check/index.ts";
 import { writeEdn } from "../../../check/index.ts";
 import { findIgnored } from "../../../check/models/unchecked.ts";
 
@@ -11,7 +11,7 @@ function check(text: string): string {
   const recorded = readHistory(text);
   const name = guessModel(recorded)!;
   const { model } = MODELS[name]!;
-  return `${name}: ${findComplaint(recorded, model) ?? findOrder(recorded, model).kind}`;
+  return `${name}: ${findInvalidOperation(recorded, model) ?? findOrder(recorded, model).kind}`;
 }
 const edn = (...calls: readonly (readonly [f: string, asked: string, type: string, got?: string])[]): string =>
   calls

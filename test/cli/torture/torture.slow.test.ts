@@ -21,7 +21,7 @@ beforeEach(() => {
 
 function run(
   numbers: readonly number[],
-  more: { readonly client?: string; readonly story?: true } = {},
+  more: { readonly client?: string; readonly timeline?: true } = {},
 ): Promise<number> {
   const terminal = {
     print: (text: string) => void (out += `${text}\n`),
@@ -38,19 +38,19 @@ test("a naive client fails and ours does not: exit code 0", async () => {
   );
 });
 
-test("a story says how", async () => {
-  await run([1], { story: true });
+test("a timeline says how", async () => {
+  await run([1], { timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
 });
 
 test("node-zookeeper-client runs as it is, and is not told that its session is over", async () => {
   expect(await run([3, 12], { client: OTHERS })).toBe(1);
   expect(out).toMatch(/ 3 .* no recipe\n12 .* fails, seed 1 +fails, seed 1\n/);
-  expect(out).toContain("--only 12 --from 1 --seeds 1 --story\n");
+  expect(out).toContain("--only 12 --from 1 --seeds 1 --timeline\n");
 });
 
 test("what a client asked for is its own, also where it numbers requests from 0", async () => {
-  await run([1], { client: OTHERS, story: true });
+  await run([1], { client: OTHERS, timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:5;/);
 });
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Fault, NetworkProfile, ScheduledFault } from "../../../sim/index.ts";
-import { FAST_NETWORK, findDivergence, formatDivergence, tellFault } from "../../../sim/index.ts";
+import { FAST_NETWORK, findDivergence, formatDivergence, formatFault } from "../../../sim/index.ts";
 import { configOf } from "./members.ts";
 import type { Disk } from "./server.ts";
 import { World } from "./world.ts";
@@ -93,7 +93,7 @@ test("after any faults, servers agree on a leader within seconds, and keep it", 
     if (took <= LIMIT && world.leader(all) === leader) continue;
     const { faults } = drawPlan(seed);
     expect.fail(
-      [`seed ${seed}: ${took} ms, leader ${leader}, then ${world.leader()}`, ...faults.map(tellFault)].join("\n"),
+      [`seed ${seed}: ${took} ms, leader ${leader}, then ${world.leader()}`, ...faults.map(formatFault)].join("\n"),
     );
   }
   times.sort((a, b) => b - a);

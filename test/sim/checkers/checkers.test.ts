@@ -2,13 +2,13 @@
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../../sim/kernel/facts.ts";
-import { Story } from "../../support/story.ts";
+import { Timeline } from "../../support/story.ts";
 
 const z = packZxid;
 
 /** A led epoch 1, committed 1:1 and 1:2; then B leads epoch 2 with C, and commits 2:1. */
-function history(): Story {
-  return new Story()
+function history(): Timeline {
+  return new Timeline()
     .establish("a", 1, 0, ["b", "c"])
     .broadcast("a", z(1, 1), ["b", "c"])
     .broadcast("a", z(1, 2), ["b"])
@@ -40,12 +40,12 @@ test("I1, D5: a proposal by somebody else, before the epoch is established, or o
 });
 
 test("D6: equal zxids with different trees are noticed", () => {
-  const story = new Story().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b"]);
+  const story = new Timeline().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b"]);
   expect(story.acknowledge("c", z(1, 1)).fact("c", "applied", z(1, 1), 5).blamed[0]).toMatch(/^D6: after 1:1 c has/);
 });
 
 test("I3, I6: a hole in what a server applies is noticed, and so is going back", () => {
-  const story = (): Story => new Story().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
+  const story = (): Timeline => new Timeline().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
   const hole = story().broadcast("a", z(1, 2), ["b"]).broadcast("a", z(1, 3), ["b"]);
   expect(hole.fact("c", "applied", z(1, 3), z(1, 3)).blamed[0]).toMatch(
     /^I6: c applied 1:3 after 1:1, others after 1:2/,
@@ -54,7 +54,7 @@ test("I3, I6: a hole in what a server applies is noticed, and so is going back",
 });
 
 test("a tree that came as a fuzzy snapshot is compared again once it can be, and only then", () => {
-  const story = (): Story =>
+  const story = (): Timeline =>
     history()
       .fact("a", "synced", SYNC_CODES.snap, z(1, 2))
       .promise("a", 2)
@@ -70,7 +70,7 @@ test("a tree that came as a fuzzy snapshot is compared again once it can be, and
 
 test("a snapshot that is replaced by one of the same zxid is there all the time, unless the new one is not synced", () => {
   const file = "data/version-2/snapshot.100000002";
-  const story = (): Story =>
+  const story = (): Timeline =>
     history()
       .fact("a", "synced", SYNC_CODES.snap, z(1, 2))
       .promise("a", 2)
@@ -86,7 +86,7 @@ test("a snapshot that is replaced by one of the same zxid is there all the time,
 });
 
 test("I4: two txns under one zxid are noticed as they reach a second disk", () => {
-  const story = new Story().establish("a", 1, 0, ["b"]).log("a", z(1, 1), 1).log("b", z(1, 1), 1);
+  const story = new Timeline().establish("a", 1, 0, ["b"]).log("a", z(1, 1), 1).log("b", z(1, 1), 1);
   expect(story.blamed).toEqual([]);
   expect(story.log("a", z(1, 2), 1).log("b", z(1, 2), 2).blamed[0]).toMatch(
     /^I4: b logged a different transaction under the existing zxid 1:2/,
@@ -94,7 +94,7 @@ test("I4: two txns under one zxid are noticed as they reach a second disk", () =
 });
 
 test("Q1: a commit that only a minority's disks would keep is noticed", () => {
-  const story = new Story().establish("a", 1, 0, ["b", "c"]);
+  const story = new Timeline().establish("a", 1, 0, ["b", "c"]);
   story.fact("a", "proposed", z(1, 1)).keep("a", z(1, 1)).log("b", z(1, 1)).log("c", z(1, 1));
   expect(story.fact("a", "committed", z(1, 1)).blamed[0]).toMatch(
     /^Q1: a committed 1:1 without a quorum: it is durable only on a/,
@@ -121,8 +121,8 @@ test("D1: a leader without a committed txn is noticed, whether its history is sh
 });
 
 test("D1: a late commit by a deposed leader is right when its successor has the txn, and noticed when not", () => {
-  const story = (): Story => {
-    const s = new Story().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
+  const story = (): Timeline => {
+    const s = new Timeline().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
     s.fact("a", "proposed", z(1, 2));
     return s.keep("a", z(1, 2)).acknowledge("b", z(1, 2));
   };
@@ -141,14 +141,14 @@ test("A3: a leader that leaves out a proposal is noticed, although its learners 
 });
 
 test("I9: a learner that serves before it has what its leader began with is noticed", () => {
-  const story = new Story().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
+  const story = new Timeline().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
   expect(story.broadcast("a", z(1, 2), ["b"]).establish("b", 2, z(1, 2), ["c"]).blamed).toContainEqual(
     expect.stringMatching(/^I9: c serves in epoch 2 with 1:1; its leader began with 1:2/),
   );
 });
 
 test("D1: a server that learns late that it leads owes its history what earlier epochs committed, and no more", () => {
-  const story = (): Story => {
+  const story = (): Timeline => {
     const s = history().promise("a", 3).promise("c", 3).adopt("a", 3);
     return s.fact("c", "synced", SYNC_CODES.diff, z(2, 1)).adopt("c", 3).establish("b", 4, z(2, 1), ["c"]);
   };
@@ -191,13 +191,13 @@ test("D2: NEWLEADER acknowledged before the epoch or the history is durable is n
 });
 
 test("D2: a tree that did not arrive whole binds nobody, unless the epoch is adopted with it", () => {
-  const story = (): Story => history().fact("a", "synced", SYNC_CODES.snap, z(1, 5)).promise("a", 3);
+  const story = (): Timeline => history().fact("a", "synced", SYNC_CODES.snap, z(1, 5)).promise("a", 3);
   expect(story().adopt("a", 3).blamed[0]).toMatch(/^D2: a adopted epoch 3 before snapshot 1:5 was durable/);
   expect(story().fact("a", "role", ROLE_CODES.looking).adopt("a", 3).blamed).toEqual([]);
 });
 
 test("D2: a promise to a newer leader ends the acknowledging of an older one, but for who observes one with a quorum", () => {
-  const story = (): Story => history().promise("a", 3).promise("c", 3).keep("c", z(2, 2));
+  const story = (): Timeline => history().promise("a", 3).promise("c", 3).keep("c", z(2, 2));
   expect(story().fact("c", "acknowledged", z(2, 2)).blamed[0]).toMatch(
     /^D2: c acknowledged 2:2, having promised epoch 3/,
   );

@@ -23,7 +23,7 @@ import { Ensemble } from "../../../sim/run/ensemble.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import type { ConformanceName } from "../../../sim/probes/conformance/table.ts";
 import { CONFORMANCE_NAMES } from "../../../sim/probes/conformance/table.ts";
-import { storyOf } from "../../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../../sim/timeline/timeline.ts";
 import { ClientAuth } from "../../../core/server/clients/auth.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
 
@@ -116,7 +116,7 @@ test.each([
 });
 
 test("a timeline names the probes that passed or did not apply, and leaves out their restarts", () => {
-  const { lines, verdict } = storyOf(scenario({ probes: ["quotas", "reconfig"], calmAt: 100 }), { brief: true });
+  const { lines, verdict } = timelineOf(scenario({ probes: ["quotas", "reconfig"], calmAt: 100 }), { brief: true });
   expect(verdict.slice(1)).toEqual([
     "Conformance probes that passed: quotas.",
     "Conformance probes that do not apply to this run: reconfig.",

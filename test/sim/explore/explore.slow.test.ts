@@ -8,7 +8,7 @@ import {
   formatDivergence,
   runScenario,
   scenario,
-  tellFault,
+  formatFault,
 } from "../../../sim/index.ts";
 
 const SEEDS = 25;
@@ -21,7 +21,7 @@ test("whatever goes wrong with servers, disks and links, an ensemble keeps ZooKe
     const { violation } = report;
     if (violation !== undefined) {
       expect.fail(
-        [`seed ${seed}: ${violation.invariant}, ${violation.what}`, ...scenario.faults.map(tellFault)].join("\n"),
+        [`seed ${seed}: ${violation.invariant}, ${violation.what}`, ...scenario.faults.map(formatFault)].join("\n"),
       );
     }
     for (const [name, count] of report.premises) premises.set(name, (premises.get(name) ?? 0) + count);

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import * as zk from "../../../core/client/operations.ts";
 import { plain } from "../../../sim/scenario/schema.ts";
 import type { Fault, ScheduledFault, When } from "../../../sim/index.ts";
-import { scheduledFaultSchema, tellFault } from "../../../sim/faults/table.ts";
+import { scheduledFaultSchema, formatFault } from "../../../sim/faults/table.ts";
 import { Scene } from "../../properties/scene.ts";
 
 const BREATH: Fault = { kind: "stepWall", host: "server1", by: 1 };
@@ -69,7 +69,7 @@ test("a point is told, survives JSON, names its hosts and is refused with what w
   for (const [when, told] of points) {
     const scheduled: ScheduledFault = { when, fault: BREATH };
     expect(v.parse(scheduledFaultSchema, JSON.parse(JSON.stringify(scheduled, plain)))).toEqual(scheduled);
-    expect(tellFault(scheduled)).toBe(`${told}, server1's wall clock is set forward by 1 ms`);
+    expect(formatFault(scheduled)).toBe(`${told}, server1's wall clock is set forward by 1 ms`);
   }
   const refused = (when: unknown): string => {
     const issue = v.safeParse(scheduledFaultSchema, { when, fault: BREATH }).issues![0];

@@ -5,7 +5,7 @@ import { Prng } from "../../../core/base/prng.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
 import { plain } from "../../../sim/scenario/schema.ts";
 import type { ScheduledFault } from "../../../sim/faults/table.ts";
-import { FAULT_KINDS, hostsOf, kindOf, scheduledFaultSchema, tellFault } from "../../../sim/faults/table.ts";
+import { FAULT_KINDS, hostsOf, kindOf, scheduledFaultSchema, formatFault } from "../../../sim/faults/table.ts";
 
 const STAGE: Stage = {
   servers: ["server1", "server2", "server3", "server4"],
@@ -28,7 +28,7 @@ test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
   (_, kind) => {
     const example = { when: { at: 100 }, fault: kind.example } as ScheduledFault;
     expect(throughJson(example)).toEqual(example);
-    expect(tellFault(example)).toMatch(/^at 100 ms, [^"[\]]+$/);
+    expect(formatFault(example)).toMatch(/^at 100 ms, [^"[\]]+$/);
     const dice = new Prng(1);
     const seen = new Set<string>();
     for (let i = 0; i < 50; i++) {
@@ -38,7 +38,7 @@ test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
         const scheduled = { fault, when } as ScheduledFault;
         expect(throughJson(scheduled)).toEqual(scheduled);
         expect(hostsOf(scheduled).every((name) => [...STAGE.servers, ...STAGE.clients].includes(name))).toBe(true);
-        expect(tellFault(scheduled)).not.toMatch(/undefined|NaN|Infinity|object/);
+        expect(formatFault(scheduled)).not.toMatch(/undefined|NaN|Infinity|object/);
         seen.add(JSON.stringify(scheduled, plain));
         for (const simpler of kindOf(fault).simpler?.(fault) ?? []) {
           expect(throughJson({ when, fault: simpler } as ScheduledFault).fault).toEqual(simpler);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
-import { findDivergence, formatDivergence, tellFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
+import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
 import { idle } from "../../support/idle-actor.ts";
 import { after, bytes, pair } from "../../support/pair.ts";
 
@@ -179,7 +179,7 @@ test("faults can be written down and read by people", () => {
     { when: { at: 35 }, fault: { kind: "pause", host: "a", lasts: 5 } },
     { when: { host: "a", nth: 3, disk: "sync", name: "log." }, fault: { kind: "stepWall", host: "a", by: -5 } },
   ];
-  expect((JSON.parse(JSON.stringify(faults)) as ScheduledFault[]).map(tellFault)).toEqual([
+  expect((JSON.parse(JSON.stringify(faults)) as ScheduledFault[]).map(formatFault)).toEqual([
     "at 35 ms, a is paused for 5 ms",
     "after the 3rd sync of log on a's disk, a's wall clock is set back by 5 ms",
   ]);

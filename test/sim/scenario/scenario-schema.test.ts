@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { Ajv } from "ajv";
 import { expect, test } from "vitest";
-import { STORIES } from "../../../scenarios/catalogue.ts";
+import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import { drawScenario, FAULT_KINDS, readScenario, writeScenario } from "../../../sim/index.ts";
 
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
@@ -10,7 +10,7 @@ const isValid = new Ajv({ strictTuples: false }).compile(JSON.parse(read("dist/s
 
 test("the catalogue, generated scenarios, the manual's examples and old failure files are valid", () => {
   const files = [
-    ...STORIES.map(({ scenario }) => writeScenario(scenario)),
+    ...SCENARIOS.map(({ scenario }) => writeScenario(scenario)),
     ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),
     ...Array.from(read("docs/scenarios.md").matchAll(/```json\n([^`]*)```/g), ([, json]) => json!),
     JSON.stringify({ clients: [{}], faults: FAULT_KINDS.map(({ example }) => ({ when: { at: 1 }, fault: example })) }),

@@ -1,6 +1,6 @@
 /** Scenario files: what is written is read again, and what is wrong is named. */
 import { expect, test } from "vitest";
-import { STORIES } from "../../../scenarios/catalogue.ts";
+import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import { drawScenario, readScenario, runScenario, scenario as scenarioOf, writeScenario } from "../../../sim/index.ts";
 
 test("a scenario that was drawn or has a name survives being written and read, and gives the same run", () => {
@@ -8,7 +8,7 @@ test("a scenario that was drawn or has a name survives being written and read, a
     const drawn = drawScenario(seed);
     expect(readScenario(writeScenario(drawn))).toEqual(drawn);
   }
-  for (const { scenario } of STORIES) expect(readScenario(writeScenario(scenario)).name).toBe(scenario.name);
+  for (const { scenario } of SCENARIOS) expect(readScenario(writeScenario(scenario)).name).toBe(scenario.name);
   const drawn = drawScenario(3);
   expect(runScenario(readScenario(writeScenario(drawn))).hash).toBe(runScenario(drawn).hash);
 });

@@ -1,11 +1,11 @@
 /** Scenarios as people write them: roles, expected results, values without effect, and waivers. */
 import { describe, expect, test } from "vitest";
-import type { Story } from "../../../sim/index.ts";
-import { formatStory, readScenario, storyOf, writeScenario } from "../../../sim/index.ts";
+import type { Timeline } from "../../../sim/index.ts";
+import { formatTimeline, readScenario, timelineOf, writeScenario } from "../../../sim/index.ts";
 
-const run = (file: object, full = false): Story =>
-  storyOf(readScenario(writeScenario(readScenario(JSON.stringify(file)))), { brief: true, full });
-const tell = (file: object, full = false): string => formatStory(run(file, full), Infinity);
+const run = (file: object, full = false): Timeline =>
+  timelineOf(readScenario(writeScenario(readScenario(JSON.stringify(file)))), { brief: true, full });
+const tell = (file: object, full = false): string => formatTimeline(run(file, full), Infinity);
 const at = (time: number, fault: object): object => ({ when: { at: time }, fault });
 
 describe("roles", () => {
@@ -47,7 +47,7 @@ describe("roles", () => {
 
 describe("expected results", () => {
   const create = { at: 300, op: "create", path: "/a", data: "é" };
-  const after = (step: object, more: object = {}): Story =>
+  const after = (step: object, more: object = {}): Timeline =>
     run({ clients: [{ steps: [create, { at: 400, path: "/a", ...step }] }], ...more });
 
   test("results that are as expected pass, and are all listed", () => {
@@ -90,7 +90,9 @@ describe("expected results", () => {
   });
 
   test("a step after the faults heal is not counted among the requests of the final checks", () => {
-    expect(formatStory(after({ at: 4000, op: "exists", path: "/b" }))).toContain("client1 calls exists on /b: NONODE");
+    expect(formatTimeline(after({ at: 4000, op: "exists", path: "/b" }))).toContain(
+      "client1 calls exists on /b: NONODE",
+    );
   });
 });
 

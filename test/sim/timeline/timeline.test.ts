@@ -4,7 +4,7 @@ import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import type { Scenario } from "../../../sim/scenario/scenario.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { Transcript } from "../../../sim/timeline/transcript.ts";
-import { formatStory, storyOf } from "../../../sim/timeline/timeline.ts";
+import { formatTimeline, timelineOf } from "../../../sim/timeline/timeline.ts";
 import { list, plural, seconds, sentence, wrap } from "../../../sim/timeline/format.ts";
 
 const ALONE: Scenario = scenario({
@@ -36,7 +36,7 @@ const ALONE: Scenario = scenario({
 });
 
 test("a story tells who leads, what goes wrong, what became of a write, and how a server came back", () => {
-  const { opening, lines, verdict, report } = storyOf(ALONE);
+  const { opening, lines, verdict, report } = timelineOf(ALONE);
   expect(opening).toEqual(["alone: 3 servers, 1 client, 2 faults.", "A leader writes alone."]);
   const texts = lines.map(({ text }) => text);
   const expected = [
@@ -62,7 +62,7 @@ test("a story tells who leads, what goes wrong, what became of a write, and how 
 
 test("where faults excuse something, a story that ends well says so", () => {
   const fault = { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 } as const;
-  const { verdict } = storyOf(scenario({ faults: [{ when: { at: 300 }, fault }] }));
+  const { verdict } = timelineOf(scenario({ faults: [{ when: { at: 300 }, fault }] }));
   expect(verdict).toEqual([
     expect.stringMatching(/^All invariants held/),
     "These faults relax some checks: a server may exit: server1's disk fails (io) at the next append of log.",
@@ -70,7 +70,7 @@ test("where faults excuse something, a story that ends well says so", () => {
 });
 
 test("a violation is explained: who did what, what must hold, and the life of the transaction that it is about", () => {
-  const { lines, verdict } = storyOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
+  const { lines, verdict } = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
   expect(verdict[0]).toMatch(/^I6 \(total order\) is violated: server3 applied 2:\d after 1:2, others after 1:1\.$/);
   expect(verdict[1]).toBe("Invariant: All servers apply the same transactions in the same order.");
   const life = verdict.find((line) => line.startsWith("1:2: "))!;
@@ -81,7 +81,7 @@ test("a violation is explained: who did what, what must hold, and the life of th
 
 test("a fault whose moment never came is named: it has shown nothing", () => {
   const fault = { kind: "crash", host: "server1", seed: 1, down: 100 } as const;
-  const { verdict } = storyOf(scenario({ faults: [{ when: { host: "server1", fact: "adopted", nth: 9 }, fault }] }));
+  const { verdict } = timelineOf(scenario({ faults: [{ when: { host: "server1", fact: "adopted", nth: 9 }, fault }] }));
   expect(verdict[1]).toBe(
     '1 fault never triggered: as server1 reports "adopted" for the 9th time, server1 is killed and restarts after 100 ms.',
   );
@@ -91,12 +91,12 @@ test("what is asked for in vain again and again is told once, and one by one whe
   const creates = Array.from({ length: 8 }, (_, i) => ({ at: 200 + i, op: "create", path: "/a" }) as const);
   const reads = Array.from({ length: 9 }, (_, i) => ({ at: 400 + i, op: "getData", path: "/a" }) as const);
   const busy = scenario({ clients: [{ steps: [...creates, ...reads] }] });
-  const texts = (full: boolean): string[] => storyOf(busy, { full }).lines.map(({ text }) => text);
+  const texts = (full: boolean): string[] => timelineOf(busy, { full }).lines.map(({ text }) => text);
   expect(texts(false)).toContainEqual(expect.stringMatching(/^clients make .*9 reads$/));
   expect(texts(true).filter((text) => text.startsWith("client1 creates /a: NODEEXISTS"))).toHaveLength(7);
   expect(texts(true).filter((text) => text.startsWith("client1 reads /a: "))).toHaveLength(9);
   expect(texts(true).join("\n")).not.toContain("clients make");
-  const { lines } = storyOf(scenario({ clients: [{ steps: creates }] }));
+  const { lines } = timelineOf(scenario({ clients: [{ steps: creates }] }));
   expect(lines.map(({ text }) => text)).toContain("client1 creates /a: NODEEXISTS, 7 times");
 });
 
@@ -106,8 +106,8 @@ test("a long story keeps its end, and says how things stand where it leaves some
     fault: { kind: "pause", host: "client1", lasts: 1 + i } as const,
   }));
   const busy = { ...drawScenario(3), faults };
-  const full = storyOf(busy, { full: true });
-  const short = storyOf(busy);
+  const full = timelineOf(busy, { full: true });
+  const short = timelineOf(busy);
   expect(full.lines.length).toBeGreaterThan(60);
   expect(short.lines.length).toBeLessThan(50);
   expect(short.lines.some(({ text }) => /^\(\d+ events omitted\) server\d leads epoch \d+, /.test(text))).toBe(true);
@@ -118,7 +118,7 @@ test("a long story keeps its end, and says how things stand where it leaves some
 test("what happens again and again is told once", () => {
   const full = { when: { at: 500 }, fault: { kind: "diskFull", host: "server2", room: 0, lasts: 3000 } } as const;
   const kill = { when: { at: 600 }, fault: { kind: "crash", host: "server3", seed: 1, down: 100 } } as const;
-  const { lines } = storyOf(
+  const { lines } = timelineOf(
     scenario({ clients: [{ steps: [{ at: 550, op: "create", path: "/a" }] }], faults: [full, kill] }),
   );
   const texts = lines.map(({ text }) => text);
@@ -132,7 +132,7 @@ test("what happens again and again is told once", () => {
 test("a run can be had word by word, for some hosts and for some time", () => {
   const wanted = { transcript: true, packets: true, from: 400_000, until: 500_000, hosts: ["server3"] };
   const recorded = new Transcript(wanted);
-  storyOf(ALONE, { attach: (world) => recorded.attach(world) });
+  timelineOf(ALONE, { attach: (world) => recorded.attach(world) });
   const { lines } = recorded;
   expect(lines.some(({ text }) => / server3 {4}received /.test(text))).toBe(true);
   expect(lines.some(({ text }) => /client1 -> server3 {2}create \/alone$/.test(text))).toBe(true);
@@ -148,6 +148,6 @@ test("sentences are made of clauses, and lines end where they are full", () => {
   expect([list([]), list(["a"]), list(["a", "b", "c"])]).toEqual(["none", "a", "a, b and c"]);
   expect([sentence("server1 stops"), sentence("nothing passes")]).toEqual(["server1 stops.", "Nothing passes."]);
   expect(wrap("one two three four", 9)).toEqual(["one two", "three", "four"]);
-  const text = formatStory(storyOf(ALONE), 60).split("\n");
+  const text = formatTimeline(timelineOf(ALONE), 60).split("\n");
   expect(Math.max(...text.map((line) => line.length))).toBeLessThanOrEqual(60);
 });

@@ -5,10 +5,10 @@ import { Reader } from "../../../core/jute/reader.ts";
 import { codeName } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
-import { storyNamed } from "../../../scenarios/catalogue.ts";
+import { findScenario } from "../../../scenarios/catalogue.ts";
 import { showZxid } from "../../../sim/checkers/checker.ts";
 import type { FactListener, RunOptions } from "../../../sim/index.ts";
-import { drawScenario, runScenario, scenario, storyOf } from "../../../sim/index.ts";
+import { drawScenario, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
 
 test("every write's outcome, watch event, leader and reconfiguration is narrated as it happened", () => {
   const seen = new Set<string>();
@@ -21,7 +21,7 @@ test("every write's outcome, watch event, leader and reconfiguration is narrated
       if (name === "activated") activated.add(Number(a));
     };
     const drawn = drawScenario(seed, { config: { reconfigEnabled }, only: ["crash", "partition", "pause", "cut"] });
-    const { lines } = storyOf(drawn, { full: true, listeners: [{ fact }], attach: (...all) => void (run = all) });
+    const { lines } = timelineOf(drawn, { full: true, listeners: [{ fact }], attach: (...all) => void (run = all) });
     const [, { calls, connections }, { payloads }] = run;
     const text = lines.map((line) => line.text).join("\n");
     expect(text.match(/server\d leads epoch \d+/g)).toEqual(leaders);
@@ -72,6 +72,6 @@ test("a watch violation names the kind of watch and the reconnect", () => {
 });
 
 test("damage and its repair are narrated", () => {
-  const { lines } = storyOf(storyNamed("damaged-server-waits-for-the-other-copy")!.scenario);
+  const { lines } = timelineOf(findScenario("damaged-server-waits-for-the-other-copy")!.scenario);
   expect(lines.map(({ text }) => text).join()).toMatch(/(server\d) is damaged and needs repair.*\1 is repaired/);
 });

@@ -13,7 +13,7 @@ import { withOwnClient } from "../../../sim/explore/draw-own-client.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { readScenario, writeScenario } from "../../../sim/scenario/scenario.ts";
-import { storyOf } from "../../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../../sim/timeline/timeline.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
 
 afterEach(() => vi.restoreAllMocks());
@@ -140,7 +140,7 @@ test("timelines show a library client's requests, and its steps can expect resul
     { at: 300, op: "create", path, expect: { path } },
     { at: 300, op: "removeWatches", path, type: "any", expect: "NOWATCHER" },
   ];
-  expect(storyOf(plan(steps)).lines.map(({ text }) => text)).toContainEqual(
+  expect(timelineOf(plan(steps)).lines.map(({ text }) => text)).toContainEqual(
     expect.stringMatching(/^client1 creates \/a/),
   );
   const wrong = plan([{ ...steps[1]!, expect: "OK" }]);

@@ -95,7 +95,7 @@ test.each([
   ["missing.mjs", 'import "HERE/nowhere.js"', /Cannot find module .*nowhere/],
 ])("the failure of %s names its cause", async (name, source, expected) => {
   const { message, cause } = await failureOf(
-    simulate({ ...ONCE, troubleFor: 10, doneWithin: 10 }, (world) => world.process("ann", write(name, source))),
+    simulate({ ...ONCE, faultPeriod: 10, doneWithin: 10 }, (world) => world.process("ann", write(name, source))),
   );
   expect(`${message} ${(cause as Error | undefined)?.stack}`).toMatch(expected);
 });

@@ -10,7 +10,7 @@ import { simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
 
 test("requests, pings and timeouts use virtual time, and a crash closes the session", () =>
-  simulate({ ...ONCE, strict: true, troubleFor: 1000 }, async (world) => {
+  simulate({ ...ONCE, strict: true, faultPeriod: 1000 }, async (world) => {
     const api = () =>
       http2.createServer((request, response) => void (request.url === "/" && request.pipe(response))).listen(80);
     await world.process("api", api, { daemon: true }).done;

@@ -215,7 +215,7 @@ test("the named imports of node:process belong to the process", async () => {
 });
 
 test("each process has its own undici, whose global dispatcher applies to fetch", () =>
-  simulate({ ...ONCE, runs: 2, strict: true, troubleFor: 100, servers: 1 }, async (world) => {
+  simulate({ ...ONCE, runs: 2, strict: true, faultPeriod: 100, servers: 1 }, async (world) => {
     await world.process("mute", () => createServer(() => {}).listen(80), { daemon: true }).done;
     const timedOut = { code: "UND_ERR_HEADERS_TIMEOUT" };
     world.process("ann", async ({ load }) => {

@@ -17,7 +17,7 @@ import type { World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { failureOf } from "../failure.ts";
 
-const TWICE = { runs: 2, faults: [], troubleFor: 100, servers: 1, shrinkFor: 0 };
+const TWICE = { runs: 2, faults: [], faultPeriod: 100, servers: 1, shrinkFor: 0 };
 const get = async (url: string, init?: RequestInit) => (await fetch(url, init)).text();
 const serve = (world: World, name: string, listener: http.RequestListener) =>
   world.process(name, () => once(http.createServer(listener).listen(80), "listening"), { daemon: true }).done;
@@ -65,7 +65,7 @@ test("TCP has half-close and backpressure", () =>
   }));
 
 test("fetch has bodies, redirects and gzip, and meets the faults", () =>
-  simulate({ ...TWICE, troubleFor: 1000 }, async (world) => {
+  simulate({ ...TWICE, faultPeriod: 1000 }, async (world) => {
     await serve(world, "api", (request, response) => {
       if (request.url === "/old") response.writeHead(307, { location: "/" }).end();
       else if (request.url === "/stream") response.write("a");

@@ -25,7 +25,7 @@ function unfenced(world: World) {
     createServer(({ method, url }, response) => {
       const [, number, by] = url!.split("/");
       if (method === "POST" && (invoices[Number(number)] ??= by!) !== by)
-        world.blame("unique numbers", `${number} is used twice`);
+        world.reportViolation("unique numbers", `${number} is used twice`);
       response.end(String(invoices.length));
     }).listen(80);
   world.process("store", store, DAEMON);
