@@ -8,25 +8,27 @@ const NAMES = new Map(
   ["", ...SUBPATHS.map((name) => `/${name}`)].map((name) => [declarationOf(exports[`.${name}`]), `vivarium${name}`]),
 );
 
-function plugin(app) {
+const isInParameter = (one) => one !== undefined && (one.isParameter() || isInParameter(one.parent));
+
+/** A constant such as an error's `name` needs no comment. The fields of an inline type are described on that type. */
+function isExempt(one) {
+  if (!one.isDeclaration() || one.hasComment() || isInParameter(one)) return false;
+  return one.parent.name === "__type" || (one.flags.isReadonly && one.type?.type === "literal");
+}
+
+function vivarium(app) {
   app.converter.on("resolveEnd", ({ project }) => {
-    for (const [file, name] of NAMES)
-      project.children.find(
-        (one) => file.endsWith(`/${one.sources[0].fileName}`) && !one.name.startsWith("vivarium"),
-      ).name = name;
-    // The fields of an inline type, such as a union's `kind`, are described in the comment on that type.
-    const inline = Object.values(project.reflections).filter(({ parent }) => parent?.name === "__type");
-    app.options.setValue(
-      "intentionallyNotDocumented",
-      inline.filter((one) => one.isDeclaration() && !one.hasComment()).map((one) => one.getFriendlyFullName()),
-    );
+    for (const module of project.children)
+      module.name = NAMES.get(`./dist/${module.name}.d.ts`) ?? NAMES.get(`./dist/${module.name}/index.d.ts`);
+    const exempt = Object.values(project.reflections).filter(isExempt);
+    app.options.setValue("intentionallyNotDocumented", [...new Set(exempt.map((one) => one.getFriendlyFullName()))]);
   });
 }
 
 export default {
   entryPoints: [...NAMES.keys()],
   tsconfig: "tsconfig.api.json",
-  plugin: [plugin],
+  plugin: [vivarium],
   readme: "none",
   out: "dist/api",
   excludeExternals: true,

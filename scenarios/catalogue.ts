@@ -32,6 +32,7 @@ export type { NamedScenario, NamedScenarioReport } from "./story.ts";
 export interface Theme {
   /** Its heading in `vivarium scenarios`. */
   readonly title: string;
+  /** Its scenarios. */
   readonly stories: readonly NamedScenario[];
 }
 

@@ -30,5 +30,5 @@ test("the histories that it shows can be read and judged", () => {
 test("every model is in its table", () => {
   const models = new Set(Object.values(MODELS).map(({ model }) => model));
   for (const [name, { model }] of Object.entries(MODELS))
-    if (models.delete(model)) expect(PAGE).toContain(`| [\`${name}\`]`);
+    if (models.delete(model)) expect(PAGE).toContain(`| \`${name}\` `);
 });

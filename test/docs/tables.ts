@@ -65,7 +65,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
     }).join("\n\n") + "\n\nreal: all its faults also work with real processes (`vivarium replay NAME --real`).",
   modes: () =>
     table(
-      ["", "what happens", "reported", "whose it is"],
+      ["", "what happens", "reported", "handled by"],
       MODES.map(({ number, title, reported, whose }) => [String(number), title, reported, WHOSE[whose]]),
     ),
   differences: () =>
@@ -110,7 +110,7 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   trouble: "a lasting fault of the leader for the final liveness check; an unknown name lists them",
 };
 
-const WHOSE = { client: "the library's", user: "the user's" } as const;
+const WHOSE = { client: "the library", user: "the application" } as const;
 
 /** `page` with every part between `<!-- begin NAME … -->` and `<!-- end NAME -->` printed anew. */
 export function withTables(page: string): string {
