@@ -1,9 +1,7 @@
 /**
- * Where the search has been: pairs of the operations that were placed and the state that they led to (Lowe, 2017,
- * section 4.2). From the same pair the same things are possible, so nobody need go there twice.
- *
- * Operations are numbered in the order of their calls, so nearly all of those placed are a prefix. Only the words of the
- * set that are neither full nor empty are kept: an entry takes some twenty bytes however long the history is.
+ * The search's visited set: pairs of placed operations and resulting state (Lowe, 2017, section 4.2). Operations are
+ * numbered in call order, so the placed ones are nearly a prefix, and an entry stores only the words that are neither
+ * full nor empty: about twenty bytes.
  */
 const FULL = -1;
 const SLOTS_FIRST = 64;
@@ -87,7 +85,7 @@ export class Configurations {
     const placed = this.#placed;
     let from = at + HEAD_WORDS;
     for (let i = this.#low; i <= this.#high; i++) if (words[from++] !== placed[i]) return false;
-    // Whoever got here with fewer of the unknown ones used up could do all that is possible now.
+    // A visit that used a subset of these unanswered operations already covered this one.
     for (let i = this.#definiteWords; i < placed.length; i++) if ((words[from++]! & ~placed[i]!) !== 0) return false;
     return true;
   }

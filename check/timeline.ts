@@ -1,9 +1,7 @@
 /**
- * The calls and returns of the operations that have no place yet, in the order of time: a linked list that an operation is
- * lifted out of and put back into, last out first in (Wing and Gong, 1993, section 4; Lowe, 2017, section 3).
- *
- * Operations are numbered by call, those that were answered first. The others have no return; they are a list of their
- * own, so that nobody has to step over them.
+ * The calls and returns of unplaced operations in time order: a linked list with LIFO removal and reinsertion (Wing and
+ * Gong, 1993, section 4; Lowe, 2017, section 3). Answered operations are numbered first, by call. Unanswered ones have
+ * their own list, so that scans skip them.
  */
 import type { Operation } from "./history.ts";
 

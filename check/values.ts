@@ -31,7 +31,7 @@ function textOfClosed(value: object): string {
   if (isPlain || ArrayBuffer.isView(value)) return "{}";
   if (value instanceof Map || value instanceof Set) return `#{${Array.from(value, textOf).sort(byUnit).join(",")}}`;
   if ("toJSON" in value && typeof value.toJSON === "function") return textOf(value.toJSON());
-  // Nobody can tell whether two of them are equal: each is equal to itself.
+  // An opaque object is equal only to itself.
   let number = numbers.get(value);
   if (number === undefined) numbers.set(value, (number = ++count));
   return `#${prototype.constructor.name} ${number}`;

@@ -22,7 +22,7 @@ export const EPOCHS: readonly NamedScenario[] = [
       faults: [
         { when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
         { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-        // Twice it is elected, writes its epoch down, and dies before anybody else has heard of it.
+        // Twice it is elected, writes its epoch, and crashes before another server learns of it.
         {
           when: { host: "server3", fact: "promised", value: 2, nth: 1 },
           fault: { kind: "crash", host: "server3", seed: 0, down: 50 },

@@ -1,4 +1,4 @@
-/** What a server has that nobody else has, or lacks where it matters. */
+/** Scenarios in which the servers' histories diverge. */
 import { FAST_DISK } from "../sim/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
@@ -178,7 +178,7 @@ export const HISTORIES: readonly NamedScenario[] = [
       faults: [
         { when: { at: 0 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
         { when: { at: 690 }, fault: { kind: "block", from: "server2", to: "server1", lasts: 100 } },
-        // Nobody but the third one has the write, and it has to wait until the others have agreed without it.
+        // Only server3 has the write, and it returns after the others have established an epoch.
         {
           when: { host: "server3", fact: "logged", nth: 1 },
           fault: { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 50 },
@@ -240,7 +240,7 @@ export const HISTORIES: readonly NamedScenario[] = [
           when: { says: "PROPOSAL", from: "server3", to: "server1", nth: 1 },
           fault: { kind: "crash", host: "server1", seed: 0, down: 100 },
         },
-        // The tree that it is sent is lost, and whoever sent it stays away.
+        // The snapshot is lost in transit, and its sender stays down.
         ...[100, 2500].map((down, i) => ({
           when: { host: "server1", fact: "synced", nth: 2 } as const,
           fault: { kind: "crash", host: i === 0 ? "server1" : "server3", power: "nothing", seed: 0, down } as const,

@@ -171,7 +171,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
       faults: [
         { when: { at: 390 }, fault: { kind: "crash", host: "server2", seed: 0, down: 600 } },
         { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-        // Twice it promises an epoch that nobody else hears of: the others begin the one before.
+        // Twice it accepts an epoch that no other server learns of; the others establish the one before.
         ...[50, 1500].map((down, i) => ({
           when: { host: "server3", fact: "promised", value: 2 + i, nth: 1 } as const,
           fault: { kind: "crash", host: "server3", seed: 0, down } as const,

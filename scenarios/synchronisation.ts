@@ -93,7 +93,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 1200 } },
-        // What it has in memory of the writes begins anew with it.
+        // The restart empties its in-memory log of commits.
         { when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
       ],
     }),

@@ -1,4 +1,4 @@
-/** An ensemble whose members are being changed loses its leader: nobody knows for certain yet whose votes count. */
+/** Scenarios that lose the leader during a reconfiguration, while the set of voters is undecided. */
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";

@@ -114,7 +114,7 @@ export function drawClientFaults(dice: Prng, { servers, clients, from, to, only 
     isParted
       ? { kind: "partition", groups: [[name], [...servers]], oneWay: false, lasts }
       : { kind: "pause", host: name, lasts };
-  // What two do that one may do is seen only if the first one's session ends while it is at it, whoever comes first.
+  // To expose two holders, the first one's session must expire inside its section. Any client may be first.
   if (dice.chance(1, 2)) {
     const nth = seldomLate(dice, 4);
     for (const name of clients) {

@@ -1,7 +1,4 @@
-/**
- * A client library as somebody writes it in an afternoon, for reading only: it reconnects, resumes its session and sets its
- * watches again, and nobody has asked it yet what happens when there are many of them, or when an answer is long.
- */
+/** A naive read-only client: it resumes sessions and watches, but fails on many watches or a long reply. */
 import net from "node:net";
 import type { SessionId } from "../core/base/ids.ts";
 import type { Zxid } from "../core/base/zxid.ts";
@@ -32,7 +29,7 @@ interface Call {
   readonly reject: (error: Error) => void;
 }
 
-/** Nobody has seen a longer one yet. */
+/** An arbitrary limit. */
 const REPLY_MAX = 200_000;
 const RETRY_DELAY = 50;
 const ROOT = new Chroot("/");

@@ -1,7 +1,4 @@
-/**
- * The lock that people write after a first look at the recipe: it works until something goes wrong. Whatever call loses its
- * connection is made again, whoever has the lock has it until they release it, and a release is tried once.
- */
+/** A naive lock: it retries any call after a connection loss, ignores session expiry, and tries a release once. */
 import type { Adapter, Session } from "./adapter.ts";
 import { isCode } from "./adapter.ts";
 import type { Closable, Held, Lock, Recipe } from "./recipes.ts";

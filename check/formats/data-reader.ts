@@ -39,7 +39,7 @@ export class DataReader {
   readonly #notation: Notation;
   #at = 0;
   #depth = 0;
-  /** Lines are counted only as far as somebody asked. */
+  /** Counted lazily. */
   #line = 1;
   #counted = 0;
 

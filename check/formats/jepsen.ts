@@ -1,7 +1,6 @@
 /**
- * Histories of Jepsen (jepsen.history, "Operation Structure"): a map for each call and each completion, in the order of the
- * world, in one vector or one on a line. `:ok` happened, `:fail` did not, and nobody knows of `:info`. Also the tables that
- * Jepsen prints to its log and to history.txt. Processes that are no numbers are Jepsen's own, and left out.
+ * Reads Jepsen's histories (jepsen.history, "Operation Structure") and the tables of its log and history.txt. `:ok`
+ * happened, `:fail` did not, `:info` is unknown. Non-numeric processes are Jepsen's own, and are skipped.
  */
 import type { Value } from "../values.ts";
 import { isRecord, textOf } from "../values.ts";

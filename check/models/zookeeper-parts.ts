@@ -1,13 +1,8 @@
 /**
- * Which operations on nodes can affect each other, and which cannot. Judging each node by itself would be wrong:
- *
- * - a create asks whether the parent is there, and a delete whether there are children;
- * - a sequence number counts all creates under its parent;
- * - a multi touches several nodes at once, and so does the end of a session.
- *
- * So nodes that any operation ties together are one part. One tie can be cut: a parent that was made once, before anybody
- * asked for anything below it, and that nobody tries to remove, is there for all who ask. With a directory made first and
- * clients that use the nodes in it, each node is a part.
+ * Partitions ZooKeeper operations. Nodes are not independent: a create depends on its parent, a delete on the children,
+ * a sequence number on all sibling creates, and a multi or a session's end touches several nodes. Nodes that an
+ * operation links form one part. The exception is a parent that was created once, before any operation below it, and is
+ * never a candidate for removal: its children can be checked separately.
  */
 import type { Operation } from "../history.ts";
 import type { Part } from "../model.ts";
@@ -22,11 +17,11 @@ class Thing {
   readonly parent: Thing | undefined;
   /** Another thing of the same part, or itself if it stands for the part. */
   tied: Thing = this;
-  /** Somebody asked for just this node to be made. */
+  /** An operation creates exactly this path. */
   isWanted = false;
   /** The operation that made it, if it certainly did and did nothing else. */
   created: NodeOperation | undefined;
-  /** Somebody tries to delete it, or its session may end. */
+  /** An operation tries to delete it, or its session may end. */
   isRemovable = false;
   /** Nodes below it get sequence numbers. */
   isNumbering = false;
@@ -51,7 +46,7 @@ class Thing {
     this.root.tied = other.root;
   }
 
-  /** For everybody who asks for something below it, it is there, or for everybody it is not. */
+  /** It exists for all operations below it, or for none. */
   get isSettled(): boolean {
     if (this.parent === undefined) return true;
     if (!this.isWanted) return !this.parent.isNumbering;
@@ -91,7 +86,7 @@ function tieWhatLiesBetween(things: Iterable<Thing>): void {
     isTied = false;
     for (const thing of all) {
       const between: Thing[] = [];
-      // The root of the tree is there for everybody.
+      // The root always exists.
       for (let above = thing.parent; above?.parent !== undefined; above = above.parent) {
         if (above.root !== thing.root) between.push(above);
         else if (between.length > 0) {

@@ -122,7 +122,7 @@ function create(nodes: Nodes, input: NodeWrite & { readonly f: "create" }): Outc
   let after = nodes;
   if (session !== undefined) {
     const owned = sessionOf(nodes, session);
-    // Whoever has expired never acts again.
+    // A closed session makes no more changes.
     if (owned === "ended") return refused(nodes, "SESSIONEXPIRED");
     after = after.with(session, [...owned, path].sort(byUnit));
   }

@@ -61,7 +61,7 @@ export class Calls {
     this.#unsent.push(call);
   }
 
-  /** The next that somebody still waits for. */
+  /** The next unsent call that was not aborted. */
   takeUnsent(): Call | undefined {
     for (;;) {
       const call = this.#unsent.shift();
@@ -87,7 +87,7 @@ export class Calls {
     return this.#inFlight.peek();
   }
 
-  /** Nobody will answer any more: what was sent may have been carried out. */
+  /** Rejects the calls in flight with `outcomeUnknown`. */
   failInFlight(errno: number, detail?: string): void {
     for (let call = this.#inFlight.shift(); call !== undefined; call = this.#inFlight.shift()) {
       reject(call, errno, detail, true);

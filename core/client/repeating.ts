@@ -1,11 +1,9 @@
 /**
- * Calls that are made again when their connection is lost. Nothing is ever carried out twice by it.
+ * Retries calls after a connection loss, without ever applying a write twice.
  *
- * Reads can always be repeated. A change whose reply is lost may have been carried out; repeating it could create a node
- * that somebody has already taken away, or delete one that somebody has created anew, and no version guards against
- * that. But every change leaves its zxid on a node, and it is greater than all that this client had seen before it
- * asked. So the client looks there: an older zxid proves that the first try was never carried out. Otherwise the call
- * is rejected, with `outcomeUnknown`.
+ * A read can always be repeated. A repeated write could undo another client's later create or delete, which no version
+ * guards against. But a write leaves a zxid on a node that is greater than any this client had seen before, so an older
+ * zxid there proves that it was not applied. Otherwise the call rejects with `outcomeUnknown`.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { Writer } from "../jute/writer.ts";

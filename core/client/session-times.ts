@@ -6,7 +6,7 @@ const PING_INTERVAL_MAX: Millis = 10_000;
 /** Room for a ping to arrive before half the read timeout is over. */
 const PING_MARGIN: Millis = 1000;
 
-/** Of the session's timeout. Pings and their answers come more often, unless somebody stood still. */
+/** A fraction of the session timeout. Ping replies come more often, unless a process was paused. */
 const LONG_SILENCE = 2 / 5;
 
 /** One name may stand for several servers. */

@@ -55,9 +55,8 @@ export class Watching {
   }
 
   /**
-   * The server has carried out `operation`, and with it set the watch that it asked for. `wanted`: somebody still listens.
-   * Returns the server path if all watches there are to be set again: this one may have taken the place of others, or what
-   * covered it when it was asked for is gone.
+   * Registers the watch that `operation` has set, if it is still `wanted`. Returns the server path if all watches there
+   * must be set again, because this one may have displaced others or its covering watch is gone.
    */
   wasSet(operation: Operation<unknown>, nodeMissing: boolean, wanted: boolean, covered: boolean): string | undefined {
     const { watch } = operation;
@@ -78,17 +77,14 @@ export class Watching {
     return this.#registry.covers(operation.watch.kind, serverPath, this.#leaving(serverPath));
   }
 
-  /**
-   * The server has set a persistent watch, and nobody wants it any more: it would send events for as long as the
-   * connection lasts. But on 3.8 the other watches of the path would go with it.
-   */
+  /** Removes the persistent watch of an aborted call, unless on 3.8 the path's other watches would go with it. */
   wasSetInVain(path: string, server: WatchServer): void {
     const serverPath = this.#root.toServer(path);
     if (this.#registry.isWatched(serverPath) || server.mayWatch(path)) return;
     server.forget(path, serverPath, WatcherTypes.any, { resolve() {}, reject() {} });
   }
 
-  /** Types that we do not know concern nobody. */
+  /** Ignores unknown event types. */
   notified(type: number, serverPath: string, zxid: Zxid): void {
     const name = EVENT_NAMES.get(type);
     if (name === undefined) return;
@@ -111,7 +107,7 @@ export class Watching {
     this.#fire(this.#registry.takeAll(), "none", undefined, undefined);
   }
 
-  /** `listener` undefined: everybody's. `server` undefined: there is no connection, hence no watch on any server. */
+  /** Without `listener`, removes all listeners. Without `server` there is no connection, so no server has the watch. */
   remove(
     path: string,
     type: WatcherType,
@@ -135,10 +131,9 @@ export class Watching {
       if (removed.length === 0 && refused !== undefined) completion.reject(refused);
       else completion.resolve();
     };
-    // What another call is just setting there would go as well. A watch that stays in vain is heard by nobody.
+    // A removal would also drop a watch that another call is setting. An unused watch is harmless.
     if (server === undefined || serverTypes.length === 0 || server.mayWatch(path)) return finish(undefined);
-    // A refusal changes nothing: with the connection the server forgets its watches, 3.8 does not know every type, and
-    // what nobody here listens to any more is dropped.
+    // A refusal is harmless: 3.8 does not know every type, and events without a listener are dropped.
     let left = serverTypes.length;
     let refused: ZooKeeperError | undefined;
     const isTaken = (kind: "persistent" | "persistentRecursive"): boolean =>

@@ -25,13 +25,13 @@ export const staleCandidate: Mode = mode({
       });
     }
     await world.sleep(200);
-    // Whoever leads next gives every session its whole time again, and its nodes with it.
+    // The next leader restarts every session's timeout, so the old nodes stay.
     for (const server of world.servers) world.crash(server, 1.6 * SESSION);
   },
   plan: { faultPeriod: 7 * SESSION },
 });
 
-/** Whoever's name is in the first node leads. */
+/** Leads if the first node holds this process's name. */
 function latchByName(client: Adapter): Recipe<Latch> {
   return async (its, path, asked) => {
     let leads = false;

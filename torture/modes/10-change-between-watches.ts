@@ -34,7 +34,7 @@ export const changeBetweenWatches: Mode = mode({
   },
 });
 
-/** The node holds the message, and whoever waits for it watches the node. */
+/** The node holds the message, and the receiver watches it. */
 function mailbox(client: Adapter): Recipe<Queue> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);

@@ -6,7 +6,7 @@ import { anyServer, isolate } from "../scenery.ts";
 
 interface Waiting {
   readonly client: Adapter;
-  /** Resolves when somebody has created a node, which may be gone again. */
+  /** Resolves when the node has been created, even if it is deleted again. */
   readonly wait: (zk: Session, parent: string, name: string) => Promise<void>;
 }
 

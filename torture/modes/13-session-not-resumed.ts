@@ -27,7 +27,7 @@ export const sessionNotResumed: Mode = mode({
   },
 });
 
-/** Whoever cannot reach a server any more had better begin again. */
+/** Opens a new session after every disconnect. */
 function alwaysAnew(client: Adapter): Adapter {
   return withConnect(client, async (its, asked) => {
     let current: Promise<Session>;

@@ -35,7 +35,7 @@ export const ownFirstTry: Mode = mode({
   },
 });
 
-/** Reads, and writes on the condition that nobody else has written since. */
+/** Reads, then writes conditionally on the version. */
 function compareAndSet(client: Adapter): Recipe<Counter> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);

@@ -6,7 +6,7 @@ import { addressesOf, SESSION } from "../scenery.ts";
 
 interface Reading {
   readonly client: Adapter;
-  /** What everybody agrees on, at some time from now on. */
+  /** Reads a value that is current at some time after the call. */
   readonly read: (zk: Session, path: string) => Promise<string>;
 }
 

@@ -39,7 +39,7 @@ export const replacedServer: Mode = mode({
   },
 });
 
-/** Addresses are for people. */
+/** Resolves the servers' names only once. */
 function resolvingOnce(client: Adapter): Adapter {
   return withConnect(client, async (its, asked) => {
     const servers = asked.hosts.split(",").map(async (server) => {

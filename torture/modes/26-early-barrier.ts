@@ -37,7 +37,7 @@ export const earlyBarrier: Mode = mode({
   },
 });
 
-/** Whoever is not the last waits until something happens. */
+/** Every member but the last waits for any watch event. */
 function barrierOfEvents(client: Adapter): Recipe<Barrier, [count: number]> {
   return async (its, path, asked, count) => {
     const zk = await client.connect(its, asked);

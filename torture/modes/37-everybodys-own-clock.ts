@@ -35,7 +35,7 @@ export const everybodysOwnClock: Mode = mode({
 
 const LEASE = 10_000;
 
-/** The node says until when it is somebody's; whoever comes later may have it. */
+/** The node holds a deadline, after which another process may take the lock. */
 function lockWithDeadline(client: Adapter): Recipe<Lock> {
   return async (its, path, asked) => {
     const zk = await client.connect(its, asked);
