@@ -1,6 +1,6 @@
 /** A small scenario for each mutant that has none in the catalogue. Server 3 leads first, having the highest id. */
 import type { MutantName } from "../../../core/mutants.ts";
-import { STORIES } from "../../../scenarios/catalogue.ts";
+import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import type { Scenario, ScheduledFault, When } from "../../../sim/index.ts";
 import { scenario } from "../../../sim/index.ts";
 import { memberLine } from "../../../sim/run/ensemble.ts";
@@ -174,5 +174,5 @@ export const BY_HAND: ReadonlyMap<MutantName, Scenario> = new Map(
 
 /** The written scenario that shows a mutant. Only the storage mutants have none. */
 export function writtenFor(name: MutantName): Scenario | undefined {
-  return BY_HAND.get(name) ?? STORIES.find(({ mutant }) => mutant === name)?.scenario;
+  return BY_HAND.get(name) ?? SCENARIOS.find(({ mutant }) => mutant === name)?.scenario;
 }
