@@ -193,10 +193,6 @@ test("publint has nothing to say", () => {
   expect(must(run(checkout, "npx", "publint", "--strict")).stdout).toContain("All good!");
 });
 
-test("the documentation of the client's exports is made without a warning", () => {
-  must(run(checkout, "npm", "run", "docs:api"));
-}, 180_000);
-
 const PORTABLE = `
 import { Client, Code, OPEN_ACL_UNSAFE, isZooKeeperError, ZooKeeper } from "vivarium/client";
 import type { AbortSignalLike, Acl, ClientOptions, NodeData, Stat, WatchEvent, ZooKeeperError } from "vivarium/client";
