@@ -235,12 +235,15 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (this.clock.monotonic(agenda.now) < due) return this.#wake();
     const actor = this.#begin("deadline", "onDeadline", due, 0);
     if (this.#wordy) this.#world.trace.detail(`of ${due}`);
+    const { txnsLogged } = this.#facts;
     try {
       actor.onDeadline(this.#outbox);
     } catch (error) {
       return this.#threw(error);
     }
-    this.#spin = this.#outbox.isEmpty && actor.deadline() === due ? this.#spin + 1 : 0;
+    // The log gathers txns while a sync is in progress, so logging one may have no effect yet.
+    const didNothing = this.#outbox.isEmpty && this.#facts.txnsLogged === txnsLogged;
+    this.#spin = didNothing && actor.deadline() === due ? this.#spin + 1 : 0;
     if (this.#spin > this.longestSpin) this.longestSpin = this.#spin;
     this.#end("deadline");
   }

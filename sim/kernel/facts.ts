@@ -69,6 +69,7 @@ export class Listeners {
 }
 
 export class HostFacts implements Facts {
+  txnsLogged = 0;
   readonly #host: string;
   readonly #listeners: Listeners;
 
@@ -81,6 +82,7 @@ export class HostFacts implements Facts {
     for (const listener of this.#listeners.ofLogs) listener.log!(this.#host, level, message, fields);
   }
   logged(zxid: number): void {
+    this.txnsLogged++;
     this.#tell("logged", zxid, 0);
   }
   durable(zxid: number): void {

@@ -161,7 +161,7 @@ export class ClientRequests implements ThrottleSink {
     if (reader.failed) return this.#connections.close(cx, link);
     // A session that is closing has no more say: what comes after closeSession is dropped.
     if (link.tracked!.closing) return;
-    if (!READS.has(type)) this.#turns.spend(workOf(type, size));
+    if (type === OpCode.auth || type === OpCode.sasl) this.#turns.spend(workOf(type, size));
     if (type === OpCode.auth) return this.#auth.onAuth(cx, link, xid, reader);
     if (type === OpCode.sasl) return this.#auth.onSasl(cx, link, xid, reader);
     // Not before: kazoo repeats a login that leads nowhere until its session is over.
@@ -205,7 +205,11 @@ export class ClientRequests implements ThrottleSink {
     this.#park(cx, link, request, size);
     if (type === OpCode.sync || this.#config.audit !== undefined)
       request.body ??= this.#arena.keep(body.bytes, body.offset, body.end);
-    if (type === OpCode.sync) return this.#server.submitSync(cx, request);
+    if (type === OpCode.sync) {
+      this.#server.submitSync(cx, request);
+      return this.#turns.spend(request.done ? workOf(type, size) : 0);
+    }
+    this.#turns.spend(workOf(type, size));
     // Elsewhere prepare does this, in the same event.
     if (this.#learning && type === OpCode.closeSession) this.#state.sessions.setClosing(link.session);
     this.#server.submitWrite(cx, request, body);
@@ -364,6 +368,7 @@ export class ClientRequests implements ThrottleSink {
     if (xid > 0) link.outstanding--;
     if (request.refusal !== Code.OK || request.ending) {
       this.#reads.refuse(cx, link, xid, type, this.#state.tree.shownZxid, request.refusal);
+      this.#turns.spend(REQUEST_WORK);
       if (request.ending) this.#sessions.endLocal(cx, link);
       return;
     }
