@@ -1,9 +1,9 @@
-/** Whole elections, in virtual time: latencies are 50 to 300 microseconds one way. */
+/** Whole elections of real servers, in virtual time: latencies are 50 to 300 microseconds one way. */
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
-import type { Disk } from "./server.ts";
+import type { Disk } from "./world.ts";
 import { configOf } from "./members.ts";
 import { World } from "./world.ts";
 
@@ -28,7 +28,7 @@ test("three servers agree whatever the order and the times in which they start",
   for (const order of permutations([1, 2, 3])) {
     for (const gap of [0, 1, 3, 150, 1100, 5000]) {
       const world = new World(configOf([1, 2, 3]), { seed: gap + 1 });
-      for (const [i, id] of order.entries()) world.startAt(i * gap, id);
+      for (const [i, id] of order.entries()) world.ensemble.world.at(i * gap, () => world.start([id]));
       world.pass(2 * gap + 1);
       const took = world.agreement(10_000);
       expect(took, `${order.join()} every ${gap} ms`).toBeLessThan(gap < 1000 ? 1500 : 500);
@@ -109,8 +109,7 @@ test("a leader that is restarted at once does not lead by its followers' old vot
 test("a minority elects no leader, and joins soon after the others start", () => {
   const world = new World(configOf(range(5))).start([1, 4]);
   world.pass(60_000);
-  expect([1, 4].map((id) => world.servers.get(id)!.election.looking)).toEqual([true, true]);
-  expect([1, 4].map((id) => world.servers.get(id)!.electedAt)).toEqual([Infinity, Infinity]);
+  expect([...world.decided]).toEqual([]);
   world.start([2]);
   expect(world.agreement(5000)).toBeLessThan(30);
   world.start([3, 5]);
@@ -126,11 +125,11 @@ test("a partition leaves a leader only on the quorum's side, and all follow one 
     const minority = [leader, (leader % 5) + 1];
     const majority = range(5).filter((id) => !minority.includes(id));
     const groups = [minority, majority].map((ids) => ids.map((id) => `server${id}`));
-    world.simulator.strike({ kind: "partition", groups, oneWay: false, lasts: 20_000 });
+    world.ensemble.partition(groups, 20_000);
     expect(world.agreement(10_000, majority)).toBeLessThan(4000);
     world.pass(5000);
     expect(majority).toContain(world.leader(majority));
-    for (const id of minority) expect(world.servers.get(id)!.leader).toBeUndefined();
+    expect(world.ensemble.serving()).toEqual(groups[1]);
     world.pass(15_000);
     expect(world.agreement(10_000)).toBeLessThan(6000);
   }
@@ -172,7 +171,7 @@ test("groups and weights decide what a quorum is, and who cannot lead", () => {
   const world = new World(config).start([1, 2, 3, 4, 9, 7]);
   // One whole group, and less than half of the two others: 7 and 9 weigh nothing.
   world.pass(5000);
-  expect(world.running.every((id) => world.servers.get(id)!.election.looking)).toBe(true);
+  expect([...world.decided]).toEqual([]);
   world.start([8]);
   expect(world.agreement(5000)).toBeLessThan(300);
   expect(world.leader()).toBe(8);

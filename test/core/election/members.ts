@@ -6,9 +6,6 @@ import { QuorumConfig } from "../../../core/quorum/config.ts";
 export function electionAddressOf(id: number): Address {
   return `server${id}:3888` as Address;
 }
-export function quorumAddressOf(id: number): Address {
-  return `server${id}:2888` as Address;
-}
 
 /** `more`: lines for groups, weights, the version. */
 export function configOf(voters: readonly number[], observers: readonly number[] = [], more = ""): QuorumConfig {

@@ -1,78 +1,72 @@
-/** Ensembles of election servers in the simulator. */
+/** Simulated servers with ZooKeeper's default election timeouts, roles that time out after a second, and instant disks. */
 import type { Zxid } from "../../../core/base/zxid.ts";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
-import type { NetworkProfile, ScheduledFault } from "../../../sim/index.ts";
-import { Simulator } from "../../../sim/index.ts";
-import { electionAddressOf, quorumAddressOf } from "./members.ts";
-import type { Disk } from "./server.ts";
-import { ElectionServer } from "./server.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { Ensemble, nameOf } from "../../../sim/run/ensemble.ts";
 
-export interface WorldOptions {
-  readonly seed?: number;
-  readonly network?: NetworkProfile;
-  readonly faults?: readonly ScheduledFault[];
-  /** What servers begin with; zxid 0 and epoch 0 where nothing is said. */
-  readonly disks?: ReadonlyMap<number, Disk>;
-}
+/** What a server's vote says of its history, until it has an epoch of its own. */
+export type Disk = { zxid: Zxid; epoch: number };
+
+const NOW = [0, 0] as const;
 
 export class World {
-  readonly config: QuorumConfig;
-  readonly simulator: Simulator;
-  readonly servers: Map<number, ElectionServer> = new Map();
+  readonly ensemble: Ensemble;
+  /** The servers that have ended an election. */
+  readonly decided = new Set<string>();
+  readonly #ids: number[];
 
-  constructor(config: QuorumConfig, options: WorldOptions = {}) {
-    const { seed = 1, network, faults = [], disks } = options;
-    this.config = config;
-    this.simulator = new Simulator({ seed, faults, ...(network === undefined ? {} : { network }) });
-    for (const id of config.members.keys()) {
-      const disk = disks?.get(id) ?? { zxid: 0 as Zxid, epoch: 0 };
-      this.simulator.addHost({
-        name: `server${id}`,
-        listens: [
-          { address: electionAddressOf(id), port: "election" },
-          { address: quorumAddressOf(id), port: "quorum" },
-        ],
-        boot: (run) => {
-          const server = new ElectionServer(id, config, disk, run);
-          this.servers.set(id, server);
-          return server;
-        },
-      });
+  constructor(members: QuorumConfig, { seed = 1, disks = new Map<number, Disk>() } = {}) {
+    class Claiming extends Peer {
+      override lastZxid(): Zxid {
+        return (super.currentEpoch() === 0 && disks.get(this.myId)?.zxid) || super.lastZxid();
+      }
+      override currentEpoch(): number {
+        return super.currentEpoch() || (disks.get(this.myId)?.epoch ?? 0);
+      }
     }
+    const ensemble = {
+      ...DEFAULT_ENSEMBLE_CONFIG,
+      members: members.text(),
+      electionConnectTimeout: 1000,
+      initLimit: 5,
+    };
+    this.#ids = [...members.members.keys()];
+    this.ensemble = new Ensemble({
+      seed,
+      listeners: [{ fact: (host, name) => void (name === "elected" && this.decided.add(host)) }],
+      servers: Math.max(...this.#ids),
+      disk: { append: NOW, sync: NOW, read: NOW, names: NOW, notify: NOW, capacity: Infinity },
+      boot: (config, bootSeed) => new Claiming({ ...config, tickTime: 200, ensemble }, bootSeed),
+    });
   }
 
-  start(ids: Iterable<number> = this.config.members.keys()): this {
-    for (const id of ids) this.simulator.host(`server${id}`).start();
+  start(ids = this.#ids): this {
+    this.ensemble.start(...ids.map(nameOf));
     return this;
   }
-  startAt(at: number, id: number): void {
-    this.simulator.at(at, () => this.start([id]));
-  }
   kill(id: number, power = false): void {
-    const survival = power ? ({ power: "nothing" } as const) : {};
-    this.simulator.strike({ kind: "crash", host: `server${id}`, seed: 1, down: Infinity, ...survival });
+    this.ensemble.crash(nameOf(id), power ? "nothing" : undefined);
+  }
+  pass(ms: number): void {
+    this.ensemble.until(() => false, ms);
   }
 
   get running(): number[] {
-    return [...this.config.members.keys()].filter((id) => this.simulator.host(`server${id}`).running);
+    return this.#ids.filter((id) => this.ensemble.host(nameOf(id)).running);
   }
 
-  /** The running leader that all of `among` agree on, if there is one. */
-  leader(among: readonly number[] = this.running): number | undefined {
-    if (!among.every((id) => this.simulator.host(`server${id}`).running)) return undefined;
-    const [leader, ...others] = new Set(among.map((id) => this.servers.get(id)?.leader));
-    return others.length === 0 && leader !== undefined && among.includes(leader) ? leader : undefined;
+  /** The leader that all of `among` serve under, if it is one of them. */
+  leader(among = this.running): number | undefined {
+    return this.ensemble.united(among.map(nameOf))
+      ? among.find((id) => nameOf(id) === this.ensemble.leader())
+      : undefined;
   }
 
   /** Milliseconds until the running servers, or those of `among`, agree; Infinity if they do not within `limit`. */
-  agreement(limit: number, among?: readonly number[]): number {
-    const from = this.simulator.now;
-    const when = (): boolean => this.leader(among) !== undefined;
-    const how = this.simulator.run({ until: from / 1000 + limit, when });
-    return how === "when" || when() ? (this.simulator.now - from) / 1000 : Infinity;
-  }
-
-  pass(ms: number): void {
-    this.simulator.run({ until: this.simulator.now / 1000 + ms });
+  agreement(limit: number, among?: number[]): number {
+    const { world } = this.ensemble;
+    const from = world.now;
+    return this.ensemble.until(() => this.leader(among) !== undefined, limit) ? (world.now - from) / 1000 : Infinity;
   }
 }

@@ -30,7 +30,18 @@ test("whatever goes wrong with servers, disks and links, an ensemble keeps ZooKe
   // Few seeds have probes: generators.slow.test.ts and features.test.ts cover those.
   premises.delete("P1");
   for (const [name, count] of premises) expect(count, name).toBeGreaterThan(0);
+  const checked = [...premises.keys()].flatMap((name) => name.split(" "));
+  expect(checked).toEqual(expect.arrayContaining("I1 I3 I4 I6 I7 I9 Q1 D1 D2 D3 D4 D6".split(" ")));
 });
+
+test.each([4, 7])(
+  "%i voters, which no default campaign has, agree on a leader after any faults and keep it",
+  (servers) => {
+    for (let seed = 1; seed <= 8; seed++) {
+      expect(runScenario(drawScenario(seed, { servers })).violation, `seed ${seed}`).toBeUndefined();
+    }
+  },
+);
 
 test("a first epoch that begins elsewhere than from zero is no transaction's, to any checker", () => {
   const ensemble = {
