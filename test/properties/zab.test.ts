@@ -1,45 +1,9 @@
-/**
- * What the Zab paper and its TLA+ specifications claim of the protocol, claim by claim (ids as in the simulator's
- * checkers). First each claim over a few lives of ensembles in which everything goes wrong, with the count of how often
- * there was something to hold it against; then the situations that the claims are about, one by one.
- */
-import { describe, expect, test } from "vitest";
+/** The situations that the claims of the Zab paper are about, with the ids of the invariants that `explore` checks. */
+import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import { packZxid } from "../../core/base/zxid.ts";
 import { nameOf } from "../../sim/run/ensemble.ts";
-import { drawScenario, runScenario } from "../../sim/index.ts";
-import type { Fault } from "../../sim/faults/table.ts";
-import type { When } from "../../sim/faults/when.ts";
 import { Scene } from "./scene.ts";
-
-const SEEDS = [7, 8, 11, 20, 23, 41, 71, 97];
-
-describe("over whole lives", () => {
-  const lives = SEEDS.map((seed) => runScenario(drawScenario(seed, { servers: seed % 2 === 0 ? 5 : 3 })));
-  const claims: readonly (readonly [claim: string, invariant: string])[] = [
-    ["leadership (I1, I2): an epoch has one leader, over the whole run", "I1"],
-    ["local primary order (I7): what a leader proposes, it proposes one after the other", "I7"],
-    ["integrity (I4): what anybody logs under a zxid is one and the same txn", "I4"],
-    ["prefix consistency and agreement (I3, I5): histories are prefixes of one history", "I3"],
-    ["total order (I6) and global primary order (I8): all apply in one order, epoch by epoch", "I6"],
-    ["primary integrity (I9): whoever begins to lead has all that earlier epochs committed", "I9"],
-    ["commits (Q1) have a quorum's disks behind them and come in order", "Q1"],
-    ["committed stays (D1), whoever leads and whoever crashes", "D1"],
-    ["acknowledged (D2) is durable; NEWLEADER is acknowledged after history and epoch are", "D2"],
-    ["epochs (D3) never go back, on the disk either", "D3"],
-    ["recovery (D4) finds what was durable", "D4"],
-    ["equal zxids (D6) mean equal trees", "D6"],
-  ];
-  test.each(claims)("%s", (_, invariant) => {
-    for (const life of lives) expect(life.violation).toBeUndefined();
-    const counts = new Map<string, number>();
-    for (const [name, count] of lives.flatMap(({ premises }) => [...premises])) {
-      if (name.split(" ").includes(invariant)) counts.set(name, (counts.get(name) ?? 0) + count);
-    }
-    expect(counts.size).toBeGreaterThan(0);
-    for (const [name, count] of counts) expect(count, name).toBeGreaterThan(0);
-  });
-});
 
 test("a leader that is cut off commits nothing (Q1, ZOOKEEPER-1675), and steps down by itself", () => {
   const scene = Scene.started();
@@ -93,40 +57,6 @@ test("a leader that dies after a follower has its proposal: the txn happened, or
   expect(outcomes).toContain("1 CONNECTIONLOSS");
   expect([...outcomes].filter((outcome) => outcome.startsWith("2")).length).toBeGreaterThan(0);
   expect(outcomes).not.toContain("1 acknowledged");
-});
-
-/** Where a server may die between two steps of what brings it up to date. */
-const STEPS: readonly (readonly [step: string, when: (host: string) => When])[] = [
-  ["the promise is on the disk", (host) => ({ host, fact: "promised", nth: 1 })],
-  ["the way it is brought up to date is known", (host) => ({ host, fact: "synced", nth: 1 })],
-  ["the history is appended", (host) => ({ host, disk: "append", name: "/log.", nth: 1 })],
-  [
-    "the history is synced, the epoch is not (ZOOKEEPER-1653)",
-    (host) => ({ host, disk: "sync", name: "/log.", nth: 2 }),
-  ],
-  ["the epoch has a name, which is not durable", (host) => ({ host, disk: "rename", name: "currentEpoch", nth: 1 })],
-  ["the epoch is durable, and not acknowledged", (host) => ({ host, fact: "adopted", nth: 1 })],
-  ["NEWLEADER is acknowledged", (host) => ({ host, fact: "acknowledged", nth: 1 })],
-];
-
-test.each(STEPS)("a follower that loses power when %s comes back, whatever its disk kept", (_, when) => {
-  for (const survival of ["nothing", "everything", "prefix"] as const) {
-    const scene = Scene.started();
-    const client = scene.client(scene.leader);
-    const [away] = scene.followers;
-    scene.ensemble.crash(away!);
-    for (let i = 0; i < 5; i++) scene.do(client, zk.create(`/n${i}`, String(i)));
-    const crash: Fault = { kind: "crash", host: away!, power: survival, seed: 1, down: 20 };
-    scene.ensemble.world.arm({ when: when(away!), fault: crash });
-    // Another epoch, so that there is one to promise and to adopt.
-    scene.ensemble.crash(scene.leader);
-    scene.ensemble.start();
-    scene.until(() => scene.ensemble.world.faultsWaiting === 0, "the crash");
-    scene.settle();
-    scene.until(() => scene.isOne());
-    expect(scene.dataOn(away!, "/n4")).toBe("4");
-    expect(scene.blamed).toEqual([]);
-  }
 });
 
 test("a voter that promised a later epoch than its leader's comes to follow it all the same (L1)", () => {
