@@ -44,16 +44,7 @@ export default defineConfig({
           // Those that `vivarium shrink` writes are wherever it was told to.
           include: ["**/*.test.ts"],
           // Not those of what is installed, or of a copy of all this, such as another work tree.
-          exclude: [
-            "**/node_modules/**",
-            "dist/**",
-            "*/**/test/**",
-            "test/interop/**",
-            "test/differential/**",
-            "examples/**",
-            SLOW,
-            FIRST,
-          ],
+          exclude: ["**/node_modules/**", "dist/**", "*/**/test/**", "examples/**", SLOW, FIRST],
           // Files of one thread share what they have imported, compiled as it is. No module keeps anything that another
           // test could notice.
           isolate: false,

@@ -152,7 +152,7 @@ test("every source file is imported by another, or is an entry point", () => {
 });
 
 /** The folders of test/ that mirror no source folder. Their subfolders are free. */
-const SUITES = ["campaigns", "compat", "differential", "docs", "interop", "package", "properties", "support"];
+const SUITES = ["campaigns", "compat", "docs", "interop", "package", "properties", "support"];
 /** Folders of data, which may be anywhere. */
 const DATA = ["certificates", "fixtures"];
 

@@ -10,7 +10,7 @@ import { plain } from "../../sim/scenario/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { THEMES } from "../../scenarios/catalogue.ts";
 import { MODES } from "../../torture/modes.ts";
-import { EXPLAINED, NOT_SENT } from "../differential/explained.ts";
+import { EXPLAINED, NOT_SENT } from "../campaigns/differential/explained.ts";
 import { fieldsOf } from "./fields.ts";
 
 export const PAGES = [

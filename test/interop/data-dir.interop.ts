@@ -6,7 +6,7 @@ import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import type { RawAcl } from "../../core/protocol/data.ts";
-import type { CreateOp, Data } from "../differential/ops.ts";
+import type { CreateOp, Data } from "../campaigns/differential/ops.ts";
 import { runJava } from "./support/java.ts";
 import { eventually, temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";

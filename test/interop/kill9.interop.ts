@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { readStat } from "../../core/protocol/data.ts";
-import type { CreateOp, Op } from "../differential/ops.ts";
+import type { CreateOp, Op } from "../campaigns/differential/ops.ts";
 import { freePort, temporaryDirectory } from "./support/processes.ts";
 import { type Answer, RawClient } from "./support/raw-client.ts";
 import { type RunningServer, serverUnderTest, startServer } from "./support/servers.ts";

@@ -4,8 +4,8 @@ import { readAclVector, readStat, readStringVector, type Stat } from "../../../c
 import type { SessionId } from "../../../core/base/ids.ts";
 import { readConnectResponse, Xids } from "../../../core/protocol/headers.ts";
 import { connectFrame } from "../../support/raw-client.ts";
-import { encodeRequest, type Op } from "../../differential/ops.ts";
-import { frame, Wire } from "../../differential/wire.ts";
+import { encodeRequest, type Op } from "../../campaigns/differential/ops.ts";
+import { frame, Wire } from "../../campaigns/differential/wire.ts";
 
 const TIMEOUT = 20_000;
 const LONGEST_PING_INTERVAL = 2000;

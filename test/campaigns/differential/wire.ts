@@ -1,6 +1,6 @@
 /** A raw client connection: length-prefixed frames out and in, nothing interpreted. */
 import { connect, type Socket } from "node:net";
-import { Inbox } from "../support/inbox.ts";
+import { Inbox } from "../../support/inbox.ts";
 
 /** What {@link Wire.next} gives when there is no frame. */
 export type NoFrame = "closed" | "silent";

@@ -4,10 +4,10 @@
  * zxids and left-over bytes included, is shown as it came.
  */
 import { createHash } from "node:crypto";
-import { Reader } from "../../core/jute/reader.ts";
-import { readAclVector, readStat, readStringVector, type RawAcl, type Stat } from "../../core/protocol/data.ts";
-import { codeName } from "../../core/protocol/codes.ts";
-import { OpCode } from "../../core/protocol/op-codes.ts";
+import { Reader } from "../../../core/jute/reader.ts";
+import { readAclVector, readStat, readStringVector, type RawAcl, type Stat } from "../../../core/protocol/data.ts";
+import { codeName } from "../../../core/protocol/codes.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { codeOf, nameOf, type Op } from "./ops.ts";
 
 export interface ReplyEntry {

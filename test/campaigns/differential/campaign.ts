@@ -1,12 +1,7 @@
-/**
- * `npm run differential -- --ops 100000 --seed 1`: random operations in lockstep on Apache ZooKeeper and on this
- * server; prints how many there were, the explained differences, and the first unexplained ones, cut down. Exit code 1
- * when there are any.
- */
 import { Option } from "commander";
-import { whole } from "../../cli/options/integer.ts";
-import type { ServerKind } from "../interop/support/servers.ts";
-import { script } from "../support/script.ts";
+import { whole } from "../../../cli/options/integer.ts";
+import type { ServerKind } from "../../interop/support/servers.ts";
+import type { Campaign, Runner } from "../runner.ts";
 import type { Difference } from "./compare.ts";
 import { type Outcome, randomEpisode, replay, type Target } from "./episode.ts";
 import { EXPLAINED, NOT_SENT } from "./explained.ts";
@@ -31,28 +26,35 @@ interface Options {
   readonly without: string;
   readonly coverage?: true;
 }
-const options = script("differential", "random operations on two servers in lockstep, and where they differ")
-  .option("--ops <n>", "operations altogether", whole(1), 100_000)
-  .option("--seed <n>", "what they are drawn with", whole(0), 1)
-  .addOption(new Option("--reference <kind>", "the one").choices(KINDS).default("apache"))
-  .addOption(new Option("--subject <kind>", "the other").choices(KINDS).default("vivarium"))
-  .option("--subject-config <k=v>", "a line of zoo.cfg for that one only, to plant a difference; repeatable", lines, {})
-  .option("--first <n>", "stop after so many differences", whole(1), 3)
-  .option("--shrink-ms <n>", "time to cut one difference down", whole(0), 60_000)
-  .addOption(new Option("--profile <name>", "only episodes of this kind").choices(PROFILES.map(({ name }) => name)))
-  .option("--without <names>", 'leave out these operations, or "null paths", to look behind a known difference', "")
-  .option("--coverage", "print how often each operation gave each result")
-  .parse()
-  .opts<Options>();
 
-process.exitCode = await main();
+export const campaign: Campaign<Options> = {
+  about: "plays random operations on two servers in lockstep, and shrinks the first unexplained differences",
+  options: (command) =>
+    command
+      .option("--ops <n>", "operations altogether", whole(1), 100_000)
+      .option("--seed <n>", "what they are drawn with", whole(0), 1)
+      .addOption(new Option("--reference <kind>", "the one").choices(KINDS).default("apache"))
+      .addOption(new Option("--subject <kind>", "the other").choices(KINDS).default("vivarium"))
+      .option(
+        "--subject-config <k=v>",
+        "a line of zoo.cfg for that one only, to plant a difference; repeatable",
+        lines,
+        {},
+      )
+      .option("--first <n>", "stop after so many differences", whole(1), 3)
+      .option("--shrink-ms <n>", "time to cut one difference down", whole(0), 60_000)
+      .addOption(new Option("--profile <name>", "only episodes of this kind").choices(PROFILES.map(({ name }) => name)))
+      .option("--without <names>", 'leave out these operations, or "null paths", to look behind a known difference', "")
+      .option("--coverage", "print how often each operation gave each result"),
+  run,
+};
 
 function lines(text: string, before: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const at = text.indexOf("=");
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
 }
 
-async function main(): Promise<number> {
+async function run(options: Options, runner: Runner): Promise<void> {
   const { ops: opsWanted, seed: from, reference, subject, subjectConfig } = options;
   const profiles = PROFILES.filter(({ name }) => options.profile === undefined || name === options.profile);
   const targets: readonly [Target, Target] = [{ kind: reference }, { kind: subject, config: subjectConfig }];
@@ -73,7 +75,8 @@ async function main(): Promise<number> {
     );
     if (outcome.difference === undefined) continue;
     differences += 1;
-    await report(targets, profile, outcome);
+    runner.fail(`episode ${episode} differs:`);
+    await report(targets, profile, outcome, options.shrinkMs);
   }
   for (const { name, reason } of EXPLAINED) {
     console.log(`explained: ${name}: ${explained.get(name) ?? 0} times (${reason})`);
@@ -81,13 +84,17 @@ async function main(): Promise<number> {
   for (const { what, reason } of NOT_SENT) console.log(`not sent: ${what} (${reason})`);
   if (options.coverage) for (const key of [...coverage.keys()].sort()) console.log(`  ${key}: ${coverage.get(key)}`);
   console.log(`${ops} operations, ${differences} unexplained differences`);
-  return differences === 0 ? 0 : 1;
 }
 
-async function report(targets: readonly [Target, Target], profile: Profile, outcome: Outcome): Promise<void> {
+async function report(
+  targets: readonly [Target, Target],
+  profile: Profile,
+  outcome: Outcome,
+  shrinkMs: number,
+): Promise<void> {
   print(outcome.difference!);
   let last = outcome.difference!;
-  const deadline = Date.now() + options.shrinkMs;
+  const deadline = Date.now() + shrinkMs;
   const short = await shrink(
     outcome.steps,
     async (steps) => {

@@ -2,7 +2,7 @@
  * Random steps for several clients. What the reference server must not be sent, or what makes the two differ by
  * design in a way that would spread, is not generated: see NOT_SENT in explained.ts, which names each case.
  */
-import type { Prng } from "../../core/base/prng.ts";
+import type { Prng } from "../../../core/base/prng.ts";
 import type { World } from "./world.ts";
 import { type AclList, type CreateOp, nameOf, type Op, type Paths } from "./ops.ts";
 import {

@@ -1,6 +1,6 @@
 /** What random operations are made of: few enough names that they meet, and every odd value the server must judge. */
-import type { Prng } from "../../core/base/prng.ts";
-import { Perms } from "../../core/protocol/data.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import { Perms } from "../../../core/protocol/data.ts";
 import type { AclList, Data } from "./ops.ts";
 
 export function pick<T>(prng: Prng, from: readonly T[]): T {

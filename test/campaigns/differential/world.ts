@@ -1,5 +1,5 @@
 /** What the generator knows of the reference server, learned from its replies: enough to aim, not a second server. */
-import type { Prng } from "../../core/base/prng.ts";
+import type { Prng } from "../../../core/base/prng.ts";
 import type { Op } from "./ops.ts";
 import type { Entry } from "./replies.ts";
 import type { Side } from "./side.ts";

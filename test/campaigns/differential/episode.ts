@@ -1,7 +1,7 @@
 /** One run over two fresh servers: either new random steps, or recorded ones played again. */
-import { Prng } from "../../core/base/prng.ts";
-import { type RunningServer, type ServerKind, type ServerOptions, startServer } from "../interop/support/servers.ts";
-import { removeDirectory, temporaryDirectory } from "../interop/support/processes.ts";
+import { Prng } from "../../../core/base/prng.ts";
+import { type RunningServer, type ServerKind, type ServerOptions, startServer } from "../../interop/support/servers.ts";
+import { removeDirectory, temporaryDirectory } from "../../interop/support/processes.ts";
 import { Comparer, type Difference } from "./compare.ts";
 import { Generator, type Profile } from "./generate.ts";
 import { nameOf } from "./ops.ts";

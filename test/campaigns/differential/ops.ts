@@ -2,9 +2,9 @@
  * The operations of a differential run, as plain data that can be generated, recorded, cut down and printed. Encoded
  * here by hand, not through core/protocol, so that an error there cannot hide itself.
  */
-import type { RawAcl } from "../../core/protocol/data.ts";
-import { Writer } from "../../core/jute/writer.ts";
-import { OpCode, opName } from "../../core/protocol/op-codes.ts";
+import type { RawAcl } from "../../../core/protocol/data.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 
 /** Text, that many bytes of filling, or null. */
 export type Data = string | { readonly fill: number } | null;

@@ -2,8 +2,8 @@
  * One of the two histories of a differential run: plays steps over several connections against whichever server holds
  * that history's data, and writes down what each connection sees, in the order it sees it.
  */
-import type { OpCode } from "../../core/protocol/op-codes.ts";
-import { Reader } from "../../core/jute/reader.ts";
+import type { OpCode } from "../../../core/protocol/op-codes.ts";
+import { Reader } from "../../../core/jute/reader.ts";
 import { encodeConnect, encodeRequest, type Op } from "./ops.ts";
 import { decodeEvent, decodeReply, type Entry, Names, type ReplyEntry } from "./replies.ts";
 import { passwordOf } from "./password.ts";
