@@ -459,7 +459,6 @@ export type MutantName = StorageMutant | EnsembleMutant;
 export const MUTANTS: readonly (MutantRow & { readonly name: MutantName })[] = [...STORAGE, ...ENSEMBLE];
 export const MUTANT_NAMES: readonly MutantName[] = MUTANTS.map(({ name }) => name);
 export const STORAGE_MUTANTS: readonly StorageMutant[] = STORAGE.map(({ name }) => name);
-export const ENSEMBLE_MUTANTS: readonly EnsembleMutant[] = ENSEMBLE.map(({ name }) => name);
 
 /** What a server is constructed with. Where it is asked often, the answer is kept in a field. */
 export type Mutants = ReadonlySet<MutantName>;

@@ -7,7 +7,7 @@ import type { Writable } from "node:stream";
 export type LineKind = "log" | "audit";
 
 /** Bytes of both kinds that may wait. Log lines are dropped long before audit lines are. */
-export const BACKLOG_BYTES: Readonly<Record<LineKind, number>> = { log: 4 * 1024 * 1024, audit: 64 * 1024 * 1024 };
+const BACKLOG_BYTES: Readonly<Record<LineKind, number>> = { log: 4 * 1024 * 1024, audit: 64 * 1024 * 1024 };
 /** Waiting lines are joined into buffers of this size, outside the heap. */
 const CHUNK_BYTES = 64 * 1024;
 const KINDS: readonly LineKind[] = ["log", "audit"];

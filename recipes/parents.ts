@@ -9,11 +9,7 @@ import { retry } from "./retry.ts";
 import { parentPath } from "./paths.ts";
 
 /** The creates for the missing ancestors of `path`. */
-export async function missingParents(
-  zk: ZooKeeper,
-  path: string,
-  acl: readonly Acl[] | undefined,
-): Promise<WriteOperation[]> {
+async function missingParents(zk: ZooKeeper, path: string, acl: readonly Acl[] | undefined): Promise<WriteOperation[]> {
   const creates: WriteOperation[] = [];
   for (let parent = parentPath(path); ; parent = parentPath(parent)) {
     if ((await retry(() => zk.exists(parent))) !== null) return creates;

@@ -59,20 +59,6 @@ const CORE_ROWS: readonly (readonly string[])[] = [
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED = ["core/client/zookeeper.ts", "core/client/following.ts"];
-/** Entry points: nothing in the tree needs to import them. */
-const ENTRIES = [
-  /^viewer\/page\/(main|status)\.tsx$/,
-  /^cli\/main\.ts$/,
-  // A process and a thread of their own.
-  /^real\/(servers\/server-main|observe\/tree-reader)\.ts$/,
-  /^net\/sasl\/helper-main\.ts$/,
-  /\/index\.ts$/,
-  /^net\/(server|connect)\.ts$/,
-  /^core\/index\.ts$/,
-  /^testing\/(register|fast-check)\.ts$/,
-  /^(test|bench)\//,
-  /\.config\.ts$/,
-];
 
 test("every import points down the table of folders", () => {
   const wrong: string[] = [];
@@ -139,16 +125,6 @@ test("core, sim and check use no hidden time, chance, locale or concurrency", ()
     for (const name of bannedNames(read(file), PROMISES_ALLOWED.includes(file))) wrong.push(`${file}: ${name}`);
   }
   expect(wrong).toEqual([]);
-});
-
-test("every source file is imported by another, or is an entry point", () => {
-  const imported = new Set(SOURCES.flatMap((file) => resolvedImports(file)));
-  const dead = SOURCES.filter((file) => !imported.has(file) && !ENTRIES.some((entry) => entry.test(file)));
-  // Threads and processes are started by the names that they are built under.
-  const started = SOURCES.flatMap((file) =>
-    [...read(file).matchAll(/new URL\("(\.[^"]+)\.js"/g)].map(([, name]) => join(dirname(file), `${name}.ts`)),
-  );
-  expect(dead.filter((file) => !started.includes(file))).toEqual([]);
 });
 
 /** The folders of test/ that mirror no source folder. Their subfolders are free. */

@@ -136,7 +136,7 @@ export function drawClientFaults(dice: Prng, { servers, clients, from, to, only 
 }
 
 /** From 1 on, the first ones most of the time: most code under test asks for little. */
-export function seldomLate(dice: Prng, most: number): number {
+function seldomLate(dice: Prng, most: number): number {
   return 1 + dice.below(1 + dice.below(most));
 }
 

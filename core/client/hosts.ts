@@ -5,7 +5,7 @@ import { invariant } from "../invariant.ts";
 import { pathFault } from "../protocol/paths.ts";
 import { badArguments } from "./errors.ts";
 
-export const CLIENT_PORT_DEFAULT = 2181;
+const CLIENT_PORT_DEFAULT = 2181;
 
 /** A parsed connect string. */
 export interface ConnectString {

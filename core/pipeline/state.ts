@@ -13,7 +13,7 @@ import type { Request } from "./request.ts";
 import type { ServerStats } from "./stats.ts";
 
 export type { MutantName, Mutants } from "../mutants.ts";
-export { ENSEMBLE_MUTANTS, MUTANT_NAMES, NO_MUTANTS, STORAGE_MUTANTS } from "../mutants.ts";
+export { MUTANT_NAMES, NO_MUTANTS } from "../mutants.ts";
 
 export interface ServerState {
   readonly config: ServerConfig;

@@ -148,7 +148,7 @@ export function writeTxnHeader(w: Writer, header: TxnHeader): void {
   w.int(header.type);
 }
 
-export function readTxnDigest(r: Reader): TxnDigest {
+function readTxnDigest(r: Reader): TxnDigest {
   return { version: r.int(), high: r.int() >>> 0, low: r.int() >>> 0 };
 }
 

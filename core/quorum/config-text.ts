@@ -38,7 +38,7 @@ const ID = /^\d{1,15}$/;
 /** Small enough for sums of many to stay exact. */
 const WEIGHT = /^\d{1,9}$/;
 
-export function configError(key: string | undefined, reason: string): ConfigError {
+function configError(key: string | undefined, reason: string): ConfigError {
   return { error: key === undefined ? reason : `${key}: ${reason}`, key, reason };
 }
 

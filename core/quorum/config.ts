@@ -171,7 +171,7 @@ function withDefaults(weights: ReadonlyMap<number, number>, voters: readonly num
 }
 
 /** As after `server.N=`. */
-export function memberText(member: Member): string {
+function memberText(member: Member): string {
   const places = member.quorumAddresses.map((address, i) => `${address}:${portOf(member.electionAddresses[i]!)}`);
   const client = member.clientAddress === undefined ? "" : `;${member.clientAddress}`;
   return `${places.join("|")}:${member.role}${client}`;

@@ -127,7 +127,7 @@ function fileOf(name: string): FileName {
 }
 
 /** Where the configuration in force is; the version is only in the name. */
-export function dynamicFileName(configFile: string, version: Zxid): string {
+function dynamicFileName(configFile: string, version: Zxid): string {
   return `${configFile}.dynamic.${zxidHex(version)}`;
 }
 

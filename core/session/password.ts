@@ -6,7 +6,7 @@
 import { SESSION_NONE } from "../base/ids.ts";
 import type { SessionId } from "../base/ids.ts";
 
-export const PASSWORD_BYTES = 16;
+const PASSWORD_BYTES = 16;
 
 const SECRET = 0xb3415c00n;
 /** java.util.Random's multiplier 0x5DEECE66D and 48-bit state, in halves of 24 bits: products stay exact. */

@@ -20,7 +20,7 @@ export class DamageError extends StorageError {
   }
 }
 
-export const DAMAGE_ADVICE =
+const DAMAGE_ADVICE =
   'Run "vivarium data repair" with the zoo.cfg or data directory of this server: it shows what would be lost, and asks before it changes anything';
 
 /** Why a server does not start, for its operator. */

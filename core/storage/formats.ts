@@ -4,7 +4,7 @@ import { Writer } from "../jute/writer.ts";
 /** "ZKLG" and "ZKSN". */
 export const LOG_MAGIC = 0x5a4b4c47;
 export const SNAPSHOT_MAGIC = 0x5a4b534e;
-export const FORMAT_VERSION = 2;
+const FORMAT_VERSION = 2;
 
 /** Magic, version, database id: the same shape in both. */
 export const FILE_HEADER_BYTES = 16;

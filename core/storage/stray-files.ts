@@ -28,7 +28,7 @@ export const FILE_NAMES: Readonly<Record<Kind, RegExp>> = {
   log: /^log\.[0-9a-f]+$/,
   snapshot: /^snapshot\.[0-9a-f]+(\.gz|\.snappy)?$/,
 };
-export const EPOCH_FILES: readonly string[] = ["acceptedEpoch", "currentEpoch"];
+const EPOCH_FILES: readonly string[] = ["acceptedEpoch", "currentEpoch"];
 const HOMES: Readonly<Record<Kind, DirectoryName>> = { log: LOG_DIRECTORY, snapshot: SNAPSHOT_DIRECTORY };
 
 /** Files of one kind in one wrong directory. */

@@ -1,5 +1,5 @@
 /** How paths divide, and which are the server's own. */
-export const ROOT_PATH = "/";
+const ROOT_PATH = "/";
 export const ZOOKEEPER_PATH = "/zookeeper";
 export const QUOTA_PATH = "/zookeeper/quota";
 export const CONFIG_PATH = "/zookeeper/config";

@@ -59,7 +59,7 @@ export function dataOf(state: TreeState, n: NodeRef): Uint8Array | null {
 }
 
 /** Counts creates plus deletes of children, from a stored counter of creates. */
-export function visibleCversion(state: TreeState, n: NodeRef): number {
+function visibleCversion(state: TreeState, n: NodeRef): number {
   return (2 * state.nodes.int(n, CVERSION) - state.nodes.int(n, CHILD_COUNT)) | 0;
 }
 
@@ -158,7 +158,7 @@ export function pathsBelow(state: TreeState, top: NodeRef): string[] {
 }
 
 /** The node after `n` in preorder within the subtree of `top`. */
-export function nextBelow(state: TreeState, n: NodeRef, top: NodeRef): NodeRef {
+function nextBelow(state: TreeState, n: NodeRef, top: NodeRef): NodeRef {
   const nodes = state.nodes;
   const child = nodes.ref(n, FIRST_CHILD);
   if (child !== NO_NODE) return child;

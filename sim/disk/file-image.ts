@@ -19,7 +19,7 @@ export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, 
   return survival === "mixed" ? DRAWN[prng.below(DRAWN.length)]! : survival;
 }
 
-export const SECTOR_BYTES = 512;
+const SECTOR_BYTES = 512;
 const NO_BYTES = new Uint8Array(0);
 
 type Change =

@@ -183,7 +183,7 @@ export function hostsOfWhen(when: When): readonly string[] {
   return named.filter((name) => name !== undefined);
 }
 
-export function ordinal(n: number): string {
+function ordinal(n: number): string {
   const tens = n % 100;
   const ending = tens > 10 && tens < 14 ? "th" : (["th", "st", "nd", "rd"][n % 10] ?? "th");
   return `${n}${ending}`;

@@ -66,7 +66,7 @@ const RESERVED: readonly string[] = ["/", "/zookeeper", "/zookeeper/quota", "/zo
 const DATA_MAX = 4096;
 
 /** The fate of each part of one request, in order; the parts of a multi after the first that fails are not looked at. */
-export class RequestModel {
+class RequestModel {
   readonly #model: TreeModel;
   readonly #users: readonly string[];
   readonly #changed: Map<string, Seen | undefined> = new Map();
@@ -190,10 +190,7 @@ export class RequestModel {
 }
 
 /** The list that is stored: `creator` stands for whom the connection has proved to be. */
-export function aclOf(
-  { acl = "open" }: { readonly acl?: CreateStep["acl"] },
-  users: readonly string[],
-): readonly Acl[] {
+function aclOf({ acl = "open" }: { readonly acl?: CreateStep["acl"] }, users: readonly string[]): readonly Acl[] {
   if (acl !== "creator") return ACLS[acl];
   return users.map((user) => ({ perms: Perms.ALL, scheme: "digest", id: digestIdOf(user) }));
 }

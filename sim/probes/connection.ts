@@ -26,7 +26,7 @@ import { jute, restOf, showFields } from "./jute.ts";
 export const REPLY_WITHIN: Millis = 1000;
 /** Long enough for a message and its answer, if no disk is involved. */
 export const DELIVERY: Millis = 10;
-export const LONGEST_TIMEOUT: Millis = 0x7fff_ffff;
+const LONGEST_TIMEOUT: Millis = 0x7fff_ffff;
 
 export class ProbeConnection {
   state: "connecting" | "open" | "closed" = "connecting";

@@ -60,7 +60,7 @@ export interface ClientPlan {
 /** Those of a scenario without `phases`. Saved scenarios rely on this list, so it must not change. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
 /** In the order in which they run. docs/simulator.md says what each checks. */
-export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
+const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
 export type PhaseName = "quorum" | (typeof DEFAULT_PHASES)[number];
 
 /** A run as data: servers, clients' steps and faults. Build one with {@link scenario}. See docs/scenarios.md. */

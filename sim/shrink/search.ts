@@ -267,7 +267,7 @@ export function sizeOf(scenario: Scenario): Size {
 }
 
 /** Fewer things first, then plainer ones, then fewer words, then less time. */
-export function isSmaller(one: Size, than: Size): boolean {
+function isSmaller(one: Size, than: Size): boolean {
   const things = one.steps + one.faults - than.steps - than.faults;
   if (things !== 0) return things < 0;
   if (one.odd !== than.odd) return one.odd < than.odd;

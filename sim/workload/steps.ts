@@ -166,7 +166,7 @@ const STEPS = {
   backup: {},
   restore: {},
 } satisfies Record<Act["op"], v.ObjectEntries>;
-export const STEP_NAMES = Object.keys(STEPS) as readonly Act["op"][];
+const STEP_NAMES = Object.keys(STEPS) as readonly Act["op"][];
 
 const STATUS = oneOf(Object.keys(Code));
 const children = v.exactOptional(v.array(text, "expected a list of names"));

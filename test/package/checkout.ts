@@ -28,7 +28,7 @@ export function projectWith(tarball: string): string {
   return place;
 }
 
-export function temporaryDirectory(name: string): string {
+function temporaryDirectory(name: string): string {
   return realpathSync(mkdtempSync(path.join(tmpdir(), `vivarium-${name}-`)));
 }
 

@@ -330,6 +330,6 @@ function directoryOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/"));
 }
 
-export function isMark(name: string): boolean {
+function isMark(name: string): boolean {
   return /\/(newestLog|reached)\./.test(name);
 }

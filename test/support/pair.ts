@@ -4,7 +4,7 @@ import type { ScheduledFault } from "../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
 import { idle } from "./idle-actor.ts";
 
-export const ADDRESS = "server:2181" as Address;
+const ADDRESS = "server:2181" as Address;
 const LISTENS = [{ address: ADDRESS, port: "client" }] as const;
 
 export function bytes(text: string): Uint8Array {

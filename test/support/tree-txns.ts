@@ -11,7 +11,7 @@ import { NO_NODE, type DataTree, type NodeRef, type TreeListener } from "../../c
 import { CONTAINER, isTtl, type NaiveEvent, type NaiveTree } from "./naive-tree.ts";
 
 export const TREE_OPTIONS = { extendedTypes: true, emulate353: false, digest: true };
-export const SESSIONS: readonly SessionId[] = [1n, 0x0100_0000_0000_0002n, -5n] as SessionId[];
+const SESSIONS: readonly SessionId[] = [1n, 0x0100_0000_0000_0002n, -5n] as SessionId[];
 export const ACLS: readonly (readonly Acl[])[] = [
   [{ perms: 31, scheme: "world", id: "anyone" }],
   [{ perms: 1, scheme: "world", id: "anyone" }],
@@ -190,6 +190,6 @@ function pathsOf(tree: DataTree, nodes: Iterable<NodeRef>): string[] {
   return [...nodes].map((n) => tree.path(n)).sort(byCodeUnits);
 }
 
-export function byCodeUnits(a: string, b: string): number {
+function byCodeUnits(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

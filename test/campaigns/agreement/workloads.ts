@@ -111,7 +111,7 @@ export function drawNodeOperation(prng: Prng): ZooKeeperInput {
   return drawNodeWrite(prng);
 }
 
-export function drawNodeWrite(prng: Prng): NodeWrite {
+function drawNodeWrite(prng: Prng): NodeWrite {
   const path = pick(prng, PATHS);
   const version = prng.below(3) - 1;
   const roll = prng.below(20);

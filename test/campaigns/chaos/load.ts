@@ -185,7 +185,7 @@ export async function treeOf(member: Member): Promise<Map<string, string>> {
   return tree;
 }
 
-export function differencesOf(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): string[] {
+function differencesOf(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): string[] {
   const paths = new Set([...a.keys(), ...b.keys()]);
   const differing = [...paths].filter((path) => a.get(path) !== b.get(path));
   const lines = differing.slice(0, NODE_LINES_SHOWN).map((path) => `${path}:\n  ${a.get(path)}\n  ${b.get(path)}`);

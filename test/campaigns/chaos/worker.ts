@@ -10,7 +10,7 @@ import { connect } from "../../../net/client.ts";
 import { type Ledger, WorkerLedger } from "./ledger.ts";
 
 export const HOME = "/chaos";
-export const REGISTER = `${HOME}/register`;
+const REGISTER = `${HOME}/register`;
 /** Sequential nodes that one worker keeps. */
 const NODES_MAX = 100;
 const SEQUENCE_DIGITS = 10;

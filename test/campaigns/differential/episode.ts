@@ -9,7 +9,7 @@ import type { Entry } from "./replies.ts";
 import { Side, type Seen, type Step } from "./side.ts";
 import { World } from "./world.ts";
 
-export const SLOTS = 4;
+const SLOTS = 4;
 
 export interface Target {
   readonly kind: ServerKind;

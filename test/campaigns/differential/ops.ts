@@ -88,7 +88,7 @@ export function nameOf(op: Op): string {
   return op.type === "raw" ? `raw ${opName(op.code)}` : opName(op.type);
 }
 
-export function bytesOf(data: Data): Uint8Array | null {
+function bytesOf(data: Data): Uint8Array | null {
   if (data === null) return null;
   return typeof data === "string" ? new TextEncoder().encode(data) : new Uint8Array(data.fill).fill(0x2e);
 }

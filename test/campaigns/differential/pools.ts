@@ -63,7 +63,7 @@ export const ODD_PATHS: readonly (string | null)[] = [
 
 const WORLD = { scheme: "world", id: "anyone" } as const;
 /** digest ids of `bob:pw` and `ann:pw2`, whom connections may authenticate as. */
-export const BOB = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
+const BOB = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
 export const CREDENTIALS = ["bob:pw", "ann:pw2", "eve", "", "bob:wrong"] as const;
 
 export const OPEN: AclList = [{ perms: Perms.ALL, ...WORLD }];

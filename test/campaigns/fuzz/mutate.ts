@@ -3,7 +3,7 @@ import type { Prng } from "../../../core/base/prng.ts";
 
 const INTERESTING = [-1, 0, 1, -2, 4, 255, 256, 65_535, 1_048_575, 1_048_576, 0x7fff_ffff, -0x8000_0000, 0x0100_0000];
 
-export function patchInt(bytes: Uint8Array, at: number, value: number): void {
+function patchInt(bytes: Uint8Array, at: number, value: number): void {
   new DataView(bytes.buffer, bytes.byteOffset).setInt32(at, value);
 }
 

@@ -10,7 +10,7 @@ import type { Acl, RawAcl, Stat } from "../../../core/protocol/data.ts";
 
 export const int: Arbitrary<number> = fc.oneof(fc.integer(), fc.integer({ min: -8, max: 8 }));
 export const long: Arbitrary<number> = fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -2, max: 1000 }));
-export const int64: Arbitrary<bigint> = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
+const int64: Arbitrary<bigint> = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 export const zxid = long as Arbitrary<Zxid>;
 export const session = int64 as Arbitrary<SessionId>;
 /** Well-formed: lone surrogates do not survive UTF-8. */

@@ -398,7 +398,7 @@ export class ScriptedLearner {
 }
 
 /** The txns that a tree shows, in zxid order. */
-export function historyIn(tree: DataTree): Zxid[] {
+function historyIn(tree: DataTree): Zxid[] {
   const found: Zxid[] = [];
   for (const name of tree.children(tree.find("/"))) {
     const match = /^z(\d+:\d+)$/.exec(name);
@@ -407,7 +407,7 @@ export function historyIn(tree: DataTree): Zxid[] {
   return found.sort((a, b) => a - b);
 }
 
-export function txnOf(zxid: Zxid, bytes = 0): { request: Request; payload: Uint8Array } {
+function txnOf(zxid: Zxid, bytes = 0): { request: Request; payload: Uint8Array } {
   const data = bytes > 0 ? new Uint8Array(bytes).fill(counterOf(zxid)) : null;
   const txn = {
     type: OpCode.create,

@@ -47,7 +47,7 @@ const INSTALLED = join(homedir(), ".cache/vivarium/apache-3.9.4");
 export const CURATOR_JARS: readonly string[] = [join(INSTALLED, "curator/*")];
 
 /** Super is `super:adm`. */
-export const SUPER_DIGEST = "super:r6E2C++zNwVMDz3XvPehmL0jqnY=";
+const SUPER_DIGEST = "super:r6E2C++zNwVMDz3XvPehmL0jqnY=";
 
 export const DEFAULTS: Readonly<Record<string, string | number | boolean>> = {
   tickTime: 2000,

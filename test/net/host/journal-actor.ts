@@ -9,10 +9,9 @@ import type {
   DiskOutcome,
   FileName,
 } from "../../../core/actor.ts";
-import type { DirectoryName, Port } from "../../../core/actor.ts";
+import type { Port } from "../../../core/actor.ts";
 
-export const JOURNAL: FileName = "log/version-2/journal" as FileName;
-export const DIRECTORY: DirectoryName = "log/version-2" as DirectoryName;
+const JOURNAL: FileName = "log/version-2/journal" as FileName;
 
 export class JournalActor implements Actor {
   readonly events: string[] = [];
