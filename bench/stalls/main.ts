@@ -10,13 +10,15 @@ import { whole } from "../../cli/options/integer.ts";
 import { connect } from "../../net/client.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { Ensemble } from "../../test/interop/support/ensemble.ts";
-import type { ServerKind } from "../../test/interop/support/servers.ts";
+import { classPathWith, type ServerKind } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
 import type { Waits } from "./bystander.ts";
 import { runLoads } from "./loads.ts";
 
 /** Without a larger jute.maxbuffer, Apache's followers reject the txn that ends the session. */
 const JAVA_FLAGS = ["-Xmx3g", "-Djute.maxbuffer=33554432"];
+/** For Apache's AdminServer. */
+const JETTY = ["servlet-api", ...["server", "servlet", "util", "http", "io", "security"].map((jar) => `jetty9-${jar}`)];
 const SCALES = [0.1, 1];
 /** Work that a server does after its reply counts too. */
 const AFTERWARDS = 200;
@@ -96,7 +98,10 @@ async function run(kind: ServerKind): Promise<void> {
 }
 
 await run("vivarium");
-if (options.apache) await run("apache");
+if (options.apache) {
+  process.env["APACHE_CLASSPATH"] = classPathWith(...JETTY.map((jar) => `/usr/share/java/${jar}.jar`));
+  await run("apache");
+}
 console.log("The bystander's longest wait in ms, and in parentheses how long the load took");
 console.table(Object.fromEntries(rows));
 process.exit(isFaultless ? 0 : 1);
