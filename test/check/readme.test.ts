@@ -1,12 +1,11 @@
 /** docs/linearizability.md tells the truth: its script prints what it says, its histories are histories, its table has the models. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { findOrder, MODELS, readHistory } from "../../check/index.ts";
 import { blocksOf } from "../docs/blocks.ts";
+import { ROOT } from "../support/project.ts";
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const PAGE = readFileSync(new URL("../../docs/linearizability.md", import.meta.url), "utf8");
 const BLOCKS = blocksOf(PAGE);
 

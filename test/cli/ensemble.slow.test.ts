@@ -5,15 +5,14 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { freePort } from "../../real/servers/free-port.ts";
 import { connectString, layOut } from "../../real/servers/layout.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
 import { until } from "../support/until.ts";
+import { COMMAND } from "../support/project.ts";
 
-const COMMAND = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-ensemble-"));
 let count = 0;
 const fresh = (): string => path.join(root, String(count++));

@@ -5,11 +5,9 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { connect } from "../../net/client.ts";
-
-const COMMAND = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
+import { COMMAND } from "../support/project.ts";
 
 /** Resolves with what `server` has written from now on, once `text` is in it. */
 function heard({ stdout }: ChildProcessWithoutNullStreams, text: string): Promise<string> {

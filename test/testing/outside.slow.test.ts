@@ -1,10 +1,8 @@
 /** The kit without vitest: as Node loads it, and as `vivarium spread` runs it on several cores. */
 import { spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { readSettings } from "../../testing/settings.ts";
-
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+import { ROOT } from "../support/project.ts";
 
 function node(...words: readonly string[]): { readonly code: number | null; readonly output: string } {
   const { status, stdout, stderr } = spawnSync(process.execPath, words, {

@@ -4,12 +4,11 @@ import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, expect, test, vi } from "vitest";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { until } from "../../support/until.ts";
+import { COMMAND } from "../../support/project.ts";
 
-const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 

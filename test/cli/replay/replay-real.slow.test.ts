@@ -4,13 +4,12 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, expect, test } from "vitest";
 import { differencesOf } from "../../../real/world.ts";
 import { scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
 import { until } from "../../support/until.ts";
+import { COMMAND } from "../../support/project.ts";
 
-const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-replay-real-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 

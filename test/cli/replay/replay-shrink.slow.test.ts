@@ -14,15 +14,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import { replay } from "../../../cli/replay/command.ts";
 import { shrinkFailure } from "../../../cli/shrink/command.ts";
 import type { ShrinkCommandOptions } from "../../../cli/shrink/command.ts";
 import { drawScenario, writeScenario } from "../../../sim/index.ts";
 import { until } from "../../support/until.ts";
-
-const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
+import { COMMAND } from "../../support/project.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-shrink-"));
 let out: string;

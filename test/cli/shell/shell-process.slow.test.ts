@@ -3,13 +3,12 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { connect } from "../../../net/client.ts";
 import { startServer } from "../../../net/server.ts";
 import type { RunningServer } from "../../../net/server.ts";
+import { COMMAND } from "../../support/project.ts";
 
-const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-shell-process-"));
 const certificate = (name: string): string => path.join(import.meta.dirname, "../../net/certificates", name);
 let server: RunningServer;

@@ -9,8 +9,8 @@ import { beforeEach, expect, test } from "vitest";
 import { tryClient } from "../../../cli/torture/trial.ts";
 import { register, runTorture } from "../../../cli/torture/command.ts";
 import { MODES } from "../../../torture/index.ts";
+import { COMMAND } from "../../support/project.ts";
 
-const COMMAND = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 const OTHERS = fileURLToPath(new URL("../../torture/node-zookeeper-client.mjs", import.meta.url));
 
 let out = "";

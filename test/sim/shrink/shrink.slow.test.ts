@@ -1,7 +1,6 @@
 /** Failing scenarios get small, and stay the failure that they were. */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
-import { fileURLToPath } from "node:url";
 import { format, resolveConfig } from "prettier";
 import { expect, test } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
@@ -18,8 +17,7 @@ import { writeTest } from "../../../sim/shrink/write-test.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 import { BY_HAND } from "../../campaigns/mutants/by-hand.ts";
 import { importsOf } from "../../support/tidy.ts";
-
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+import { ROOT } from "../../support/project.ts";
 
 /** A partition that matters among things that do not. */
 const CROWDED: Scenario = scenario({
