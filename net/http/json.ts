@@ -56,6 +56,8 @@ export async function sendJson(
       yield slice();
     }
   }
+  // `nc -N` closes its end after the request. If Node read that now, it would cut the reply short.
+  response.socket?.pause();
   await pipeline(slices(), response.writeHead(status, { "Content-Type": TYPE }));
 }
 

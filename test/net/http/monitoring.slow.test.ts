@@ -37,6 +37,17 @@ test("every command answers, and no secret appears in a reply, a metric or the l
   expect(await site.word("cons")).toContain("lzxid=0xffffffffffffffff");
 });
 
+test("a long reply is whole, also for a caller that closes its end after the request", async () => {
+  const site = await new Site(...ADMIN).start();
+  const zk = await site.connect();
+  const paths = Array.from({ length: 3000 }, (_, i) => `/${i}`.padEnd(200, "x"));
+  await Promise.all(paths.map((path) => zk.exists(path, { watch() {} })));
+  const socket = net.connect({ port: site.server.adminPort, host: "127.0.0.1", allowHalfOpen: true });
+  let text = "";
+  for await (const piece of socket.end("GET /commands/wchp HTTP/1.0\r\n\r\n")) text += piece;
+  expect(Object.keys(JSON.parse(text.slice(text.indexOf("{"))).path_to_session_ids)).toEqual(paths);
+});
+
 test("HTTP is off unless asked for, and a busy port is a warning", async () => {
   expect((await new Site().start()).server.adminPort).toBeUndefined();
   expect((await new Site(...ADMIN, "admin.enableServer=false").start()).server.adminPort).toBeUndefined();
