@@ -19,7 +19,7 @@ export const REPLY_BATCH_BYTES: number = 64 * 1024;
 export const SEND_QUEUE_HIGH_BYTES: number = 1024 * 1024;
 /** A connection is closed when its backlog exceeds this, not counting the most that one turn has added. */
 export const BACKLOG_MAX_BYTES: number = 64 * 1024 * 1024;
-/** A connection with a backlog is closed when its client has not emptied the send queue for so long. */
+/** A closing connection loses its backlog when its client has not emptied the send queue for so long. */
 export const BACKLOG_UNREAD_MAX: number = 60_000;
 /** A connection is not read while its reads that wait behind a write are expected to return more than this. */
 export const PARKED_REPLY_BYTES: number = 256 * 1024;
@@ -42,7 +42,7 @@ export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;
 /** A multiRead whose results come to more than this is answered with an error instead. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
 /** Bytes of requests that may wait, unparsed, on a connection that is held; then the host is asked to pause it. */
-export const HELD_INPUT_BYTES: number = 64 * 1024;
+export const HELD_INPUT_BYTES: number = 512 * 1024;
 /**
  * Characters of all that a connection has proved of itself; who tries to prove more has failed to. A learner sends them to
  * its leader with every write, where a packet has a bound of its own: beyond that the learner would be cut off.

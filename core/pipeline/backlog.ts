@@ -1,5 +1,6 @@
 /** Output for one connection that the host has not been given yet. Everything later for that connection queues behind it. */
 import type { ConnId, Context } from "../actor.ts";
+import { copyBytes } from "../base/bytes.ts";
 import { Deque } from "../base/deque.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 
@@ -12,12 +13,22 @@ interface Piece {
 
 /** The memory of a {@link Piece}. */
 const PIECE_BYTES = 64;
+const CHUNK_BYTES = 16 * 1024;
+const SHARED_FROM = 4 * 1024;
+const NO_BYTES = new Uint8Array(0);
 /** Formatting a byte of text takes about as long as copying so many. */
 export const TEXT_WORK = 8;
 
 export class Backlog {
   readonly #pieces = new Deque<Piece>();
   #last: Piece | undefined;
+  /** The chunk that copies go into. */
+  #own: Uint8Array = NO_BYTES;
+  #used = 0;
+  /** Where the latest run of shared bytes ends, and its length. */
+  #shared: Uint8Array = NO_BYTES;
+  #sharedEnd = 0;
+  #run = 0;
   /** The rest of a long answer to a four-letter word. It is produced as it is sent. */
   text: Iterator<string> | undefined;
   /** The connection closes once this is sent, so nothing more is added. */
@@ -40,8 +51,30 @@ export class Backlog {
     this.#burst = 0;
   }
 
-  /** Keeps a reference to `bytes`. */
-  push(bytes: Uint8Array, start: number, end: number): void {
+  copy(bytes: Uint8Array, start: number, end: number): void {
+    const length = end - start;
+    if (this.#used + length > this.#own.length) {
+      this.#own = new Uint8Array(Math.max(length, Math.min(2 * this.#own.length, CHUNK_BYTES)));
+      this.#used = 0;
+    }
+    copyBytes(bytes, start, end, this.#own, this.#used);
+    this.#push(this.#own, this.#used, (this.#used += length));
+  }
+
+  /**
+   * For bytes that never change, and that other backlogs may get too. A long run of them is referred to. A short one is
+   * copied, because it would keep all of `bytes` alive.
+   */
+  share(bytes: Uint8Array, start: number, end: number): void {
+    const continues = start === (bytes === this.#shared ? this.#sharedEnd : 0);
+    this.#run = (continues ? this.#run : 0) + end - start;
+    this.#shared = bytes;
+    this.#sharedEnd = end;
+    if (this.#run > SHARED_FROM) this.#push(bytes, start, end);
+    else this.copy(bytes, start, end);
+  }
+
+  #push(bytes: Uint8Array, start: number, end: number): void {
     if (this.sealed) return;
     let added = end - start;
     if (this.#last?.bytes === bytes && this.#last.end === start) this.#last.end = end;

@@ -100,6 +100,6 @@ export class Replies {
   #send(cx: Context, conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
     const backlog = this.backlogs.size === 0 ? undefined : this.backlogs.get(conn);
     if (backlog === undefined) cx.send(conn, bytes, start, end);
-    else backlog.push(bytes.slice(start, end), 0, end - start);
+    else backlog.copy(bytes, start, end);
   }
 }

@@ -33,7 +33,7 @@ const NOTHING = Buffer.alloc(0);
  */
 const LINGER_MS = 1000;
 /** After close, a peer that does not even take what was sent before gets this long. */
-const FLUSH_MS = 10_000;
+const FLUSH_MS = 60_000;
 /** Below this a loop beats `set`, which has to make a view first. */
 const COPY_BY_LOOP = 48;
 

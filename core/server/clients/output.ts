@@ -27,7 +27,7 @@ export class ClientOutput {
   readonly #queueBytes: number;
   readonly #batchBytes: number;
   readonly #backlogMax: number;
-  /** Connections with a backlog that wait for their client to read, and when they are given up. */
+  /** When closing connections are given up, unless their client reads. An open one has its session's timeout. */
   readonly #unread = new Buckets<ClientLink>(1000);
   /** Connections whose backlog has grown in this turn. */
   readonly #grown = new Set<ClientLink>();
@@ -55,7 +55,7 @@ export class ClientOutput {
       return this.#replies.raw(cx, link.conn, bytes, start, end);
     }
     this.#replies.flush(cx);
-    (link.backlog ?? this.#begin(cx, link)).push(bytes, start, end);
+    (link.backlog ?? this.#begin(cx, link)).share(bytes, start, end);
     this.#grown.add(link);
   }
 
@@ -70,8 +70,9 @@ export class ClientOutput {
   /** Closes the connection after what was written for it. */
   close(cx: Context, link: ClientLink): void {
     this.#replies.flush(cx);
-    if (link.backlog === undefined) cx.close(link.conn);
-    else link.backlog.sealed = true;
+    if (link.backlog === undefined) return cx.close(link.conn);
+    link.backlog.sealed = true;
+    this.#unread.touch(link, cx.now + BACKLOG_UNREAD_MAX);
   }
 
   /** Closes the connection without its backlog. */
@@ -125,7 +126,7 @@ export class ClientOutput {
 
   #wait(cx: Context, link: ClientLink): void {
     if (!this.isFull(cx, link)) this.#turns.wait(link);
-    else if (!this.#unread.has(link)) this.#unread.touch(link, cx.now + BACKLOG_UNREAD_MAX);
+    else if (link.backlog!.sealed) this.#unread.touch(link, cx.now + BACKLOG_UNREAD_MAX);
   }
 
   #send(cx: Context, link: ClientLink): void {

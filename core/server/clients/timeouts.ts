@@ -77,7 +77,7 @@ export class ClientTimeouts {
   /** Renews the paused connections, except those whose client does not read. */
   onDeadline(cx: Context): void {
     if (cx.now < this.#renewPausedAt) return;
-    for (const link of this.#paused) if (link.phase === "open" && !this.#output.isFull(cx, link)) this.touch(cx, link);
+    for (const link of this.#paused) if (link.phase === "open" && cx.queued(link.conn) === 0) this.touch(cx, link);
     this.#renewPausedAt = this.#paused.size === 0 ? Infinity : cx.now + this.#interval;
   }
 }

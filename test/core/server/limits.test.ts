@@ -113,7 +113,7 @@ test("a client that sends everything at once and never reads is held as well, an
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(5000));
   client.peer.stopReading();
-  const request = requestFrame(1, OpCode.getData, getData("/big"));
+  const request = requestFrame(1, OpCode.getData, (w) => (getData("/big")(w), w.raw(new Uint8Array(150))));
   const chunk = new Uint8Array(2000 * request.length);
   for (let i = 0; i < 2000; i++) chunk.set(request, i * request.length);
   for (let i = 0; i < 5; i++) client.peer.send(chunk);
@@ -300,7 +300,7 @@ test("globalOutstandingLimit: what a held connection goes on sending is left to 
   const bench = new ServerBench({ globalOutstandingLimit: 10 });
   const client = new RawClient(bench);
   bench.diskHeld = true;
-  for (let i = 0; i < 200; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(1000), 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 200; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(8000), 0, OPEN_ACL_UNSAFE));
   expect(client.peer.paused).toBe(true);
   bench.diskHeld = false;
   bench.settle();
@@ -349,7 +349,7 @@ test("the throttle's queue is bounded too: a connection with requests in it is n
   const bench = new ServerBench({ ...THROTTLED, globalOutstandingLimit: 10 });
   const client = new RawClient(bench);
   bench.diskHeld = true;
-  for (let i = 0; i < 300; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(1000), 0, OPEN_ACL_UNSAFE));
+  for (let i = 0; i < 300; i++) client.send(OpCode.create, createBody(`/a${i}`, "x".repeat(8000), 0, OPEN_ACL_UNSAFE));
   expect(client.peer.paused).toBe(true);
   bench.diskHeld = false;
   bench.settle();
@@ -476,7 +476,7 @@ test("requests behind a connect request wait within bounds while the session is 
   bench.diskHeld = true;
   const peer = bench.accept();
   peer.send(connectFrame());
-  for (let i = 0; i < 200; i++) peer.send(requestFrame(i, OpCode.getData, getData("x".repeat(1000))));
+  for (let i = 0; i < 200; i++) peer.send(requestFrame(i, OpCode.getData, getData("x".repeat(8000))));
   expect(peer.paused).toBe(true);
   bench.diskHeld = false;
   bench.settle();

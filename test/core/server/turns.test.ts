@@ -198,15 +198,33 @@ test("a client that falls too far behind its events is closed, and keeps its ses
   expect(deaf.resume(LONG).welcome.timeOut).toBe(LONG.timeout);
 });
 
-test("a client that pings but does not read its backlog is closed in the end", () => {
+test("a backlog is kept while its client pings, and for a limited time after its session has expired", () => {
   const { bench, deaf, change } = deafWatcher();
   for (let i = 0; i < 20; i++) change();
-  const since = bench.now;
-  while (!deaf.closed && bench.now < since + 2 * BACKLOG_UNREAD_MAX) {
+  for (let passed = 0; passed < 2 * BACKLOG_UNREAD_MAX; passed += 10_000) {
     deaf.send(OpCode.ping, undefined, -2);
-    bench.pass(1000);
+    bench.pass(10_000);
   }
-  expect(Math.abs(bench.now - since - BACKLOG_UNREAD_MAX)).toBeLessThan(3000);
+  expect([deaf.closed, bench.state.sessions.size]).toEqual([false, 1]);
+  bench.pass(LONG.timeout);
+  expect([deaf.closed, bench.state.sessions.size]).toEqual([false, 0]);
+  bench.pass(BACKLOG_UNREAD_MAX);
+  expect(deaf.closed).toBe(true);
+});
+
+test("a client that freezes with a few replies unread loses its session", () => {
+  const bench = new TurnBench();
+  const client = new RawClient(bench, { timeout: 6000 });
+  client.created("/big", "x".repeat(100_000));
+  client.peer.stopReading();
+  client.peer.send(
+    Buffer.concat(Array.from({ length: 30_000 }, (_, i) => requestFrame(i + 1, OpCode.getData, read("/big")))),
+  );
+  expect(client.peer.paused).toBe(true);
+  // The kernel has taken most of the queue.
+  client.peer.unreadBytes = 1000;
+  bench.pass(10_000);
+  expect(bench.state.sessions.size).toBe(0);
 });
 
 test.each([
@@ -301,7 +319,7 @@ test("a session lives on while the server does not read its connection", () => {
   const bench = new TurnBench({ globalOutstandingLimit: 5 });
   const client = new RawClient(bench, { timeout: 6000 });
   bench.diskHeld = true;
-  for (let i = 0; i < 20; i++) client.send(OpCode.setData, setDataBody("/", "x".repeat(10_000), -1));
+  for (let i = 0; i < 20; i++) client.send(OpCode.setData, setDataBody("/", "x".repeat(50_000), -1));
   expect(client.peer.paused).toBe(true);
   bench.pass(30_000);
   bench.diskHeld = false;
