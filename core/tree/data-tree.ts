@@ -406,7 +406,7 @@ export class DataTree implements CursorSource {
     }
     state.acls.clear();
     state.nodes.compactToRoot();
-    this.#bulk = new BulkLoad(state);
+    if (state.options.loadsInSlices !== true) this.#bulk = new BulkLoad(state);
   }
 
   #setStat(n: NodeRef, stat: StatPersisted): void {

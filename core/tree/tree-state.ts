@@ -47,6 +47,8 @@ import { type BlockRef, Slab } from "./slab.ts";
 export interface TreeOptions extends OwnerOptions {
   /** `zookeeper.digest.enabled`. Without it no digest is kept and {@link TreeState.digest} stays 0. */
   readonly digest: boolean;
+  /** A snapshot is indexed node by node. That is slower than one pass at the end, but can be sliced. */
+  readonly loadsInSlices?: boolean;
 }
 
 const SLASH = 0x2f;

@@ -17,7 +17,7 @@ import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/s
 import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 
-const SLICE_BYTES = 256 * 1024;
+const SLICE_BYTES = 64 * 1024;
 /** Transactions that are applied during the copy may take this much, or as much as the tree if that is more. */
 const MISSED_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -30,7 +30,7 @@ export async function takeImage(
   isServing: () => boolean,
 ): Promise<Image> {
   const source = new SnapshotStreamWriter(tree, []);
-  const copy = new SnapshotStreamReader(() => emptyTree(config), config);
+  const copy = new SnapshotStreamReader(() => emptyTree(config, true), config);
   const w = new Writer();
   const missed: Uint8Array[] = [];
   let room = Math.max(MISSED_BYTES_MAX, tree.approximateDataSize);
@@ -102,7 +102,7 @@ export async function* encodeImage(
 
 /** A string says why the bytes are not a usable snapshot. */
 export async function decodeImage(chunks: AsyncIterable<Uint8Array>, config: ServerConfig): Promise<Image | string> {
-  const tree = emptyTree(config);
+  const tree = emptyTree(config, true);
   const reader = new SnapshotReader(tree, "none", config.juteMaxBuffer + config.juteMaxBufferExtra);
   for await (const chunk of chunks) if (reader.feed(new Uint8Array(chunk), false) === "failed") return reader.failure;
   if (reader.feed(new Uint8Array(0), true) !== "loaded") return reader.failure;
