@@ -12,6 +12,8 @@ import type { ServerKind } from "./support/servers.ts";
 const V: ServerKind = "vivarium";
 const A: ServerKind = "apache";
 const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
+/** `.ci/run --long` sets it. */
+const SCALE = Number(process.env["CI_SCALE"] ?? 1);
 const TIMEOUT = 30_000;
 const SESSION_MOVED = -118;
 const NO_NODE = -101;
@@ -264,9 +266,9 @@ test("an ensemble of 3.8 becomes ours and 3.8 again, and no session notices", { 
 });
 
 test.each([
-  { kinds: [V, A, V] as const, writes: 50_000 },
-  { kinds: [A, V, A] as const, writes: 25_000 },
-])("$kinds: the trees are equal after $writes mixed writes with kills", { timeout: 300_000 }, async (world) => {
+  { kinds: [V, A, V] as const, writes: 12_000 * SCALE },
+  { kinds: [A, V, A] as const, writes: 8000 * SCALE },
+])("$kinds: the trees are equal after $writes mixed writes with kills", { timeout: 300_000 * SCALE }, async (world) => {
   const { members } = await start(world.kinds, { config: { ...QUICK, snapCount: 5000 } });
   load = await Load.start(ensemble!, { seed: 5, window: 16, pace: 0 });
   const { ledger } = load;
