@@ -10,11 +10,15 @@ import { bindTargets, describeBindError } from "./server-listeners.ts";
 import type { Listener } from "./host/tcp.ts";
 
 const EVERYWHERE = "0.0.0.0";
+const CLIENT_PORT_CLOSED =
+  "the client port is closed: reconfigure this server to a free address, or free this one and restart the server";
 
 export class MovingPorts {
   readonly #host: NetHost;
   readonly #config: ServeConfig;
   readonly #facts: Facts;
+  /** As at the start. A listener that moves keeps all but its address. */
+  readonly #initial: readonly Listener[];
   #listeners: readonly Listener[];
   /** One move after the other. */
   #moved: Promise<void> = Promise.resolve();
@@ -23,7 +27,7 @@ export class MovingPorts {
   constructor(host: NetHost, config: ServeConfig, listeners: readonly Listener[], facts: Facts) {
     this.#host = host;
     this.#config = config;
-    this.#listeners = listeners;
+    this.#listeners = this.#initial = listeners;
     this.#facts = facts;
   }
 
@@ -38,14 +42,18 @@ export class MovingPorts {
     if (own.clientAddress !== undefined) await this.#move("client", [own.clientAddress]);
   }
 
-  /** Keeps the old listeners if none of the new addresses can be bound. */
+  /**
+   * If none of the new addresses can be bound, a port for other servers returns to the old ones. The client port stays
+   * closed, as in Apache: the configuration may have given its old address to another server.
+   */
   async #move(port: Port, addresses: readonly Address[]): Promise<void> {
     const before = this.#listeners.filter((listener) => listener.port === port);
-    if (before.length === 0) return;
+    const initial = this.#initial.find((listener) => listener.port === port);
+    if (initial === undefined) return;
     const wanted = bindTargets(addresses, port !== "client" && this.#config.ensemble!.listenOnAllIPs).map(
       ({ host = EVERYWHERE, tcpPort }): Listener =>
         before.find((old) => (old.host ?? EVERYWHERE) === host && old.tcpPort === tcpPort) ?? {
-          ...before[0]!,
+          ...initial,
           host: host === EVERYWHERE ? undefined : host,
           tcpPort,
         },
@@ -54,9 +62,10 @@ export class MovingPorts {
     for (const old of before) if (!wanted.includes(old)) this.#host.unlisten(old);
     const open: Listener[] = [];
     for (const listener of wanted) if (before.includes(listener) || (await this.#listen(listener))) open.push(listener);
-    if (open.length === 0) return void (await Promise.all(before.map((old) => this.#listen(old))));
+    if (open.length === 0 && port !== "client") return void (await Promise.all(before.map((old) => this.#listen(old))));
     this.#listeners = [...this.#listeners.filter((listener) => listener.port !== port), ...open];
-    if (open.some((listener) => !before.includes(listener)))
+    if (open.length === 0) this.#facts.log("error", CLIENT_PORT_CLOSED, { address: addresses.join("|") });
+    else if (open.some((listener) => !before.includes(listener)))
       this.#facts.log("info", "listener moved", { port, to: addresses.join("|") });
   }
 

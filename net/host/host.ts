@@ -115,6 +115,7 @@ export class NetHost {
   /** Connections that came in on it stay. */
   unlisten(listener: Listener): void {
     this.#tcp.unlisten(listener);
+    if (!this.#tcp.isListening(listener.port)) this.#ports.delete(listener.port);
   }
 
   /** Delivers onStarted before it returns. */

@@ -239,6 +239,10 @@ export class Tcp {
     this.#servers.delete(listener);
   }
 
+  isListening(port: Port): boolean {
+    return [...this.#servers].some(([listener, server]) => listener.port === port && server.listening);
+  }
+
   stopListening(): void {
     this.#accepting = false;
     for (const listener of this.#servers.keys()) this.unlisten(listener);

@@ -230,6 +230,26 @@ test("a reconfiguration moves a server's port for clients, and who is connected 
   expect((await start(third)).clientPort).toBe(port);
 });
 
+test("a reconfiguration to a busy client port frees the old one, and a later one opens a port again", async () => {
+  const all = await places(() => ["reconfigEnabled=true", "skipACL=yes"]);
+  const said: string[] = [];
+  const third = all[2]!;
+  for (const place of all.slice(0, 2)) await start(place);
+  const server = await start(third, { ...NO_FACTS, log: (_level, message) => void said.push(message) });
+  const there = await client([third]);
+  const entry = new TextDecoder().decode((await there.getConfig()).data!).match(/^server\.3=.*;/m)![0];
+  const busy = all[0]!.clientPort;
+  await there.reconfig({ joining: [`${entry}127.0.0.1:${busy}`] });
+  await until("the port is closed", () => said.some((line) => line.startsWith("the client port is closed")));
+  expect(said.join("\n")).toContain(`${busy} is in use`);
+  expect(server.clientPort).toBeUndefined();
+  expect(await modeOf(third)).toBeUndefined();
+  // Over the connection that it had before.
+  await there.reconfig({ joining: [`${entry}127.0.0.1:${third.clientPort}`] });
+  await until("the port is open", () => server.clientPort === third.clientPort);
+  expect(await (await client([third])).create("/back")).toBe("/back");
+});
+
 test("ports on every interface stay open when the configuration that they are from comes into force", async () => {
   root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-everywhere-"));
   fs.writeFileSync(path.join(root, "myid"), "1");
