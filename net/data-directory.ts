@@ -108,7 +108,10 @@ export function checkServerId(serverId: number | undefined, config: ServeConfig)
   );
 }
 
-/** From the file `myid`; undefined when there is none. Throws {@link StartError}. */
+/**
+ * From the file `myid`. Undefined when there is none, or it is negative: -1 is Apache's value for no id, and its
+ * standalone server starts with any number. Throws {@link StartError}.
+ */
 export function readServerId(dataDir: string): number | undefined {
   const file = path.join(dataDir, "myid");
   let text: string;
@@ -119,6 +122,7 @@ export function readServerId(dataDir: string): number | undefined {
     return refuse(`${file}: cannot be read: ${(error as Error).message}`);
   }
   if (/^\+?\d{1,15}$/.test(text)) return Number(text);
+  if (/^-\d{1,19}$/.test(text)) return undefined;
   throw new StartError(
     `${file}:1: "${text.slice(0, 40)}" is not a server id: expected the N of this server's server.N line`,
     ExitCode.invocation,

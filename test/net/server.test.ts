@@ -5,6 +5,7 @@ import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { NO_FACTS } from "../../core/actor.ts";
 import type { Facts } from "../../core/actor.ts";
+import { connect } from "../../net/client.ts";
 import { startServer, StartError } from "../../net/server.ts";
 import type { RunningServer, Settings } from "../../net/server.ts";
 
@@ -79,6 +80,15 @@ test("how a server ended is told also when its disk takes nothing any more", asy
   } finally {
     failing.mockRestore();
   }
+});
+
+test("a standalone server with a myid of -1 starts, and its session ids begin with 1", async () => {
+  const dataDir = fresh();
+  fs.mkdirSync(dataDir, { recursive: true });
+  fs.writeFileSync(path.join(dataDir, "myid"), "-1\n");
+  const zk = await connect(`127.0.0.1:${(await start({ dataDir, extendedTypesEnabled: true })).clientPort}`);
+  expect(zk.session.id >> 56n).toBe(1n);
+  await zk.close();
 });
 
 test("a port in use is one line that names the key, and frees the directory", async () => {

@@ -131,6 +131,7 @@ test("what is missing is asked for", () => {
   expect(complaint([...LIMITS, ...THREE], { myid: "" })).toBe(
     "zoo.cfg:4: server.1: which of the servers 1, 2, 3 this is must be in PLACE/data/myid; on server 1, write mkdir -p PLACE/data && echo 1 > PLACE/data/myid",
   );
+  expect(complaint([...LIMITS, ...THREE], { myid: "-1" })).toContain("which of the servers 1, 2, 3 this is must be in");
   expect(complaint([...LIMITS, ...THREE], { myid: "two" })).toBe(
     'PLACE/data/myid:1: "two" is not a server id: expected the N of this server\'s server.N line',
   );
@@ -158,6 +159,7 @@ test("one participant is a single server, unless that is not wanted", () => {
   expect([single.server.ensemble, single.ensemble, single.server.serverId]).toEqual([undefined, undefined, 2]);
   expect(single.notes[0]).toMatch(/runs standalone/);
   expect(read(one, { myid: "" }).server.serverId).toBe(1);
+  expect(read(one, { myid: "-1" }).server.serverId).toBe(1);
   expect(read(["server.2=b:2888:3888;2190"]).clientPort).toBe(2190);
   expect(complaint([...one, "server.3=c:2888:3888:observer"])).toBe(
     "zoo.cfg:3: server.2: one participant alone has no observers; add participants or write standaloneEnabled=false",
