@@ -7,8 +7,18 @@ import type { Millis } from "./actor.ts";
 import type { Sizes } from "./limits.ts";
 import type { SaslAcceptor } from "./protocol/sasl.ts";
 
+/** The JDK's names. */
+export type DigestAlgorithm =
+  | "SHA1"
+  | `SHA-${224 | 256 | 384 | 512}`
+  | `SHA-512/${224 | 256}`
+  | `SHA3-${224 | 256 | 384 | 512}`
+  | "SHAKE128-256"
+  | "SHAKE256-512"
+  | "MD5";
+
 export interface ServerConfig {
-  /** The top byte of session ids; a standalone server is 1 (`myid` when present). */
+  /** The top byte of session ids; a standalone server is 1 (`myid` when present and not negative). */
   readonly serverId: number;
   readonly tickTime: Millis;
   readonly minSessionTimeout: Millis;
@@ -195,7 +205,7 @@ export interface AuthConfig {
   /** `DigestAuthenticationProvider.enabled`, `.superDigest`, `.digestAlg`. */
   readonly digestEnabled: boolean;
   readonly superDigest: string | undefined;
-  readonly digestAlgorithm: "SHA1" | "SHA-256" | "SHA-512";
+  readonly digestAlgorithm: DigestAlgorithm;
   /** `X509AuthenticationProvider.superUser`. */
   readonly x509SuperUser: string | undefined;
   /** `ensembleAuthName`: comma-separated names. */

@@ -31,7 +31,13 @@ export type {
 export { NO_FACTS } from "./actor.ts";
 export type { EffectSink } from "./outbox.ts";
 export { Outbox, QUEUED_HIGH_WATER } from "./outbox.ts";
-export type { AuthConfig, ConnectionThrottleConfig, ServerConfig, ServerDescription } from "./config.ts";
+export type {
+  AuthConfig,
+  ConnectionThrottleConfig,
+  DigestAlgorithm,
+  ServerConfig,
+  ServerDescription,
+} from "./config.ts";
 export type { EnsembleConfig } from "./config.ts";
 export { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "./config.ts";
 export { InvariantViolation } from "./invariant.ts";

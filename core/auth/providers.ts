@@ -4,10 +4,11 @@
  * acl.ts gives them their meaning.
  */
 import type { Address } from "../actor.ts";
-import { base64, sha1, sha256, sha512 } from "../base/sha1.ts";
-import type { AuthConfig } from "../config.ts";
+import { base64 } from "../base/base64.ts";
+import type { AuthConfig, DigestAlgorithm } from "../config.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { Id } from "../protocol/data.ts";
+import { DIGEST_ALGORITHMS } from "./digest-algorithms.ts";
 import { canonicalName } from "./distinguished-names.ts";
 import { hostAddress, inRange, parseIp, parseIpRange } from "./ip-addresses.ts";
 import { Verdicts } from "./verdicts.ts";
@@ -101,9 +102,8 @@ export class AuthProviders {
 }
 
 /** `user:base64(digest of the whole text)`; the whole text is the user when there is no colon. */
-export function digestId(text: string, algorithm: AuthConfig["digestAlgorithm"]): string {
-  const hash = algorithm === "SHA1" ? sha1 : algorithm === "SHA-256" ? sha256 : sha512;
-  return `${userOfDigest(text)}:${base64(hash(encodeUtf8(text)))}`;
+export function digestId(text: string, algorithm: DigestAlgorithm): string {
+  return `${userOfDigest(text)}:${base64(DIGEST_ALGORITHMS[algorithm].hash(encodeUtf8(text)))}`;
 }
 
 /** `ids` and those of `more` that are not among them: a connection's ids are a set. */

@@ -1,5 +1,6 @@
 /** Turns zoo.cfg, or the same keys given by a program, into a server's configuration. Java: QuorumPeerConfig. */
 import path from "node:path";
+import { DIGEST_ALGORITHMS } from "../../core/auth/digest-algorithms.ts";
 import type { AuthConfig, EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { CATCH_UP_QUEUE_BYTES } from "../../core/limits.ts";
@@ -171,14 +172,13 @@ function configure(
   };
 }
 
-const DIGEST_BYTES = { SHA1: 20, "SHA-256": 32, "SHA-512": 64 };
-
 /** Detects a password in place of its hash, without logging it. */
 function digestWarning({ superDigest, digestAlgorithm }: AuthConfig, where: (key: string) => string): string[] {
   if (superDigest === undefined) return [];
   const [user, hash] = superDigest.includes(":") ? superDigest.split(":", 2) : ["super", ""];
-  if (Buffer.from(hash!, "base64").length === DIGEST_BYTES[digestAlgorithm]) return [];
-  const openssl = `openssl dgst -binary -${digestAlgorithm.replace("-", "").toLowerCase()} | openssl base64 -A`;
+  const algorithm = DIGEST_ALGORITHMS[digestAlgorithm];
+  if (Buffer.from(hash!, "base64").length === algorithm.hash(new Uint8Array(0)).length) return [];
+  const openssl = `openssl dgst -binary ${algorithm.openssl} | openssl base64 -A`;
   return [
     `${where("DigestAuthenticationProvider.superDigest")}: matches no password because it has no ${digestAlgorithm} hash; ` +
       `write ${user}: and what this prints: printf %s ${shellQuote(`${user}:PASSWORD`)} | ${openssl}`,

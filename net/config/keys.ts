@@ -2,6 +2,7 @@
  * Every key of zoo.cfg that this server knows: one row each, which says what its value is, what holds without it and
  * where it goes. Documentation is printed from these rows. Java: QuorumPeerConfig, and system properties all over.
  */
+import { DIGEST_ALGORITHM_NAMES, digestAlgorithmNamed } from "../../core/auth/digest-algorithms.ts";
 import { ENSEMBLE, ENSEMBLE_TLS } from "./ensemble-keys.ts";
 import { CLIENT_TLS, ignored, kilobytes, only, row, server, THREADS, throttle, tlsRows } from "./rows.ts";
 import { MONITORING } from "./monitoring-keys.ts";
@@ -266,9 +267,9 @@ const AUTH: readonly KeyRow[] = [
   }),
   row(
     "DigestAuthenticationProvider.digestAlg",
-    oneOf("SHA1", "SHA-256", "SHA-512"),
+    { name: `one of ${DIGEST_ALGORITHM_NAMES.join(", ")}`, example: "SHA1", parse: digestAlgorithmNamed },
     "SHA1",
-    "the hash that digest uses",
+    "the hash that digest uses; the JDK's aliases work too",
     (d, v) => {
       d.auth.digestAlgorithm = v;
     },

@@ -1,7 +1,9 @@
+import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Address } from "../../../core/actor.ts";
 import { AuthProviders, digestId, mergeIds } from "../../../core/auth/providers.ts";
-import { base64 } from "../../../core/base/sha1.ts";
+import { DIGEST_ALGORITHM_NAMES, DIGEST_ALGORITHMS } from "../../../core/auth/digest-algorithms.ts";
+import { base64 } from "../../../core/base/base64.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { AuthConfig } from "../../../core/config.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
@@ -30,6 +32,12 @@ test.each([
 test("other digest algorithms give longer hashes of the same text", () => {
   expect(digestId("abc", "SHA-256")).toBe("abc:ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=");
   expect(digestId("abc", "SHA-512")).toHaveLength("abc:".length + 88);
+});
+
+test.each(DIGEST_ALGORITHM_NAMES)("%s gives the hash that its options for openssl select", (algorithm) => {
+  const [name, , length] = DIGEST_ALGORITHMS[algorithm].openssl.slice(1).split(" ");
+  const hash = createHash(name!, length === undefined ? {} : { outputLength: Number(length) });
+  expect(digestId("bob:pé", algorithm)).toBe(`bob:${hash.update("bob:pé").digest("base64")}`);
 });
 
 test("a digest packet adds the id it computes, once", () => {

@@ -129,6 +129,40 @@ test("a super user's password in the place of its hash lets nobody in: the log s
   expect(warnings("secret").join()).not.toContain("secret");
   expect(warnings(digestId("root:secret", "SHA1"))).toEqual([]);
   expect(warnings(`${digestId("root:secret", "SHA1")}\nDigestAuthenticationProvider.digestAlg=SHA-512`).length).toBe(1);
+  const SHA3 = "\nDigestAuthenticationProvider.digestAlg=SHA3-384";
+  expect(warnings(digestId("root:secret", "SHA3-384") + SHA3)).toEqual([]);
+  expect(warnings(`root:secret${SHA3}`).join()).toContain("openssl dgst -binary -sha3-384 |");
+});
+
+/** The names of each MessageDigest of JDK 25, and how its hash of `u:p` begins in base64. */
+const JDK_DIGESTS = [
+  ["MD5 1.2.840.113549.2.5", "wj9ntl1l"],
+  ["SHA-1 1.3.14.3.2.26 SHA SHA1", "Jq7wMyA/"],
+  ["SHA-224 2.16.840.1.101.3.4.2.4 SHA224", "buY2RDLG"],
+  ["SHA-256 2.16.840.1.101.3.4.2.1 SHA256", "/Y8xRBng"],
+  ["SHA-384 2.16.840.1.101.3.4.2.2 SHA384", "joW9fAME"],
+  ["SHA-512 2.16.840.1.101.3.4.2.3 SHA512", "JuOwXdmk"],
+  ["SHA-512/224 2.16.840.1.101.3.4.2.5 SHA512/224", "uQhd9bjK"],
+  ["SHA-512/256 2.16.840.1.101.3.4.2.6 SHA512/256", "GahcuEqK"],
+  ["SHA3-224 2.16.840.1.101.3.4.2.7", "VetFxgqK"],
+  ["SHA3-256 2.16.840.1.101.3.4.2.8", "3+U94Pf1"],
+  ["SHA3-384 2.16.840.1.101.3.4.2.9", "d4zgobLc"],
+  ["SHA3-512 2.16.840.1.101.3.4.2.10", "CxK7PYZe"],
+  ["SHAKE128-256 2.16.840.1.101.3.4.2.11 SHAKE128", "YfIhYhuW"],
+  ["SHAKE256-512 2.16.840.1.101.3.4.2.12 SHAKE256", "VYo0LtkG"],
+];
+const digestAlgorithmOf = (name: string) =>
+  parseConfig(`${MINIMAL}DigestAuthenticationProvider.digestAlg=${name}`, "zoo.cfg").server.auth.digestAlgorithm;
+
+test.each(JDK_DIGESTS)("digestAlg takes the JDK's names %s, in either case", (names, hash) => {
+  for (const name of names.split(" ")) {
+    for (const written of [name, /^\d/.test(name) ? `oid.${name}` : name.toLowerCase()])
+      expect(digestId("u:p", digestAlgorithmOf(written)).slice(0, 10), written).toBe(`u:${hash}`);
+  }
+});
+
+test.each(["MD2", "SHA-512-256", "RIPEMD160"])("digestAlg=%s, which the JDK or Node lacks, is refused", (name) => {
+  expect(() => digestAlgorithmOf(name)).toThrow(/is not one of SHA1, .*SHA3-256/);
 });
 
 test("schemes beside ip and digest are there for clients with TLS, and when a provider is named", () => {

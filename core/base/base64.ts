@@ -1,17 +1,4 @@
-/** Message digests and base64, for core, which may not name an engine's own. Thin over @noble/hashes. */
-import { sha1 as nobleSha1 } from "@noble/hashes/legacy.js";
-import { sha256 as nobleSha256, sha512 as nobleSha512 } from "@noble/hashes/sha2.js";
-
-export function sha1(bytes: Uint8Array): Uint8Array {
-  return nobleSha1(bytes);
-}
-export function sha256(bytes: Uint8Array): Uint8Array {
-  return nobleSha256(bytes);
-}
-export function sha512(bytes: Uint8Array): Uint8Array {
-  return nobleSha512(bytes);
-}
-
+/** Base64 for core, which may not use an engine's own. */
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /** The standard alphabet, with padding. */
