@@ -35,6 +35,8 @@ export interface ElectionHost {
   onElected(cx: Context, vote: Vote): void;
   /** A voter is looking while this server has a role. */
   onVoterLooks(cx: Context): void;
+  /** The server that this one has chosen as its leader has begun a later election. */
+  onLeaderLooks?(cx: Context): void;
   /** A notification carried a newer configuration. True if the server adopts it, which restarts the election. */
   onNewerConfig(cx: Context, config: QuorumConfig): boolean;
   /** Failed attempts to follow `leader` since this server last served clients. */
@@ -184,6 +186,7 @@ export class Election {
     if (phase.kind === "settled") {
       this.#answer(cx, from);
       if (isVoter) this.host.onVoterLooks(cx);
+      if (from === this.vote.leader && n.round > this.vote.round) this.host.onLeaderLooks?.(cx);
     } else if (this.#queries.admit(cx.now, from)) this.#algorithm.sendProposal(cx, from);
   }
 

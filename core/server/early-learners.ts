@@ -9,9 +9,10 @@ import { EARLY_LEARNERS_MAX, EARLY_LEARNER_HOLD } from "../limits.ts";
 export class EarlyLearners {
   readonly #waiting: Map<ConnId, { readonly from: Address; readonly until: Millis }> = new Map();
 
-  keep(cx: Context, conn: ConnId, from: Address): void {
+  /** A learner gives up when its connection expires, so a server that knows it leads next passes a longer `hold`. */
+  keep(cx: Context, conn: ConnId, from: Address, hold: Millis = EARLY_LEARNER_HOLD): void {
     if (this.#waiting.size >= EARLY_LEARNERS_MAX) return cx.close(conn);
-    this.#waiting.set(conn, { from, until: cx.now + EARLY_LEARNER_HOLD });
+    this.#waiting.set(conn, { from, until: cx.now + hold });
     cx.pause(conn);
   }
 
@@ -33,15 +34,15 @@ export class EarlyLearners {
     this.#waiting.clear();
   }
 
-  /** The first entry is the oldest. */
   deadline(): Millis {
+    let at = Infinity;
     // Called after every event: the size check saves an iterator.
-    if (this.#waiting.size > 0) for (const { until } of this.#waiting.values()) return until;
-    return Infinity;
+    if (this.#waiting.size > 0) for (const { until } of this.#waiting.values()) at = Math.min(at, until);
+    return at;
   }
   onDeadline(cx: Context): void {
     for (const [conn, { until }] of this.#waiting) {
-      if (until > cx.now) return;
+      if (until > cx.now) continue;
       this.#waiting.delete(conn);
       cx.close(conn);
     }

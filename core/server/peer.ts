@@ -114,7 +114,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   #onLearner(cx: Context, conn: ConnId, from: Address): void {
     const { isElecting, phase, earlyLearners } = this.#life;
     if (this.role?.kind === "leading") return this.role.onAccepted(cx, conn, from);
-    if (this.restore.expectsLead || (isElecting && phase.kind !== "abstaining")) earlyLearners.keep(cx, conn, from);
+    if (this.restore.expectsLead) earlyLearners.keep(cx, conn, from, this.ensemble.initLimit * this.config.tickTime);
+    else if (isElecting && phase.kind !== "abstaining") earlyLearners.keep(cx, conn, from);
     else cx.close(conn);
   }
 
@@ -347,6 +348,10 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   onVoterLooks(cx: Context): void {
     if (this.role instanceof Leader) this.role.onVoterLooks(cx);
+  }
+  /** Once the leader has named an epoch, its connection shows whether it still leads. */
+  onLeaderLooks(cx: Context): void {
+    if (this.role?.epoch === 0) this.role.abort(cx, "the leader has begun another election");
   }
   failedAttempts(leader: number): number {
     return this.#life.backoff.failedAttempts(leader);

@@ -68,6 +68,14 @@ describe.each([
   });
 });
 
+test("the followers wait for a restoring member whose disk delays its taking the lead", () => {
+  const fault: Fault = { kind: "slowDisk", host: "server1", by: 2500, lasts: 25 };
+  const slow = { config: { tickTime: 1000 }, faults: [{ when: { at: 480 }, fault }], calmAt: 6000 };
+  const report = runScenario(restoring(["server1"], slow));
+  expect(report.violation).toBeUndefined();
+  expect(restored([report])).toBe(1);
+});
+
 test("a restore whose caller dies at any moment undoes no later write", () => {
   const reports = atEveryEvent(restoring(["server1"]), { host: "server1", ...DURING }, CRASHES.kill("client1"), {
     budget,

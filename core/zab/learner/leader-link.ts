@@ -90,11 +90,13 @@ export class LeaderLink {
   /**
    * Why there will be no connection any more; undefined while there is another try. What ends before a word was heard is
    * a failed try: whatever forwards connections accepts them for a leader that does not listen yet, and Java's leaders
-   * begin to listen well after we know that they are elected.
+   * begin to listen well after we know that they are elected. A server that is still electing holds the connection
+   * before it closes it, which uses up the tries that would have fitted into that time.
    */
   onClosed(cx: Context, cause: CloseCause): string | undefined {
     this.#conn = undefined;
     if (this.#heard) return `the connection to the leader is gone (${cause})`;
+    if (this.#connected) this.#tries += Math.floor((cx.now - this.#heardAt) / Math.max(1, this.#options.retryDelay));
     this.#connected = false;
     if (this.#nextAddress < this.#addresses.length) this.#connect(cx);
     else if (this.#tries >= LEADER_CONNECT_TRIES) return `the leader cannot be reached (${cause})`;

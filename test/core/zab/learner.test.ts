@@ -133,6 +133,15 @@ test("a connection that ends before the leader said a word is a failed try", () 
   expect(bench.heardLines()).toEqual(["FOLLOWERINFO 0x0"]);
 });
 
+test("a connection that is held for a second and closed without a word uses up all tries", () => {
+  const bench = new LearnerBench();
+  bench.begin();
+  bench.connected();
+  bench.advance(1000);
+  bench.cut("peer");
+  expect(bench.left).toBe("the leader cannot be reached (peer)");
+});
+
 test("all tries together take no longer than initLimit, however long one hangs", () => {
   const bench = new LearnerBench();
   bench.begin();

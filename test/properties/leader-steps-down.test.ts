@@ -1,0 +1,36 @@
+/** Followers that choose a leader just as it stops leading elect another soon. All timeouts are the defaults of zoo.cfg. */
+import { expect, test } from "vitest";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
+import { Peer } from "../../core/server/peer.ts";
+import { FAST_NETWORK } from "../../sim/network/network.ts";
+import { Ensemble } from "../../sim/run/ensemble.ts";
+
+/** Crashes and restarts all followers, and ends the leader's role when the first of them has chosen it again. Virtual time. */
+function millisWithoutLeader(servers: number, seed: number): number {
+  const ensemble = new Ensemble({
+    seed,
+    servers,
+    network: { ...FAST_NETWORK, latency: [2000, 10_000] },
+    config: { tickTime: 2000 },
+    ensemble: DEFAULT_ENSEMBLE_CONFIG,
+    boot: (config, bootSeed) => new Peer(config, bootSeed),
+  });
+  ensemble.start();
+  expect(ensemble.settle(20_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const followers = ensemble.names.filter((name) => name !== leader);
+  for (const name of followers) ensemble.crash(name);
+  ensemble.start(...followers);
+  const follows = (name: string): boolean => (ensemble.host(name).actor as Peer).role?.kind === "following";
+  expect(ensemble.until(() => followers.some(follows), 1000)).toBe(true);
+  expect(ensemble.leader()).toBe(leader);
+  const began = ensemble.world.now;
+  const host = ensemble.host(leader);
+  host.run((cx) => (host.actor as Peer).leave(cx, "it has no quorum"));
+  expect(ensemble.settle(60_000)).toBe(true);
+  return (ensemble.world.now - began) / 1000;
+}
+
+test.each([3, 5])("%i servers have a leader within 500 ms after the chosen one steps down", (servers) => {
+  for (let seed = 1; seed <= 8; seed++) expect(millisWithoutLeader(servers, seed), `seed ${seed}`).toBeLessThan(500);
+});
