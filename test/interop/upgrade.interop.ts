@@ -11,10 +11,11 @@ import { Ensemble, QUICK } from "./support/ensemble.ts";
 import { eventually } from "./support/processes.ts";
 import { buildRelease } from "./support/release.ts";
 
+const RELEASES = ["9c2241f", "ed0b5ce", "ecc76f8"];
 const built = new Map<string, string>();
-beforeAll(() => ["9c2241f", "ed0b5ce"].forEach((commit) => built.set(commit, buildRelease(commit))), 300_000);
+beforeAll(() => RELEASES.forEach((commit) => built.set(commit, buildRelease(commit))), 300_000);
 
-test.each(["9c2241f", "ed0b5ce"])("upgrading from %s and back loses no write and no session", async (release) => {
+test.each(RELEASES)("upgrading from %s and back loses no write and no session", async (release) => {
   const RELEASED = built.get(release)!;
   const ensemble = await Ensemble.prepare({
     kinds: ["vivarium", "vivarium", "vivarium"],
@@ -51,7 +52,7 @@ test.each(["9c2241f", "ed0b5ce"])("upgrading from %s and back loses no write and
   expect(ensemble.alarms()).toEqual([]);
 });
 
-test("a restore is refused until the last voter is upgraded, and ed0b5ce opens its result", async () => {
+test("a restore is refused until the last voter is upgraded, and earlier releases open its result", async () => {
   const ensemble = await Ensemble.prepare({ kinds: ["vivarium", "vivarium", "vivarium"], config: QUICK });
   onTestFinished(() => ensemble.close());
   const { backup, restore } = await addAdminServers(ensemble);
@@ -66,6 +67,7 @@ test("a restore is refused until the last voter is upgraded, and ed0b5ce opens i
   expect((await restore(ours, image)).status).toBe(409);
   await restartAll(() => COMMAND);
   expect((await restore(ours, image)).status).toBe(200);
+  await restartAll(() => built.get("ecc76f8")!);
   await restartAll(() => old);
   expect(ensemble.members.map((member) => member.log()).join()).not.toContain("damaged");
 });
