@@ -99,8 +99,11 @@ export interface Context {
   send(conn: ConnId, bytes: Uint8Array, start?: number, end?: number): void;
   /** Bytes accepted by `send` on `conn` and not yet handed to the network, this event's included. */
   queued(conn: ConnId): number;
-  /** What was sent before still goes out; nothing is received any more. */
-  close(conn: ConnId): void;
+  /**
+   * What was sent before still goes out; nothing is received any more. With `within`, the connection is reset after so
+   * long, and what has not left this machine by then is discarded.
+   */
+  close(conn: ConnId, within?: Millis): void;
   /** Stops delivering bytes from `conn`, as backpressure. */
   pause(conn: ConnId): void;
   /** Undoes `pause`. */

@@ -16,7 +16,7 @@ export const QUEUED_HIGH_WATER: number = 256 * 1024;
 export interface EffectSink {
   connect(conn: ConnId, to: Address): void;
   send(conn: ConnId, bytes: Uint8Array, start: number, end: number): void;
-  close(conn: ConnId): void;
+  close(conn: ConnId, within?: Millis): void;
   pause(conn: ConnId): void;
   resume(conn: ConnId): void;
   append(file: FileName, bytes: Uint8Array, start: number, end: number): void;
@@ -60,6 +60,8 @@ interface Slot {
 }
 
 const NO_BYTES = new Uint8Array(0);
+/** In the slot of a close. */
+const NO_LIMIT = -1;
 const ARENA_INITIAL = 1024;
 /** A larger arena is given back after the event that needed it. */
 const ARENA_KEPT = 4 * 1024 * 1024;
@@ -153,8 +155,8 @@ export class Outbox implements Context {
     }
     return this.#hostQueued(conn) + (this.#tally.get(conn) ?? 0);
   }
-  close(conn: ConnId): void {
-    this.#slot(Kind.close, conn);
+  close(conn: ConnId, within?: Millis): void {
+    this.#slot(Kind.close, conn, "", "", within ?? NO_LIMIT);
   }
   pause(conn: ConnId): void {
     this.#slot(Kind.pause, conn);
@@ -261,7 +263,7 @@ export class Outbox implements Context {
       case Kind.send:
         return sink.send(slot.id as ConnId, this.#arena, slot.from, slot.to);
       case Kind.close:
-        return sink.close(slot.id as ConnId);
+        return sink.close(slot.id as ConnId, slot.from === NO_LIMIT ? undefined : slot.from);
       case Kind.pause:
         return sink.pause(slot.id as ConnId);
       case Kind.resume:

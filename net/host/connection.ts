@@ -6,7 +6,7 @@
  * reused as soon as its write is over, and a peer that does not read costs one queue, not one per turn.
  */
 import type { Socket } from "node:net";
-import type { CloseCause, ConnId } from "../../core/actor.ts";
+import type { CloseCause, ConnId, Millis } from "../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import type { Chunks } from "./buffer-pool.ts";
 
@@ -64,6 +64,8 @@ export class Link {
   #pendingClose: (() => void) | undefined;
   #ended = false;
   #linger: NodeJS.Timeout | undefined;
+  /** It was closed with a time limit, which {@link #linger} keeps. */
+  #isLimited = false;
 
   constructor(
     conn: ConnId,
@@ -174,10 +176,15 @@ export class Link {
   }
 
   /** The actor's close. `closed` is told in a later turn. */
-  close(): void {
+  close(within?: Millis): void {
     if (this.#over) return;
     this.#finish("local");
     if (this.#connecting || !this.#everSent) return void this.socket.destroy();
+    if (within !== undefined) {
+      this.#isLimited = true;
+      // The immediate lets a shutdown complete that this turn has begun.
+      this.#linger = setTimeout(() => setImmediate(reset, this.socket), within);
+    }
     this.#endAfterFlush();
   }
 
@@ -205,7 +212,8 @@ export class Link {
     this.#ended = true;
     setImmediate(() => this.#tell());
     const isQuiet = this.#lastReadTurn !== this.#turns.turn && !this.#paused && !("encrypted" in this.socket);
-    if (isQuiet) return void this.socket.destroy();
+    // The kernel would go on sending what it holds, with no descriptor left to reset.
+    if (isQuiet && !this.#isLimited) return void this.socket.destroy();
     this.socket.end();
     // What still comes in is read and dropped.
     this.socket.resume();
@@ -213,6 +221,7 @@ export class Link {
   }
 
   #destroyAfter(delay: number): void {
+    if (this.#isLimited) return;
     clearTimeout(this.#linger);
     this.#linger = setTimeout(() => this.socket.destroy(), delay);
   }
@@ -247,6 +256,17 @@ export class Link {
     if (!this.#connecting) return "reset";
     return error.code === "ECONNREFUSED" ? "refused" : "unreachable";
   }
+}
+
+/** Discards what the kernel holds. Where Node cannot, a plain close has the kernel do so when the peer next sends. */
+function reset(socket: Socket): void {
+  if (socket.destroyed) return;
+  // The socket that an accepted TLS connection speaks on.
+  const raw = "encrypted" in socket ? (socket as { readonly _parent?: Socket | null })._parent : socket;
+  // libuv refuses a reset during a shutdown, and leaves the descriptor open.
+  const isShuttingDown = socket.writableEnded && !socket.writableFinished;
+  if (!isShuttingDown) raw?.resetAndDestroy();
+  socket.destroy();
 }
 
 /**

@@ -1,5 +1,5 @@
 /** What the real host does with an actor's effects: connections to {@link Tcp}, files to {@link Disk}. */
-import type { Address, ConnId, DirectoryName, DiskOp, FileName } from "../../core/actor.ts";
+import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import type { Disk } from "./disk.ts";
@@ -22,8 +22,8 @@ export class Effects implements EffectSink {
   send(conn: ConnId, bytes: Uint8Array, start: number, end: number): void {
     this.#tcp.send(conn, bytes, start, end);
   }
-  close(conn: ConnId): void {
-    this.#tcp.close(conn);
+  close(conn: ConnId, within?: Millis): void {
+    this.#tcp.close(conn, within);
   }
   pause(conn: ConnId): void {
     this.#tcp.pause(conn);

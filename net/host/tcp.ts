@@ -204,11 +204,11 @@ export class Tcp {
   queued(conn: ConnId): number {
     return this.#links.get(conn)?.queued ?? 0;
   }
-  close(conn: ConnId): void {
+  close(conn: ConnId, within?: Millis): void {
     const link = this.#links.get(conn);
     if (link === undefined || link.over) return;
     this.#lingering.add(link);
-    link.close();
+    link.close(within);
   }
   pause(conn: ConnId): void {
     this.#links.get(conn)?.pause();

@@ -1,5 +1,5 @@
 /** What a simulated host does with its actor's effects, in the order they were asked for. Belongs to host.ts. */
-import type { Address, ConnId, DirectoryName, DiskOp, FileName } from "../../core/actor.ts";
+import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../core/actor.ts";
 import { ByteArena } from "../../core/base/arena.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import type { Disk, DiskRequest, DiskVerb } from "../disk/disk.ts";
@@ -69,10 +69,11 @@ export class Effects implements EffectSink {
     this.#touched[count] = side;
     this.#touchedCount = count + 1;
   }
-  close(conn: ConnId): void {
+  close(conn: ConnId, within?: Millis): void {
     this.#trace.mix(conn);
-    if (this.#trace.wordy) this.#trace.effect(`close conn ${conn}`);
-    this.#sides.get(conn)?.close();
+    if (this.#trace.wordy)
+      this.#trace.effect(`close conn ${conn}${within === undefined ? "" : ` within ${within} ms`}`);
+    this.#sides.get(conn)?.close(within);
   }
   pause(conn: ConnId): void {
     if (this.#trace.wordy) this.#trace.effect(`pause conn ${conn}`);

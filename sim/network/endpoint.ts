@@ -3,10 +3,11 @@
  * waits to be read, and all the ways in which it can end: FIN, RST, and the half-open connection whose one side never
  * learns.
  */
-import type { Address, CloseCause, ConnId, Port } from "../../core/actor.ts";
+import type { Address, CloseCause, ConnId, Millis, Port } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import type { Micros, Subject } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { Network } from "./network.ts";
 import { Pipe } from "./pipe.ts";
 
@@ -44,6 +45,7 @@ export const Kind = {
   drained: 8,
   accepted: 9,
   retransmit: 10,
+  abort: 11,
 } as const;
 export const CAUSES: readonly CloseCause[] = ["peer", "refused", "unreachable", "reset", "local"];
 /** What read bytes are overwritten with: an actor that kept its view of lent bytes reads this. */
@@ -119,7 +121,7 @@ export class Side implements Subject {
     }
   }
 
-  close(): void {
+  close(within?: Millis): void {
     if (!this.open) return;
     this.#state = "closed";
     this.#schedule(Kind.closed, CAUSES.indexOf("local"));
@@ -128,7 +130,21 @@ export class Side implements Subject {
     else {
       this.#discardInput();
       this.pump();
+      if (within === undefined || this.#out.finSent) return;
+      const { agenda } = this.#network;
+      agenda.schedule(agenda.now + within * MICROS_PER_MILLI, this, Kind.abort, 0);
     }
+  }
+
+  /** The time of a close is up. What is under way still arrives, and then a reset, unless the way is blocked. */
+  #onAbort(): void {
+    const { peer } = this;
+    if (this.#out.finSent) return;
+    this.#network.forget(this);
+    if (peer === undefined) return;
+    this.peer = peer.peer = undefined;
+    if (this.#network.blocked(this.host, peer.host)) peer.pump();
+    else this.#network.after(this, peer, Kind.reset);
   }
 
   pause(): void {
@@ -201,6 +217,8 @@ export class Side implements Subject {
         return this.#onAccepted();
       case Kind.retransmit:
         return this.#onRetransmit(n);
+      case Kind.abort:
+        return this.#onAbort();
       default:
         invariant(false, "a side knows every kind of event it schedules");
     }

@@ -58,8 +58,8 @@ export class ChildActor implements Context {
   queued(conn: ConnId): number {
     return this.#outer.queued(conn);
   }
-  close(conn: ConnId): void {
-    this.#outer.close(conn);
+  close(conn: ConnId, within?: Millis): void {
+    this.#outer.close(conn, within);
   }
   pause(conn: ConnId): void {
     this.#outer.pause(conn);

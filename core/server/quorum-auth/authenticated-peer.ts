@@ -256,11 +256,11 @@ export class AuthenticatedPeer implements Actor {
         if (pending === undefined) cx.send(conn, bytes, start, end);
         else this.#hold(cx, conn, pending, bytes.slice(start, end));
       },
-      close: (conn) => {
+      close: (conn, within) => {
         const pending = this.#pending.get(conn);
         this.#readAhead.delete(conn);
         if (pending?.handshake.started) pending.closing = true;
-        else cx.close(conn);
+        else cx.close(conn, within);
       },
       pause: flow("pause"),
       resume: flow("resume"),

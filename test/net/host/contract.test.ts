@@ -360,6 +360,43 @@ describe.each([
       expect(received).toBe(chunks * QUEUED_HIGH_WATER);
       expect(client.probe.count("drained")).toBe(1);
     });
+
+    test("a close with a time limit delivers everything to a peer that reads", async () => {
+      const server = await start({
+        onReceived(cx, conn) {
+          cx.send(conn, new Uint8Array(QUEUED_HIGH_WATER));
+          cx.close(conn, 3_600_000);
+        },
+      });
+      const client = await dial(server.address, { onConnected: (cx, conn) => cx.send(conn, bytes("?")) });
+      await world.until(() => client.probe.count("closed") > 0 && server.probe.count("closed") > 0);
+      expect(client.probe.bytesOf(FIRST)).toHaveLength(QUEUED_HIGH_WATER);
+      expect(client.probe.log.at(-1)).toBe("closed 1 peer");
+      expect(server.probe.log.at(-1)).toBe("closed 1 local");
+    });
+
+    // The kernel's send buffer takes the smaller one whole, and megabytes of the larger one.
+    test.each([1, 32])("a close whose time is up discards %i MiB that its peer has not read", async (mebibytes) => {
+      const server = await start({
+        onReceived(cx, conn) {
+          cx.send(conn, new Uint8Array(mebibytes << 20));
+          cx.close(conn, 0);
+          cx.halt(0, "done");
+        },
+      });
+      const client = await dial(server.address, {
+        onConnected(cx, conn) {
+          cx.send(conn, bytes("?"));
+          cx.pause(conn);
+        },
+      });
+      let received = 0;
+      client.probe.onReceived = (_cx, _conn, piece) => void (received += piece.length);
+      await world.until(() => server.exit() !== undefined);
+      client.run((cx) => cx.resume(FIRST));
+      await world.until(() => client.probe.count("closed") > 0);
+      expect(received).toBeLessThan(1 << 19);
+    });
   });
 
   describe("files", () => {
