@@ -21,6 +21,8 @@ export const SEND_QUEUE_HIGH_BYTES: number = 1024 * 1024;
 export const BACKLOG_MAX_BYTES: number = 64 * 1024 * 1024;
 /** A closing connection loses its backlog when its client has not emptied the send queue for so long. */
 export const BACKLOG_UNREAD_MAX: number = 60_000;
+/** When the server closes a session's connection, its client gets a tenth of the timeout to read, and at most this. */
+export const CLOSE_GRACE_MAX: number = 1000;
 /** A connection is not read while its reads that wait behind a write are expected to return more than this. */
 export const PARKED_REPLY_BYTES: number = 256 * 1024;
 /** With more than this unsent, it is closed over reads that cannot wait: a write behind them is under way. */

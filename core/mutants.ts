@@ -325,6 +325,36 @@ const ENSEMBLE = [
     breaks: "E2",
   },
   {
+    name: "backlog-outlives-role",
+    what: "A server that has lost its role goes on sending old watch events to a slow client.",
+    breaks: "S1",
+  },
+  {
+    name: "backlog-outlives-session",
+    what: "A slow client is sent all its old watch events after its session has expired.",
+    breaks: "S1",
+  },
+  {
+    name: "dropped-learner-keeps-queue",
+    what: "A leader goes on sending old proposals and pings to a learner that it has dropped.",
+    breaks: "S1",
+  },
+  {
+    name: "learner-outlasts-session",
+    what: "A partitioned learner serves a session until syncLimit, however short its timeout is.",
+    breaks: "S1",
+  },
+  {
+    name: "leader-outlasts-session",
+    what: "A deposed leader serves a session until syncLimit, however short its timeout is.",
+    breaks: "S1",
+  },
+  {
+    name: "read-only-resumes-session",
+    what: "A read-only server resumes a global session.",
+    breaks: "S1",
+  },
+  {
     name: "expired-not-closed",
     what: "A session that has expired is never closed.",
     breaks: "E2 E1",

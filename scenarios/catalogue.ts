@@ -11,6 +11,7 @@
  *
  * A {@link NamedScenario} is a scenario with its expected results. See docs/scenarios.md.
  */
+import { DEAD_SESSIONS } from "./dead-sessions.ts";
 import { DISKS } from "./disks.ts";
 import { ELECTIONS } from "./elections.ts";
 import { EPOCHS } from "./epochs.ts";
@@ -47,7 +48,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Power loss", stories: STORAGE },
   { title: "Disks", stories: DISKS },
   { title: "Restores", stories: RESTORES },
-  { title: "Sessions", stories: SESSIONS },
+  { title: "Sessions", stories: [...SESSIONS, ...DEAD_SESSIONS] },
   { title: "Reads, watches and ordering", stories: READS },
   { title: "Observers, clocks and networks", stories: SURROUNDINGS },
 ];

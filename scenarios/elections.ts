@@ -177,7 +177,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
       config: { readOnlyModeEnabled: true, maxSessionTimeout: 10_000 },
       clients: [
         {
-          sessionTimeout: 10_000,
+          sessionTimeout: 1000,
           readOnly: true,
           steps: [400, 4500].map((at) => ({ at, op: "create", path: `/at-${at}` })),
         },

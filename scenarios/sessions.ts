@@ -113,19 +113,26 @@ export const SESSIONS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "busy-leader-hears-requests",
-      about: "A slow leader misses a follower's session reports. A client that keeps writing keeps its session.",
+      about:
+        "A follower's session reports wait behind its client's writes. A client that keeps writing keeps its session.",
+      ensemble: { syncLimit: 30 },
       clients: [
         clientAt(
           "server1",
           [
             { at: 300, op: "create", path: "/mine", mode: "ephemeral" },
-            ...Array.from({ length: 18 }, (_, i) => ({ at: 1000 + 150 * i, op: "setData", path: "/mine" }) as const),
+            ...Array.from({ length: 18 }, () => ({ at: 1000, op: "setData", path: "/mine", data: 150 }) as const),
             { at: 4600, op: "exists", path: "/mine" },
           ],
-          { sessionTimeout: 600, pipeline: 2 },
+          { sessionTimeout: 600, pipeline: 18 },
         ),
       ],
-      faults: [{ when: { at: 1000 }, fault: { kind: "slowProcess", host: "server3", by: 59, lasts: 2500 } }],
+      faults: [
+        {
+          when: { at: 1000 },
+          fault: { kind: "narrow", from: "server1", to: "server3", bytesPerMilli: 2, lasts: 2500 },
+        },
+      ],
       calmAt: 5000,
     }),
     shows: [],

@@ -388,6 +388,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     this.#life.inRole.role.revalidate(cx, session, timeout, answer);
   }
+  confirmedAt(now: Millis): Millis {
+    return this.role?.confirmedAt(now) ?? now;
+  }
 
   get monitor(): Monitor {
     return this.#parts.monitor;

@@ -113,6 +113,10 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     answer(cx, this.#serving!.state.sessions.reopen(id, timeout, LOCAL_OWNER, cx.now));
   }
 
+  confirmedAt(now: Millis): Millis {
+    return now;
+  }
+
   get monitor(): Monitor {
     return this.#parts.monitor;
   }

@@ -133,6 +133,11 @@ export interface Role {
   submitSync(cx: Context, request: Request): void;
   /** May a client go on with `session` here? Answered now or later, once, unless the role ends before. */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
+  /**
+   * When this server last knew that its clients' sessions are renewed: a learner reported them to its leader, or a leader
+   * had heard from a quorum.
+   */
+  confirmedAt(now: Millis): Millis;
   /** Asks the leader to hand over to this server. Returns why it will not, if that is known at once. */
   requestLead(cx: Context): string | undefined;
   /** Writes accepted and not yet committed. */

@@ -66,6 +66,10 @@ const TABLE = {
     "only moved sessions are refused",
     "SESSIONMOVED refuses only a connection that its session may have left, and that connection is closed.",
   ],
+  S1: [
+    "dead sessions are not served",
+    "Soon after a session has ended, its client receives nothing more in it, from any server.",
+  ],
   C1: ["linearizable writes", "Writes take effect one at a time, each between its request and its reply."],
   C2: ["FIFO client order", "A client's requests are executed and answered in the order sent."],
   C3: ["monotonic reads", "A client never sees an older state than before, even on another server."],

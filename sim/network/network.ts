@@ -160,6 +160,10 @@ export class Network {
   portOf(side: Side): Port {
     return this.#listeners.get(side.to)!.port;
   }
+  /** Undefined if no host listens there. */
+  portAt(address: Address): Port | undefined {
+    return this.#listeners.get(address)?.port;
+  }
   /** A connection attempt arrives at its destination. */
   arrive(side: Side): void {
     if (!side.open) return;

@@ -4,6 +4,7 @@ import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
 import type { Blame } from "../checkers/checker.ts";
+import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { epochQuorums } from "../checkers/epoch-quorums.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
@@ -65,6 +66,7 @@ export class EnsembleRun {
   readonly voters: Voters;
   /** The bound on electing a leader that all servers follow. */
   readonly patience: Millis;
+  readonly #deadSessions: DeadSessions;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
   /** The ensemble stalled, as it must: too many servers are damaged. It ends the run, and the history is still checked. */
@@ -100,6 +102,7 @@ export class EnsembleRun {
     this.files = new Files(scenario.config, () => this.ensemble.world, truth, blame);
     this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), blame);
     this.health = new Health(() => this.ensemble.world.now, lateBy(scenario));
+    this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, blame);
     this.ensemble = new Ensemble({
       ...scenario,
       ...featureSettings(scenario, this.probes.audit),
@@ -111,6 +114,7 @@ export class EnsembleRun {
         this.checkers.listener,
         this.states,
         this.health,
+        this.#deadSessions,
         new Fallbacks(truth, blame),
         epochQuorums(() => voters.current, truth, blame),
         voters,
@@ -135,6 +139,7 @@ export class EnsembleRun {
       () => world.now,
       (server) => this.epochs.of(server),
     );
+    this.#deadSessions.watch(this.history);
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
     this.clients = startClients(scenario, this.ensemble, this.history, blame, this.admin);
@@ -145,6 +150,7 @@ export class EnsembleRun {
     const { world } = this.ensemble;
     for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
     this.premises.set("whole state", this.states.premises);
+    this.premises.set("S1", this.#deadSessions.premises);
     this.premises.set("P1", this.probes.count);
     this.marks.heard(this.history);
     return {

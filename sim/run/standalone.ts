@@ -8,6 +8,7 @@ import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
 import type { Blame } from "../checkers/checker.ts";
+import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
 import { Ensemble } from "./ensemble.ts";
@@ -61,11 +62,12 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
   admin.onBackup = (zxid) => log.onBackup(zxid);
   const marks = new Marks();
   const operator: Operator = new Operator(waivers, truth, marks, blame);
+  const dead: DeadSessions = new DeadSessions(scenario, () => world, blame);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
     servers: 1,
-    listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, admin, ...listeners],
+    listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, admin, dead, ...listeners],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
@@ -78,6 +80,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions): Report {
     () => 0,
   );
   history.onAnswer = (call) => log.acknowledge(call);
+  dead.watch(history);
   options.attach?.(world, history, truth);
   const clients = startClients(scenario, ensemble, history, blame, admin);
 

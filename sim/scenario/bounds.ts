@@ -95,7 +95,7 @@ export function lateBy({ config, ensemble, faults }: Pick<Scenario, "config" | "
 }
 
 /** The longest that anything may be under way by what makes links and disks slow. */
-function heldBackBy(faults: Scenario["faults"]): Millis {
+export function heldBackBy(faults: Scenario["faults"]): Millis {
   const late = new Map<string, Millis>();
   for (const one of faults) {
     const { fault } = one;
@@ -121,6 +121,6 @@ function lastsOf(fault: object): Millis {
   return "lasts" in fault ? Number(fault.lasts) : 0;
 }
 
-function tickOf({ tickTime = FAST_ENSEMBLE.tickTime }: Scenario["config"]): Millis {
+export function tickOf({ tickTime = FAST_ENSEMBLE.tickTime }: Scenario["config"]): Millis {
   return tickTime;
 }

@@ -69,6 +69,8 @@ export class SimClient implements ScenarioClient {
   #visit: ReadOnlyVisit | undefined;
   #heardAt: Millis = 0;
   #spokeAt: Millis = 0;
+  /** When a server last spoke in its session. */
+  #servedAt: Millis = 0;
   #wakeAt: Millis = 0;
   answered = 0;
   told = 0;
@@ -145,6 +147,10 @@ export class SimClient implements ScenarioClient {
       this.#onFrame(cx, new Reader(this.#frames.bytes, start, end));
     }
     this.#frames.keep();
+    if (this.#timeout > 0) this.#servedAt = cx.now;
+    const { history, name: client } = this.#options;
+    if (this.#timeout > 0)
+      history.onHeard?.({ client, session: this.#session, server: this.#server, timeout: this.#timeout });
     this.#work(cx);
   }
 
@@ -165,7 +171,12 @@ export class SimClient implements ScenarioClient {
   }
 
   #connect(cx: Context): void {
-    const { servers, prng } = this.#options;
+    const { servers, prng, readOnly, sessionTimeout } = this.#options;
+    // A read-only server resumes no global session. Java's client gives one up after so long, and is then served there.
+    if (readOnly && this.#session !== SESSION_NONE && cx.now - this.#servedAt > (4 * sessionTimeout) / 3) {
+      this.#forgetSession();
+      this.#program.onLost?.(true, cx.now - this.#origin);
+    }
     this.#server = this.#next ?? [...servers.keys()][prng.below(servers.size)]!;
     this.#next = undefined;
     this.#conn = cx.connect(servers.get(this.#server)!);

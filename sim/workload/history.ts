@@ -2,6 +2,7 @@
  * What clients asked and were told, in the order in which it reached them: the testimony that the judge holds against
  * the transactions. Nothing here is a judgement.
  */
+import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
@@ -72,6 +73,14 @@ export interface Visit {
   readonly at: Micros;
 }
 
+/** A client that is connected. */
+export interface InSession {
+  readonly client: string;
+  readonly session: bigint;
+  readonly server: string;
+  readonly timeout: Millis;
+}
+
 /** A packet that keeps a session alive and is no {@link Call}. */
 export interface KeepAlive extends Pick<Call, "session" | "server" | "epoch" | "asked" | "answered"> {
   readonly kind: "ping" | "resume" | "setWatches";
@@ -97,6 +106,9 @@ export class ClientHistory {
   answered = 0;
   /** For a checker that must see each reply as it arrives. */
   onAnswer: ((call: Call) => void) | undefined;
+
+  /** For a checker that must see each time a client receives bytes in a session, at a read-only server too. */
+  onHeard: ((client: InSession) => void) | undefined;
 
   /** `epochOf`: the epoch that a server serves in now. */
   constructor(now: () => Micros, epochOf: (server: string) => number) {

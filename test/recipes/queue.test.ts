@@ -117,8 +117,10 @@ test("or while there is no quorum", () => {
     const used = new Queue(zk, "/queue");
     for (const element of ["a", "b", "c"]) await used.offer(element);
     world.partition([["server1", "test"], world.servers.filter((name) => name !== "server1")], 8000);
-    await world.until(() => zk.state === "connectedReadOnly");
-    for (const queue of [used, new Queue(zk, "/queue")]) {
+    await world.until(() => zk.state === "connecting");
+    const reader = await world.connect({ readOnly: true, hosts: "server1:2181" });
+    expect(reader.state).toBe("connectedReadOnly");
+    for (const queue of [used, new Queue(reader, "/queue")]) {
       const before = world.now;
       await expect(queue.take({ signal: AbortSignal.timeout(500) })).rejects.toThrow("aborted due to timeout");
       expect(world.now - before).toBeLessThan(700);

@@ -122,6 +122,10 @@ export class ScriptedServer implements Actor, PortServer {
   readonly #outstanding: Forwarded[] = [];
   words: Partial<WordSource> = {};
 
+  confirmedAt(now: Millis): Millis {
+    return now;
+  }
+
   constructor({ mode, config = {}, ensemble = {}, leader }: ScriptedOptions) {
     this.mode = mode;
     this.leader = leader;

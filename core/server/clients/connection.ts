@@ -41,7 +41,7 @@ export type LinkPhase =
 
 /** What the parts of the port ask of it, for the connections it keeps. */
 export interface ConnectionControl {
-  /** What was written for `link` goes out, then nothing more happens on it. */
+  /** Nothing more happens on `link`. What was written for it goes out, within a time limit if it has a session. */
   close(cx: Context, link: ClientLink): void;
   /** One reason less to hold its input: what has come meanwhile is looked at. */
   release(cx: Context, link: ClientLink, hold: number): void;
@@ -83,6 +83,8 @@ export class ClientLink implements Origin {
   /** The largest write among them: a read behind it may return as much. */
   largestWrite = 0;
   backlog: Backlog | undefined = undefined;
+  /** Its client has sent closeSession, and so no longer relies on the session. */
+  hasAskedToClose = false;
   /** Its connect request came without the readOnly byte: so must the answer go. */
   hasReadOnly = true;
 

@@ -75,12 +75,22 @@ export class ClientOutput {
     this.#unread.touch(link, cx.now + BACKLOG_UNREAD_MAX);
   }
 
+  /** Closes the connection now, and resets it after `within`. Only a backlog of one batch or less is still sent. */
+  closeWithin(cx: Context, link: ClientLink, within: Millis): void {
+    this.#replies.flush(cx);
+    const { backlog } = link;
+    if (backlog !== undefined && backlog.size <= this.#batchBytes) {
+      while (!backlog.isEmpty) backlog.sendSome(cx, link.conn, this.#batchBytes);
+    }
+    this.abort(cx, link, within);
+  }
+
   /** Closes the connection without its backlog. */
-  abort(cx: Context, link: ClientLink): void {
+  abort(cx: Context, link: ClientLink, within?: Millis): void {
     this.#replies.flush(cx);
     this.forget(link);
     link.phase = "closing";
-    cx.close(link.conn);
+    cx.close(link.conn, within);
   }
 
   forget(link: ClientLink): void {
@@ -143,6 +153,6 @@ export class ClientOutput {
 
   #giveUp(cx: Context, link: ClientLink, why: string): void {
     cx.facts.log("warn", `closed a connection: ${why}`, { remote: link.remote, session: formatSession(link.session) });
-    this.abort(cx, link);
+    this.abort(cx, link, 0);
   }
 }

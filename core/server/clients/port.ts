@@ -30,6 +30,7 @@ import type { Word } from "../../protocol/words.ts";
 import { ClientAuth } from "./auth.ts";
 import type { ConnectionControl } from "./connection.ts";
 import { ClientLink, Hold } from "./connection.ts";
+import { SessionLeases } from "./leases.ts";
 import { ClientNotifications } from "./notifications.ts";
 import { ClientOutput } from "./output.ts";
 import { ClientRequests, isRead } from "./requests.ts";
@@ -62,6 +63,8 @@ export interface PortServer {
    * unserves before. From a yes on, requests of the session are this server's to make.
    */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
+  /** As `Role.confirmedAt`. `now` for a server that needs no other to keep its sessions. */
+  confirmedAt(now: Millis): Millis;
   /** Writes cannot be taken now: the disk is full. */
   readonly refusingWrites: boolean;
   /** The text that answers `word`, or undefined to close without a byte. */
@@ -89,6 +92,7 @@ export class ClientPort implements ConnectionControl {
   readonly #output: ClientOutput;
   readonly #turns: Turns;
   readonly #timeouts: ClientTimeouts;
+  readonly #leases: SessionLeases;
   #lastTurnAt: Millis = 0;
   readonly #links = new Map<ConnId, ClientLink>();
   readonly #byHost = new Map<string, number>();
@@ -111,7 +115,8 @@ export class ClientPort implements ConnectionControl {
     this.#server = server;
     this.#stats = stats;
     this.#replies = replies;
-    this.#sessions = new ClientSessions(config, server, stats, replies, prng, this);
+    this.#leases = new SessionLeases(config, server);
+    this.#sessions = new ClientSessions(config, server, stats, replies, prng, this, this.#leases);
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
     this.#turns = new Turns(config);
     this.#output = new ClientOutput(config, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
@@ -137,6 +142,7 @@ export class ClientPort implements ConnectionControl {
     this.#timeouts.sessions = state.sessions;
     if (state.mutants.has("event-after-reply")) this.#notifications.late = [];
     this.#notifications.waitsForReply = state.mutants.has("event-waits-for-reply");
+    this.#leases.serve(cx, state.mutants);
     this.#sessions.serve(cx, state);
     this.#requests.serve(state, reads);
   }
@@ -155,6 +161,7 @@ export class ClientPort implements ConnectionControl {
       link.parked.clear();
     }
     this.#sessions.unserve();
+    this.#leases.unserve();
     this.#state = this.#timeouts.sessions = undefined;
   }
 
@@ -269,6 +276,7 @@ export class ClientPort implements ConnectionControl {
     return Math.min(
       this.#state?.watches.hasLeftovers ? this.#lastTurnAt + ITEMS_PAUSE : Infinity,
       this.#timeouts.deadline(),
+      this.#leases.deadline(),
       this.#output.deadline(),
       this.#sessions.deadline(),
       this.#requests.deadline(),
@@ -284,6 +292,7 @@ export class ClientPort implements ConnectionControl {
       this.#stats.count("sessionless_connections_expired");
       this.close(cx, link);
     }
+    for (const link of this.#leases.takeExpired(cx, this.#links)) this.close(cx, link);
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
     this.#clientAuth.onDeadline(cx);
@@ -292,12 +301,13 @@ export class ClientPort implements ConnectionControl {
     this.#turns.nextTurn((link) => this.#resume(cx, link, Hold.turn));
   }
 
-  /** What was written for `link` goes out, then nothing more happens on it. */
   close(cx: Context, link: ClientLink): void {
     if (link.phase === "closing") return;
+    const within = this.#leases.graceOf(cx, link);
     link.phase = "closing";
     link.frames.clear();
-    this.#output.close(cx, link);
+    if (within === undefined) this.#output.close(cx, link);
+    else this.#output.closeWithin(cx, link, within);
   }
 
   #refuse(cx: Context, conn: ConnId, why: Readonly<Record<string, unknown>>): void {
@@ -406,6 +416,7 @@ export class ClientPort implements ConnectionControl {
 
   touch(cx: Context, link: ClientLink): void {
     this.#timeouts.touch(cx, link);
+    this.#leases.watch(link);
   }
 
   release(cx: Context, link: ClientLink, hold: number): void {

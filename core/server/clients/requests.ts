@@ -210,6 +210,7 @@ export class ClientRequests implements ThrottleSink {
       return this.#turns.spend(request.done ? workOf(type, size) : 0);
     }
     this.#turns.spend(workOf(type, size));
+    if (type === OpCode.closeSession) link.hasAskedToClose = true;
     // Elsewhere prepare does this, in the same event.
     if (this.#learning && type === OpCode.closeSession) this.#state.sessions.setClosing(link.session);
     this.#server.submitWrite(cx, request, body);
@@ -231,7 +232,7 @@ export class ClientRequests implements ThrottleSink {
 
   #endLocal(cx: Context, link: ClientLink, request: Request): void {
     this.#state.sessions.local.setClosing(link.session);
-    request.ending = true;
+    link.hasAskedToClose = request.ending = true;
     if (this.#mayAnswer(link)) this.#answerHere(cx, link, request);
     else this.#park(cx, link, request, 0);
   }

@@ -25,6 +25,7 @@ import { passwordMatches, sessionPassword } from "../../session/password.ts";
 import type { Session } from "../../session/tracker.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
 import { Hold } from "./connection.ts";
+import type { SessionLeases } from "./leases.ts";
 import type { PortServer } from "./port.ts";
 
 const ZERO_PASSWORD = new Uint8Array(16);
@@ -36,6 +37,7 @@ export class ClientSessions {
   readonly #replies: Replies;
   readonly #prng: Prng;
   readonly #connections: ConnectionControl;
+  readonly #leases: SessionLeases;
   /** The one connection each session speaks through, or wants to. */
   readonly #bySession = new Map<SessionId, ClientLink>();
   #state: ServerState | undefined;
@@ -50,6 +52,7 @@ export class ClientSessions {
     replies: Replies,
     prng: Prng,
     connections: ConnectionControl,
+    leases: SessionLeases,
   ) {
     this.#config = config;
     this.#server = server;
@@ -57,6 +60,7 @@ export class ClientSessions {
     this.#replies = replies;
     this.#prng = prng;
     this.#connections = connections;
+    this.#leases = leases;
   }
 
   serve(cx: Context, state: ServerState): void {
@@ -153,26 +157,20 @@ export class ClientSessions {
     const present = this.#bySession.get(id);
     if (present !== undefined) this.#connections.close(cx, present);
     if (!passwordMatches(id, request.passwd)) return this.#refuse(cx, link);
-    const { sessions } = this.#state!;
+    const { sessions, mutants } = this.#state!;
     const local = sessions.local.get(id);
     if (local !== undefined) return local.closing ? this.#refuse(cx, link) : this.#resumed(cx, link, local);
-    if (this.#readOnly) return this.#resumeReadOnly(cx, link, id);
+    if (this.#readOnly && mutants.has("read-only-resumes-session") && sessions.isLive(id)) {
+      return this.#resumed(cx, link, sessions.get(id)!);
+    }
+    // Without a quorum the session may be alive or not, so it is neither resumed nor reported as expired.
+    if (this.#readOnly || !this.#leases.covers(cx, link.timeout)) return this.#connections.close(cx, link);
     this.#bind(link, id, undefined);
     link.phase = "connecting";
     link.holds |= Hold.connecting;
     this.#asking = link;
     this.#server.revalidate(cx, id, link.timeout, (then, valid) => this.#onRevalidated(then, link, valid));
     this.#asking = undefined;
-  }
-
-  /**
-   * A global session may keep reading here while it cannot be validated, as long as the other servers would
-   * not take it for a local one. An unknown session may exist elsewhere, so it must not be reported as expired.
-   */
-  #resumeReadOnly(cx: Context, link: ClientLink, id: SessionId): void {
-    const session = this.#state!.sessions.get(id);
-    if (this.#localEnabled || session === undefined || session.closing) return this.#connections.close(cx, link);
-    this.#resumed(cx, link, session);
   }
 
   /** May come long after the question: the client may have left, and come back on another connection. */

@@ -70,6 +70,8 @@ export class Leader implements Role, LearnerEvents {
   #broadcast: Broadcast | undefined;
   #pingAt: Millis = Infinity;
   #pings = 0;
+  /** Also noted at each ping, because a follower that disconnects is forgotten. */
+  #confirmedAt: Millis = 0;
 
   /** `early` are connections that came before this server knew that it leads. */
   constructor(host: RoleHost, early: readonly EarlyConnection[]) {
@@ -366,6 +368,7 @@ export class Leader implements Role, LearnerEvents {
   #onPingTime(cx: Context): void {
     this.#pingAt = cx.now + this.#pingInterval;
     this.#pings++;
+    this.confirmedAt(cx.now);
     const written = this.#install?.written ?? this.#written;
     if (written !== this.#written) this.onProgress(cx);
     this.#written = written;
@@ -401,6 +404,10 @@ export class Leader implements Role, LearnerEvents {
   }
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     answer(cx, this.#host.state.sessions.reopen(session, timeout, LOCAL_OWNER, cx.now));
+  }
+  confirmedAt(now: Millis): Millis {
+    if (this.#host.state.mutants.has("leader-outlasts-session")) return now;
+    return (this.#confirmedAt = Math.max(this.#confirmedAt, this.#learners.quorumHeardAt(now)));
   }
 
   /** Undefined when the role is about to end: the client is disconnected with it. */

@@ -134,7 +134,16 @@ export class Learners {
     if (link.state === "closed") return;
     cx.facts.log("warn", "closing a learner's connection", { learner: link.id, remote: link.remote, why });
     this.#leaves(link);
-    this.table.close(cx, link);
+    this.#close(cx, link);
+  }
+
+  /** While old pings reach it, a learner serves sessions that this leader no longer renews. */
+  #close(cx: Context, link: LearnerLink): void {
+    this.table.close(
+      cx,
+      link,
+      this.#host.state.mutants.has("dropped-learner-keeps-queue") ? undefined : this.#ticks(1),
+    );
   }
 
   #leaves(link: LearnerLink): void {
@@ -145,7 +154,7 @@ export class Learners {
   closeAll(cx: Context): void {
     for (const link of this.table.links) {
       this.#stopCatchUp(link);
-      if (link.state !== "closed") this.table.close(cx, link);
+      if (link.state !== "closed") this.#close(cx, link);
     }
   }
 
@@ -399,6 +408,7 @@ export class Learners {
 
   #heard(cx: Context, link: LearnerLink): void {
     const { initLimit, syncLimit } = this.#host.ensemble;
+    link.heardAt = cx.now;
     // Learners answer no ping before UPTODATE: one that has acknowledged is silent until enough others have.
     link.silentUntil = cx.now + this.#ticks(link.state === "synced" ? syncLimit : initLimit);
     link.supportsUntil = Math.max(link.supportsUntil, cx.now + this.#ticks(syncLimit));
@@ -422,7 +432,20 @@ export class Learners {
     return ids;
   }
 
-  /** Those of them that get every proposal. */
+  /** The latest time since which a quorum has been heard, counting this server. */
+  quorumHeardAt(now: Millis): Millis {
+    const { view, myId } = this.#host;
+    const ids = new Set([myId]);
+    let at = now;
+    for (const link of this.table.links.filter(isFollower).sort((a, b) => b.heardAt - a.heardAt)) {
+      if (view.containsQuorum(ids)) break;
+      ids.add(link.id);
+      at = link.heardAt;
+    }
+    return view.containsQuorum(ids) ? at : 0;
+  }
+
+  /** The supporters that get every proposal. */
   syncedFollowers(cx: Context): Set<number> {
     const ids = new Set<number>();
     for (const link of this.table.links) {

@@ -60,6 +60,7 @@ export class LearnerLink {
   /** Bytes sent since the host was last asked how many wait. */
   sentUnasked = 0;
 
+  heardAt: Millis = 0;
   /** Nothing heard until then: it is given up. */
   silentUntil: Millis;
   /** It counts as a supporter of this leader until then. */

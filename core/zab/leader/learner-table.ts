@@ -3,7 +3,7 @@
  * LearnerHandler.queuedPackets). What all learners of a kind get is encoded once, gathered for the length of an event
  * and handed over at its end; what one learner gets alone goes at once, after what it shares with others.
  */
-import type { ConnId, Context } from "../../actor.ts";
+import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
 import { LEARNER_BATCH_BYTES } from "../../limits.ts";
@@ -58,10 +58,10 @@ export class LearnerTable {
     link.handedOver = this.#shared(link).length;
   }
 
-  /** Sends what is gathered for it, then closes it. It stays in the table until the host says that it is over. */
-  close(cx: Context, link: LearnerLink): void {
+  /** Sends what is gathered for it, for at most `within`. It stays in the table until the host says that it is over. */
+  close(cx: Context, link: LearnerLink, within: Millis | undefined): void {
     this.#leave(cx, link);
-    cx.close(link.conn);
+    cx.close(link.conn, within);
   }
 
   /** Its connection is over. */

@@ -77,6 +77,7 @@ export class Learner implements Role {
   /** Why the role ends as soon as memory and disk are one history again. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
+  #pingAnsweredAt: Millis = 0;
   /** The receiver's progress when the leader last heard of it. */
   #reported = { progress: 0, at: 0 };
 
@@ -229,6 +230,9 @@ export class Learner implements Role {
   revalidate(_cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     this.#forwarding.revalidate(session, timeout, answer);
   }
+  confirmedAt(now: Millis): Millis {
+    return this.#host.state.mutants.has("learner-outlasts-session") ? now : this.#pingAnsweredAt;
+  }
 
   // What the leader says
 
@@ -325,7 +329,8 @@ export class Learner implements Role {
     this.#link.start(cx);
   }
 
-  #answerPing(zxid: Zxid): void {
+  #answerPing(cx: Context, zxid: Zxid): void {
+    this.#pingAnsweredAt = cx.now;
     const { config, state } = this.#host;
     writePingReply(this.#link.out, zxid, state.sessions.takeTouched(), config.juteMaxBuffer);
   }
@@ -348,7 +353,7 @@ export class Learner implements Role {
         return this.#leave(cx, this.#log.propose(cx, zxid, data));
       case PacketType.ping:
         // Java's learners do not answer before UPTODATE either, and no leader expects it.
-        if (isLive) this.#answerPing(zxid);
+        if (isLive) this.#answerPing(cx, zxid);
         return;
       case PacketType.newLeader:
         if (this.#phase === "syncing") return this.#onNewLeader(cx, zxid, data);

@@ -113,6 +113,9 @@ export class LibrarySession {
       if (traffic.connection !== undefined) this.#heardAt = cx.now;
     }
     this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
+    if (traffic?.conn !== conn || this.#state !== "connected") return;
+    const { history, name: client } = this.#caller;
+    history.onHeard?.({ client, session: this.id!, server: traffic.server, timeout: this.client.sessionTimeout });
   }
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {

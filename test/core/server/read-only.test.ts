@@ -74,14 +74,13 @@ test("sessions that begin there can be resumed there, and end with the mode", ()
   expect(client.resume().welcome!.timeOut).toBe(0);
 });
 
-test("a session of the ensemble may go on reading, and cannot be closed there", () => {
+test("a global session is neither resumed nor reported as expired, and goes on once there is a leader", () => {
   const { server, session } = cutOff();
-  const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) });
-  expect(client.welcome).toMatchObject({ sessionId: session, readOnly: true });
-  expect(client.dataOf("/a")).toBe("kept");
-  expect(client.call(OpCode.closeSession).err).toBe(Code.NOTREADONLY);
+  const resuming = { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) };
+  const client = new RawClient(server.bench, resuming);
+  expect([client.welcome, client.closed]).toEqual([undefined, true]);
   server.become("leader");
-  expect(client.resume().create("/b").err).toBe(0);
+  expect(new RawClient(server.bench, resuming).create("/b").err).toBe(0);
 });
 
 test("where sessions may be local, one that is not is sent away, not declared dead", () => {

@@ -198,7 +198,7 @@ test("a client that falls too far behind its events is closed, and keeps its ses
   expect(deaf.resume(LONG).welcome.timeOut).toBe(LONG.timeout);
 });
 
-test("a backlog is kept while its client pings, and for a limited time after its session has expired", () => {
+test("a backlog is kept while its client pings, and dropped when its session expires", () => {
   const { bench, deaf, change } = deafWatcher();
   for (let i = 0; i < 20; i++) change();
   for (let passed = 0; passed < 2 * BACKLOG_UNREAD_MAX; passed += 10_000) {
@@ -207,9 +207,7 @@ test("a backlog is kept while its client pings, and for a limited time after its
   }
   expect([deaf.closed, bench.state.sessions.size]).toEqual([false, 1]);
   bench.pass(LONG.timeout);
-  expect([deaf.closed, bench.state.sessions.size]).toEqual([false, 0]);
-  bench.pass(BACKLOG_UNREAD_MAX);
-  expect(deaf.closed).toBe(true);
+  expect([deaf.closed, bench.state.sessions.size]).toEqual([true, 0]);
 });
 
 test("a client that freezes with a few replies unread loses its session", () => {

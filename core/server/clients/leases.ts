@@ -1,0 +1,98 @@
+/**
+ * Bounds how long a client can take its session for alive. A client does so while bytes arrive, even old ones, so:
+ *
+ * - A member serves a global session only while it knows that the leader renews it. That lease lasts two thirds of the
+ *   session's timeout, because the client may have been silent for the other third.
+ * - When the server closes a session's connection, the client gets a short time to read, and then a reset.
+ *
+ * Apache has neither rule. Its members serve until `syncLimit`, whatever a session's timeout is.
+ */
+import type { ConnId, Context, Millis } from "../../actor.ts";
+import type { ServerConfig } from "../../config.ts";
+import { CLOSE_GRACE_MAX } from "../../limits.ts";
+import type { Mutants } from "../../mutants.ts";
+import { NO_MUTANTS } from "../../mutants.ts";
+import type { ClientLink } from "./connection.ts";
+
+interface Confirming {
+  confirmedAt(now: Millis): Millis;
+}
+
+const NONE: readonly ClientLink[] = [];
+
+export class SessionLeases {
+  readonly #tickTime: Millis;
+  readonly #server: Confirming;
+  #mutants: Mutants = NO_MUTANTS;
+  /** What the server last answered. It is asked again before a lease ends. */
+  #confirmedAt: Millis = 0;
+  /** No open connection with a global session has a shorter timeout. */
+  #shortest: Millis = Infinity;
+
+  constructor({ tickTime }: ServerConfig, server: Confirming) {
+    this.#tickTime = tickTime;
+    this.#server = server;
+  }
+
+  serve(cx: Context, mutants: Mutants): void {
+    this.#mutants = mutants;
+    this.#confirmedAt = cx.now;
+  }
+  unserve(): void {
+    this.#shortest = Infinity;
+  }
+
+  /** For every packet of an open connection: a local session may have become global. */
+  watch(link: ClientLink): void {
+    if (link.timeout < this.#shortest && !link.tracked!.local) this.#shortest = link.timeout;
+  }
+
+  /** Whether a global session with this timeout may be served now. */
+  covers(cx: Context, timeout: Millis): boolean {
+    return this.#leftOf(cx, timeout) > 0;
+  }
+
+  deadline(): Millis {
+    return this.#endOf(this.#shortest);
+  }
+
+  /** The connections whose lease has ended. The caller closes them. */
+  takeExpired(cx: Context, links: ReadonlyMap<ConnId, ClientLink>): readonly ClientLink[] {
+    if (this.covers(cx, this.#shortest)) return NONE;
+    const expired: ClientLink[] = [];
+    this.#shortest = Infinity;
+    for (const link of links.values()) {
+      if (link.phase !== "open" || link.tracked!.local) continue;
+      if (cx.now < this.#endOf(link.timeout)) this.watch(link);
+      else expired.push(link);
+    }
+    if (expired.length > 0) {
+      const fields = { connections: expired.length, milliseconds: cx.now - this.#confirmedAt };
+      cx.facts.log("warn", "closed connections whose sessions may expire: no contact with a quorum", fields);
+    }
+    return expired;
+  }
+
+  /** How long the client of a connection that closes now may read on. Undefined if it relies on no session. */
+  graceOf(cx: Context, link: ClientLink): Millis | undefined {
+    if (link.phase !== "open" || link.hasAskedToClose) return undefined;
+    const session = link.tracked!;
+    if (session.closing) return this.#mutants.has("backlog-outlives-session") ? undefined : 0;
+    if (this.#mutants.has("backlog-outlives-role")) return undefined;
+    const grace = Math.min(Math.ceil(link.timeout / 10), CLOSE_GRACE_MAX);
+    return session.local ? grace : Math.max(0, Math.min(grace, this.#leftOf(cx, link.timeout)));
+  }
+
+  /** Exact if it is below {@link CLOSE_GRACE_MAX}, and else a lower bound. */
+  #leftOf(cx: Context, timeout: Millis): Millis {
+    if (this.#endOf(timeout) - cx.now < CLOSE_GRACE_MAX) {
+      this.#confirmedAt = Math.max(this.#confirmedAt, this.#server.confirmedAt(cx.now));
+    }
+    return this.#endOf(timeout) - cx.now;
+  }
+
+  /** A leader pings twice in a tick, so a shorter lease would end in a healthy ensemble. */
+  #endOf(timeout: Millis): Millis {
+    return this.#confirmedAt + Math.max(Math.floor((2 * timeout) / 3), this.#tickTime);
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * A client takes its session for alive while bytes arrive, so none may arrive long after the session's end (S1). From
+ * then on the client's read timeout does the rest (K3).
+ *
+ * A partitioned server cannot know of the end. It gets two thirds of the session's timeout, and a tick for what its
+ * leader had queued. Time does not count while a fault delays a process, a disk or a link. A slow client excuses nothing.
+ */
+import type { Millis } from "../../core/actor.ts";
+import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
+import type { Fault } from "../faults/table.ts";
+import type { Micros } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import { ROLE_CODES } from "../kernel/facts.ts";
+import type { Simulator } from "../kernel/simulator.ts";
+import { heldBackBy, tickOf } from "../scenario/bounds.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
+import type { ClientHistory, InSession } from "../workload/history.ts";
+import type { Blame } from "./checker.ts";
+import { nameOf } from "./session-name.ts";
+
+/** For bytes that are under way, on a narrow link too. */
+const UNDER_WAY: Millis = 150;
+const DELAYING: ReadonlySet<Fault["kind"]> = new Set(["pause", "slowProcess", "slow", "slowDisk", "drift"]);
+
+interface Ended {
+  readonly at: Micros;
+  readonly epoch: number;
+  /** When its client's server was first seen without a leader that could keep it from learning of the end. */
+  aloneAt?: Micros | undefined;
+}
+
+export class DeadSessions implements FactListener {
+  readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed"];
+  /** How often a client received bytes in a session that had ended. */
+  premises = 0;
+  readonly #scenario: Scenario;
+  readonly #servers: readonly string[];
+  readonly #world: () => Simulator;
+  readonly #blame: Blame;
+  readonly #roles = new Map<string, { readonly role: number; readonly epoch: number }>();
+  readonly #ended = new Map<bigint, Ended>();
+  /** Until when faults delay events, and limit the bandwidth towards a server. */
+  #delayedUntil: Micros = 0;
+  #narrowUntil: Micros = 0;
+  readonly #delaying: Scenario["faults"][number][] = [];
+
+  constructor(scenario: Scenario, world: () => Simulator, blame: Blame) {
+    this.#scenario = scenario;
+    this.#servers = serversOf(scenario);
+    this.#world = world;
+    this.#blame = blame;
+  }
+
+  watch(history: ClientHistory): void {
+    history.onHeard = (client) => this.#onHeard(client, history);
+  }
+
+  /** Only a leader that serves, or a standalone server, applies nothing but committed txns. */
+  fact(host: string, name: FactName, a: number | bigint, epoch: number): void {
+    if (name === "role") return void this.#roles.set(host, { role: Number(a), epoch });
+    const own = this.#roles.get(host);
+    if (this.#scenario.standalone !== true && (own?.role !== ROLE_CODES.leading || own.epoch === 0)) return;
+    const session = BigInt(a);
+    if (name === "sessionOpened") this.#ended.delete(session);
+    else if (!this.#ended.has(session)) this.#ended.set(session, { at: this.#world().now, epoch: own?.epoch ?? 0 });
+  }
+
+  /** A restore brings back the sessions of its backup. */
+  log(_host: string, _level: string, message: string): void {
+    if (message === RESTORE_STORED) this.#ended.clear();
+  }
+
+  struck(fault: Fault): void {
+    if (!("lasts" in fault)) return;
+    const until = this.#world().now + fault.lasts * MICROS_PER_MILLI;
+    if (DELAYING.has(fault.kind)) {
+      this.#delaying.push({ when: { at: 0 }, fault });
+      this.#delayedUntil = Math.max(this.#delayedUntil, until + heldBackBy(this.#delaying) * MICROS_PER_MILLI);
+    }
+    const narrowed = fault.kind === "narrow" ? fault.to : fault.kind === "slowReader" ? fault.host : "";
+    if (this.#servers.includes(narrowed)) this.#narrowUntil = Math.max(this.#narrowUntil, until);
+  }
+
+  #onHeard({ client, session, server, timeout }: InSession, history: ClientHistory): void {
+    const ended = this.#ended.get(session);
+    if (ended === undefined) return;
+    // A client that closes its session may read all its replies.
+    if (history.calls.some((call) => call.session === session && call.request.op === "closeSession")) return;
+    this.premises++;
+    const { now } = this.#world();
+    if (this.#mayLag(server, ended)) ended.aloneAt = this.#hasLeader(server) ? undefined : (ended.aloneAt ?? now);
+    const since = Math.max(ended.at, this.#delayedUntil, this.#mayLag(server, ended) ? (ended.aloneAt ?? now) : 0);
+    const tick = tickOf(this.#scenario.config);
+    if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + UNDER_WAY) * MICROS_PER_MILLI) return;
+    const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
+    const what = `${client} still hears from ${server} in session ${nameOf(session)}`;
+    this.#blame("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
+  }
+
+  /** A learner gets pings but not the end of the session, if its link is narrow or its leader is deposed. C8 bounds that. */
+  #mayLag(server: string, ended: Ended): boolean {
+    const own = this.#roles.get(server);
+    if (own?.role !== ROLE_CODES.following && own?.role !== ROLE_CODES.observing) return false;
+    return own.epoch > 0 && (own.epoch < ended.epoch || this.#narrowUntil > ended.at);
+  }
+
+  /** A leader has not closed its end of a connection from `server`. */
+  #hasLeader(server: string): boolean {
+    const { network } = this.#world();
+    for (const { host, peer, to } of network.standing()) {
+      if (host.name === server && peer?.open === true && network.portAt(to) === "quorum") return true;
+    }
+    return false;
+  }
+}
