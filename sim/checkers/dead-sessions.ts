@@ -33,8 +33,6 @@ interface Ended {
 
 export class DeadSessions implements FactListener {
   readonly hears: readonly FactName[] = ["role", "sessionOpened", "sessionClosed"];
-  /** How often a client received bytes in a session that had ended. */
-  premises = 0;
   readonly #scenario: Scenario;
   readonly #servers: readonly string[];
   readonly #world: () => Simulator;
@@ -51,6 +49,11 @@ export class DeadSessions implements FactListener {
     this.#servers = serversOf(scenario);
     this.#world = world;
     this.#blame = blame;
+  }
+
+  /** Sessions that have ended. */
+  get premises(): number {
+    return this.#ended.size;
   }
 
   watch(history: ClientHistory): void {
@@ -88,7 +91,6 @@ export class DeadSessions implements FactListener {
     if (ended === undefined) return;
     // A client that closes its session may read all its replies.
     if (history.calls.some((call) => call.session === session && call.request.op === "closeSession")) return;
-    this.premises++;
     const { now } = this.#world();
     if (this.#mayLag(server, ended)) ended.aloneAt = this.#hasLeader(server) ? undefined : (ended.aloneAt ?? now);
     const since = Math.max(ended.at, this.#delayedUntil, this.#mayLag(server, ended) ? (ended.aloneAt ?? now) : 0);

@@ -6,6 +6,7 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
+import { withDeadSession } from "./draw-dead-session.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock, drawDisk, drawNetwork } from "./draw-scenario.ts";
 import type { Taste } from "./draw-steps.ts";
@@ -62,7 +63,7 @@ export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" |
     faults,
     calmAt: busyFor + RESTART_TIME * faults.length,
   });
-  return withFeatures(base);
+  return withFeatures(withDeadSession(base, options));
 }
 
 /** Enough nodes for a snapshot to take several events. */

@@ -10,6 +10,7 @@ import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
 import { drawConformance } from "./draw-conformance.ts";
+import { drawDeadSession } from "./draw-dead-session.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawSmall, OPERATION_FROM } from "./draw-small.ts";
@@ -45,6 +46,8 @@ export interface Outcome {
 const TWICE_EVERY = 100;
 /** A prime, so that shards and the determinism check get their share. */
 const STANDALONE_EVERY = 13;
+/** As often, and never in the same seed. */
+const DEAD_SESSION_AT = 4;
 /** The other seeds have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** About four runs of a small scenario. */
@@ -65,6 +68,9 @@ function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | 
   const isDefault = [servers, choices.only, choices.config, choices.ensemble].every((one) => one === undefined);
   if (choices.standalone ?? (isDefault && seed % STANDALONE_EVERY === STANDALONE_EVERY - 1))
     return { scenario: drawStandalone(seed, choices), from: 0, events: events / 4 };
+  const nth = Math.floor(seed / STANDALONE_EVERY);
+  const dead = seed % STANDALONE_EVERY === DEAD_SESSION_AT ? drawDeadSession(seed, nth, options) : undefined;
+  if (dead !== undefined) return { scenario: dead, from: OPERATION_FROM, events };
   const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
   // A random schedule is long, so a derived run spends most of its time before its fault.

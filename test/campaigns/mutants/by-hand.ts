@@ -53,6 +53,8 @@ const SAID: Partial<Record<MutantName, Said>> = {
     ],
   },
   "silence-put-up-with": {
+    // A shorter session's lease would end first.
+    config: { minSessionTimeout: 6000, maxSessionTimeout: 6000 },
     clients: [
       { steps: [at("server3"), ...creates(300, 40, 100)] },
       {

@@ -1,0 +1,162 @@
+/** Generates a client whose session expires while its server has reason to keep sending to it (S1). */
+import type { Millis } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { Fault } from "../faults/table.ts";
+import type { Range } from "../kernel/range.ts";
+import { drawFrom } from "../kernel/range.ts";
+import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import { tickOf } from "../scenario/bounds.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import { scenario, serversOf } from "../scenario/scenario.ts";
+import type { Step } from "../workload/steps.ts";
+import { withOwnClient } from "./draw-own-client.ts";
+import { withPhases } from "./draw-phases.ts";
+import type { DrawOptions } from "./draw-scenario.ts";
+import { drawConfig, drawDisk, drawEnsembleConfig, drawNetwork } from "./draw-scenario.ts";
+
+const FAULT_AT: Millis = 600;
+/** A member without a leader serves reads after so long. */
+const READ_ONLY_AFTER: Millis = 2000;
+const WRITES = 30;
+const STANDALONE_ONE_IN = 8;
+
+interface Hosts {
+  readonly client: string;
+  /** The client's server, and all others. */
+  readonly home: string;
+  readonly others: readonly string[];
+  /** How long the faults last. */
+  readonly lasts: Millis;
+}
+
+interface Cause {
+  readonly faults: (hosts: Hosts) => readonly Fault[];
+  /** The client's server. Absent: any. */
+  readonly at?: "leader" | "learner";
+  /** What another client's writes pile up as: watch events for the client, or proposals for its server. */
+  readonly backlog?: "events" | "proposals";
+  readonly readOnly?: true;
+  readonly syncLimit?: Range;
+}
+
+const LOST_PINGS: Cause = {
+  faults: ({ client, home, lasts }) => [{ kind: "block", from: client, to: home, lasts }],
+  backlog: "events",
+};
+
+const CAUSES: readonly Cause[] = [
+  { faults: (hosts) => isolate(hosts, "reset"), backlog: "events" },
+  { faults: (hosts) => isolate(hosts, "reset"), readOnly: true },
+  LOST_PINGS,
+  { faults: (hosts) => isolate(hosts, "half"), at: "learner", syncLimit: [14, 20] },
+  { faults: (hosts) => isolate(hosts, "half"), at: "leader", syncLimit: [14, 20] },
+  {
+    faults: ({ home, lasts }) => [{ kind: "slowReader", host: home, bytesPerMilli: 2, lasts }],
+    at: "learner",
+    backlog: "proposals",
+    syncLimit: [2, 3],
+  },
+];
+
+/** The others are reset, and so notice at once. With `half` the client's server is not told. */
+function isolate({ home, others, lasts }: Hosts, how: "reset" | "half"): Fault[] {
+  const cuts = others.map((from): Fault => ({ kind: "cut", from, to: home, how }));
+  return [{ kind: "partition", groups: [[home], others], oneWay: false, lasts }, ...cuts];
+}
+
+/** The causes take turns by `nth`, so a short campaign has them all. Undefined if the options rule it out. */
+export function drawDeadSession(seed: number, nth: number, options: DrawOptions): Scenario | undefined {
+  const prng = new Prng(seed).fork("dead session");
+  const cause = CAUSES[nth % CAUSES.length]!;
+  const voters = options.servers ?? pick(prng, [3, 3, 3, 5]);
+  if (voters < 3) return undefined;
+  const observers = prng.chance(1, 4) ? 1 : 0;
+  const fixed = { ...(cause.readOnly && { readOnlyModeEnabled: true }), ...options.config };
+  const config = drawConfig(prng.fork("config"), FAST_ENSEMBLE.tickTime, fixed);
+  const base = scenario({
+    name: `seed-${seed}`,
+    about: "A session expires while its client could still hear from its server.",
+    seed,
+    voters,
+    observers,
+    config,
+    ensemble: {
+      ...drawEnsembleConfig(prng.fork("ensemble"), config),
+      ...(cause.syncLimit !== undefined && { syncLimit: drawFrom(prng, cause.syncLimit) }),
+      ...options.ensemble,
+    },
+    // The client has to get back to its server soon, past those that it cannot reach.
+    network: { ...drawNetwork(prng.fork("network")), connectTimeout: [20_000, 80_000] },
+    disk: drawDisk(prng.fork("disk")),
+    calmAt: 0,
+  });
+  // The voter with the highest id leads first.
+  const servers = serversOf(base);
+  const leader = servers[voters - 1]!;
+  const homes = servers.filter((name) => cause.at === undefined || (name === leader) === (cause.at === "leader"));
+  const drawn = withCause(base, cause, pick(prng, homes), prng, options);
+  return drawn && withPhases(prng.chance(1, 3) ? withOwnClient(drawn, prng) : drawn, prng, "few");
+}
+
+/** For a standalone server. Most scenarios are returned as they are. */
+export function withDeadSession(base: Scenario, options: DrawOptions): Scenario {
+  const prng = new Prng(base.seed).fork("dead session");
+  if (!prng.chance(1, STANDALONE_ONE_IN)) return base;
+  return withCause(base, LOST_PINGS, serversOf(base)[0]!, prng, options) ?? base;
+}
+
+function withCause(
+  base: Scenario,
+  cause: Cause,
+  home: string,
+  prng: Prng,
+  { only }: DrawOptions,
+): Scenario | undefined {
+  const { backlog, readOnly } = cause;
+  const tick = tickOf(base.config);
+  const others = serversOf(base).filter((name) => name !== home);
+  const client = `client${base.clients.length + 1}`;
+  const lasts = readOnly ? READ_ONLY_AFTER + 30 * tick : 36 * tick;
+  const faults = cause.faults({ client, home, others, lasts }).map((fault) => ({ when: { at: FAULT_AT }, fault }));
+  // A client that found another server would keep its session.
+  if (readOnly) {
+    faults.push({ when: { at: FAULT_AT }, fault: { kind: "partition", groups: [[client], others], lasts } });
+  }
+  if (backlog === "events") {
+    faults.push({ when: { at: FAULT_AT - 100 }, fault: { kind: "slowReader", host: client, bytesPerMilli: 1, lasts } });
+  }
+  if (faults.some(({ fault }) => only?.includes(fault.kind) === false)) return undefined;
+
+  // The events take the slow client some thirty ticks, and the proposals come three times as fast as they are read.
+  const path = backlog === "events" ? `/${"e".repeat(Math.ceil(0.7 * tick))}` : "/busy";
+  const write = (i: number): Step =>
+    backlog === "events"
+      ? { at: FAULT_AT - 95, op: "setData", path }
+      : { at: FAULT_AT + Math.floor((i * tick) / 2), op: "setData", path, data: 2 * tick };
+  const writer: ClientPlan = {
+    sessionTimeout: 20 * tick,
+    pipeline: 8,
+    steps: [
+      { at: 200, op: "create", path },
+      { at: 300, op: "reconnect", to: others.length > 0 ? pick(prng, others) : home },
+      ...Array.from({ length: WRITES }, (_, i) => write(i)),
+    ],
+  };
+  const holder: ClientPlan = {
+    sessionTimeout: readOnly ? 20 * tick : 3 * tick + prng.below(2 * tick),
+    pipeline: 1,
+    steps: [
+      { at: 200, op: "create", path: "/held", mode: "ephemeral" },
+      { at: 300, op: "reconnect", to: home },
+      { at: 400, op: "addWatch", path: backlog === "events" ? path : "/held" },
+    ],
+    ...(readOnly && { readOnly }),
+  };
+  return {
+    ...base,
+    clients: [...base.clients, holder, writer],
+    faults: [...base.faults, ...faults],
+    calmAt: Math.max(base.calmAt, FAULT_AT + lasts),
+  };
+}
