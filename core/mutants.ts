@@ -145,6 +145,11 @@ const ENSEMBLE = [
     breaks: "I6 D5",
   },
   {
+    name: "disk-batch-dropped",
+    what: "A DIFF from disk skips the txns that were read before they were committed.",
+    breaks: "A3",
+  },
+  {
     name: "synced-txns-not-remembered",
     what: "Txns received during synchronization are missing from later DIFFs.",
     history: "ZOOKEEPER-4925",

@@ -53,6 +53,8 @@ export class CatchUp {
   #tree: SnapshotStreamWriter | undefined;
   #tail: LogTail | undefined;
   #reading: RunningJob | undefined;
+  /** Read from {@link #tail} before they were committed. Its next read begins behind them. */
+  #uncommitted: readonly LoggedTxn[] = [];
   readonly #onRead: (cx: Context) => void;
   #turnAt: Millis = Infinity;
   /** How often in a row the log on disk had nothing more. */
@@ -196,6 +198,7 @@ export class CatchUp {
   #sendFromDisk(cx: Context): void {
     this.#send(cx);
     if (this.#tail === undefined) this.#beginDisk(cx, this.#sent);
+    else if (this.#uncommitted.length > 0) this.#onBatch(cx, this.#uncommitted);
     else if (this.#reading === undefined) this.#readBatch(cx, this.#tail);
     else if (!this.#announced) this.#beginSnapshot(cx, "the log on disk takes too long");
   }
@@ -252,6 +255,7 @@ export class CatchUp {
     this.#reading?.cancel();
     this.#reading = undefined;
     this.#tail = undefined;
+    this.#uncommitted = [];
   }
 
   #onBatch(cx: Context, batch: readonly LoggedTxn[]): void {
@@ -263,7 +267,8 @@ export class CatchUp {
     }
     this.#ends = 0;
     this.#writeBatch(batch);
-    this.#sendNext(cx);
+    if (this.#uncommitted.length === 0 || this.#host.committedLog.reaches(this.#sent)) this.#sendNext(cx);
+    else this.#fail(`the log on disk lacks the committed txns after ${formatZxid(this.#sent)}`);
   }
 
   /** What it lacks is committed, but the log has it in memory yet. */
@@ -279,13 +284,13 @@ export class CatchUp {
     return limit > 0 && disk.logBytes > limit;
   }
 
-  /** What the log holds beyond the committed txns is not sent: it may never be. */
+  /** What the log holds beyond the committed txns is held back: it may never be committed. */
   #writeBatch(batch: readonly LoggedTxn[]): void {
-    const { max } = this.#host.committedLog;
-    for (const { zxid, payload } of batch) {
-      if (zxid > max) return;
-      if (zxid > this.#sent) this.#write(zxid, payload);
-    }
+    const { committedLog, state } = this.#host;
+    for (const { zxid, payload } of batch)
+      if (zxid > this.#sent && zxid <= committedLog.max) this.#write(zxid, payload);
+    if (!state.mutants.has("disk-batch-dropped"))
+      this.#uncommitted = batch.filter(({ zxid }) => zxid > committedLog.max);
   }
 
   #send(cx: Context): void {
