@@ -150,6 +150,26 @@ const ENSEMBLE = [
     breaks: "A3",
   },
   {
+    name: "snap-fuzziness-unrecorded",
+    what: "A learner stores a fuzzy snapshot as if it were exact, so that a restart takes intact files for damaged.",
+    breaks: "L4 R2",
+  },
+  {
+    name: "other-history-deleted",
+    what: "TRUNC and SNAP delete a history that the leader lacks.",
+    breaks: "H1",
+  },
+  {
+    name: "other-history-mixed",
+    what: "A learner continues its own history with the txns of another that has the same zxids.",
+    breaks: "H2",
+  },
+  {
+    name: "copied-config-counts",
+    what: "A configuration in copied data counts, so that the copy connects to its source.",
+    breaks: "H3",
+  },
+  {
     name: "synced-txns-not-remembered",
     what: "Txns received during synchronization are missing from later DIFFs.",
     history: "ZOOKEEPER-4925",

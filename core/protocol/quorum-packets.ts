@@ -11,6 +11,9 @@ import { Reader } from "../jute/reader.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";
 import type { Id } from "./data.ts";
+import type { TxnDigest } from "./txns.ts";
+
+type Digest = Pick<TxnDigest, "high" | "low">;
 
 export const PacketType = {
   request: 1,
@@ -39,6 +42,8 @@ export const PacketType = {
   refuseLead: 102,
   /** The leader's last packet. The zxid field is the id of the next leader. */
   handOver: 103,
+  /** Follows the snapshot of a SNAP that has data: the last txn that it may hold effects of, and the tree's digest then. */
+  snapEnd: 104,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 
@@ -251,12 +256,15 @@ export interface LearnerInfo {
   readonly isVivarium: boolean;
   /** It takes Vivarium's own packets, and a PING at any time. Absent: no. */
   readonly takesExtensions?: boolean;
+  /** It also takes the leader's lineage as the data of DIFF, TRUNC and SNAP, and SNAPEND. Absent: no. */
+  readonly takesLineage?: boolean;
 }
 
 /** `VIVA`, after what Java's leader reads. */
 const VIVARIUM_MARK = 0x56495641;
 /** Follows the mark in a learner's first packet, and the protocol version in the answer to such a learner. */
 const EXTENSIONS = 1;
+const EXTENSIONS_WITH_LINEAGE = 2;
 const LEARNER_INFO_BYTES = 20;
 
 export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
@@ -264,7 +272,7 @@ export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
   w.int(info.protocolVersion);
   w.long(info.configVersion);
   if (info.isVivarium) w.int(VIVARIUM_MARK);
-  if (info.takesExtensions === true) w.int(EXTENSIONS);
+  if (info.takesExtensions === true) w.int(info.takesLineage === true ? EXTENSIONS_WITH_LINEAGE : EXTENSIONS);
 }
 
 /** Undefined for what nobody we speak with says: too short, or an id or a version that is no safe integer from 0 on. */
@@ -276,7 +284,9 @@ export function readLearnerInfo(data: Uint8Array | null): LearnerInfo | undefine
   const configVersion = r.zxid();
   if (!isCount(serverId) || !isCount(configVersion)) return undefined;
   const info = { serverId, protocolVersion, configVersion, isVivarium: r.remaining >= 4 && r.int() === VIVARIUM_MARK };
-  return info.isVivarium && r.remaining >= 4 && r.int() >= EXTENSIONS ? { ...info, takesExtensions: true } : info;
+  const extensions = info.isVivarium && r.remaining >= 4 ? r.int() : 0;
+  if (extensions < EXTENSIONS) return info;
+  return { ...info, takesExtensions: true, ...(extensions >= EXTENSIONS_WITH_LINEAGE && { takesLineage: true }) };
 }
 
 function isCount(value: number): boolean {
@@ -310,6 +320,17 @@ function writeIntPacket(w: Writer, type: number, zxid: Zxid, ...values: number[]
   w.int(4 * values.length);
   for (const value of values) w.int(value);
   w.int(-1);
+}
+
+/** SNAPEND. Without `digest`, the leader keeps none. */
+export function writeSnapEnd(w: Writer, zxid: Zxid, digest: Digest | undefined): void {
+  writeIntPacket(w, PacketType.snapEnd, zxid, ...(digest === undefined ? [] : [digest.high, digest.low]));
+}
+
+export function readSnapEndDigest(data: Uint8Array | null): Digest | undefined {
+  if (data === null || data.length < 8) return undefined;
+  const r = new Reader(data);
+  return { high: r.int() >>> 0, low: r.int() >>> 0 };
 }
 
 /** NEWLEADER's data is the text of a configuration. Malformed UTF-8 is replaced: the text's reader refuses it then. */

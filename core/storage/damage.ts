@@ -1,5 +1,7 @@
 /** Damage to snapshots or logs, as opposed to a disk that fails or a configuration that does not fit the data. */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { ZXID_ZERO } from "../base/zxid.ts";
 import { StorageError } from "./disk-runner.ts";
 import { baseNameOf, fileIn } from "./files.ts";
 
@@ -13,10 +15,13 @@ export type Salvage =
 export class DamageError extends StorageError {
   /** Undefined: no part of the history is usable. */
   readonly salvage: Salvage | undefined;
+  /** The last txn that is left after the salvage. */
+  readonly surviving: Zxid;
 
-  constructor(message: string, salvage?: Salvage) {
+  constructor(message: string, salvage?: Salvage, surviving: Zxid = ZXID_ZERO) {
     super(message);
     this.salvage = salvage;
+    this.surviving = surviving;
   }
 }
 

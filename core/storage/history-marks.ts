@@ -59,6 +59,7 @@ export function checkMarks(
     `${HISTORY_ENDS_EARLY} ${formatZxid(last)}, but this server ${had}. ` +
       `Check that its logs are in ${displayName(LOG_DIRECTORY, description)}`,
     { kind: "files", files: unmet.map(({ file }) => file) },
+    last,
   );
 }
 

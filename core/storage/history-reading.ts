@@ -16,7 +16,7 @@ import { emptyTree } from "./empty-tree.ts";
 import { displayName, logsFrom } from "./files.ts";
 import type { SnapshotFile } from "./files.ts";
 import type { HistoryFiles } from "./listing.ts";
-import { LogReplay } from "./log-replay.ts";
+import { FUZZY_END_UNKNOWN, LogReplay } from "./log-replay.ts";
 import type { LoadedSnapshot } from "./snapshot-loading.ts";
 import { loadSnapshot } from "./snapshot-loading.ts";
 
@@ -47,20 +47,19 @@ export function* readHistory(
   const tree = loaded?.tree ?? emptyTree(config);
   const sessions = loaded?.reader.sessions ?? new Map<SessionId, Millis>();
   const from = loaded === undefined ? ZXID_ZERO : nextZxid(loaded.zxid);
-  const canBeRepaired = config.ensemble?.autoRepair === true;
   const replay = new LogReplay(config, {
     tree,
     sessions,
     from,
-    fuzzyUntil: loaded?.reader.writtenUntil ?? ZXID_ZERO,
+    fuzzyUntil: loaded?.reader.hasNoSections ? FUZZY_END_UNKNOWN : (loaded?.reader.writtenUntil ?? ZXID_ZERO),
     logs: logsFrom(logs, from),
     digest: loaded?.reader.digest,
     // Without a snapshot the logs may begin in the middle of the history.
     refuseEntries: loaded === undefined && !config.snapshotTrustEmpty,
     followsSnapshot: loaded !== undefined,
-    // Java ignores an incomplete snapshot. A member that can be repaired does so only if its logs cover it.
-    mustReach: canBeRepaired && loaded !== undefined ? [...broken, ...incomplete] : broken,
-    incomplete: incomplete[0],
+    // Java ignores an incomplete snapshot. A member may have received it, so it does so only if its logs cover it.
+    mustReach: config.ensemble !== undefined && loaded !== undefined ? [...broken, ...incomplete] : broken,
+    incomplete,
     mutants,
   });
   const error = yield* attempt(replay.run(io));

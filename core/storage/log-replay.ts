@@ -16,6 +16,8 @@ import type { Txn, TxnDigest } from "../protocol/txns.ts";
 import { NO_LISTENER } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DataTree } from "../tree/data-tree.ts";
+import { hasChangeAfter } from "../tree/ancestry.ts";
+import { CommitEvidence } from "./commit-evidence.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
@@ -39,7 +41,10 @@ export interface ReplayInput {
   readonly sessions: Map<SessionId, Millis>;
   /** Entries before it are skipped. */
   readonly from: Zxid;
-  /** The last txn that the snapshot may hold effects of: it is fuzzy, and complete once replay has come this far. */
+  /**
+   * The last txn that the snapshot may hold effects of: it is fuzzy, and complete once replay has come this far. If that is
+   * {@link FUZZY_END_UNKNOWN}, it is complete from the first digest that matches.
+   */
   readonly fuzzyUntil: Zxid;
   /** Ascending. */
   readonly logs: readonly LogFile[];
@@ -54,8 +59,8 @@ export interface ReplayInput {
    * by without having it, then what came before it was in that snapshot alone.
    */
   readonly mustReach: readonly SnapshotFile[];
-  /** The newest snapshot that is cut short. */
-  readonly incomplete: SnapshotFile | undefined;
+  /** Later snapshots that are cut short, newest first. Java's crash leaves such files, so a digest may show no loss. */
+  readonly incomplete: readonly SnapshotFile[];
   readonly mutants: Mutants;
 }
 
@@ -65,6 +70,8 @@ interface SuspectGap {
   readonly report: DamageError;
   readonly isBetweenFiles: boolean;
 }
+
+export const FUZZY_END_UNKNOWN: Zxid = Infinity as Zxid;
 
 /** Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT, also the least. */
 const COMMITTED_TXNS_MIN = 500;
@@ -79,6 +86,9 @@ export class LogReplay {
   lastLogged: Zxid | undefined;
   /** The caller has to cut it off before it logs anything. */
   tornTail: TornTail | undefined;
+  /** As in the input, corrected by the digests. */
+  fuzzyUntil: Zxid;
+  readonly commits: CommitEvidence;
 
   readonly #config: ServerConfig;
   readonly #input: ReplayInput;
@@ -98,8 +108,8 @@ export class LogReplay {
   /** Holes inside epochs, and the one of which no digest has told yet whether txns are missing. */
   #holes = 0;
   #suspectGap: SuspectGap | undefined;
-  /** The digest of a replayed txn has matched. */
-  #hasMatched = false;
+  /** The digest of a replayed txn has been compared. */
+  #hasCompared = false;
 
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
@@ -110,6 +120,8 @@ export class LogReplay {
     this.#entryReader = new Reader(new Uint8Array(0), 0, 0, this.#lengthMax);
     this.#lastZxid = input.tree.lastProcessedZxid;
     const { digest, tree } = input;
+    this.fuzzyUntil = input.fuzzyUntil;
+    this.commits = new CommitEvidence(config, tree.lastProcessedZxid);
     this.#expectedDigest = digest !== undefined && digest.zxid >= tree.lastProcessedZxid ? digest : undefined;
     this.#checkSnapshotDigest(tree.lastProcessedZxid);
   }
@@ -132,7 +144,7 @@ export class LogReplay {
     const missing = this.#input.mustReach.filter(({ zxid }) => zxid > this.#lastZxid);
     if (missing.length > 0) {
       const message = `the snapshot of ${formatZxid(missing[0]!.zxid)} cannot be loaded, and without it there is nothing after ${formatZxid(this.#lastZxid)}`;
-      throw new DamageError(message, { kind: "files", files: missing.map(({ file }) => file) });
+      throw new DamageError(message, { kind: "files", files: missing.map(({ file }) => file) }, this.#lastZxid);
     }
     if (this.#suspectGap?.isBetweenFiles) throw this.#suspectGap.report;
     this.#warn(io.cx);
@@ -209,6 +221,7 @@ export class LogReplay {
     this.#checkOrder(zxid, reader);
     const { header, txn, digest } = entry;
     this.#lastTime = header.time;
+    this.commits.onLogged(header);
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
     this.#input.tree.apply(header, this.#isMutant ? mutated(txn, this.#input.mutants) : txn, NO_LISTENER);
@@ -239,7 +252,10 @@ export class LogReplay {
    */
   #checkOrder(zxid: Zxid, { entryCount }: TxnLogReader): void {
     const last = this.#lastZxid;
-    if (this.#input.mustReach.some((one) => one.zxid > last && one.zxid < zxid)) throw this.#gapAt(last, zxid);
+    const { mustReach, incomplete } = this.#input;
+    if (mustReach.some((one) => one.zxid > last && one.zxid < zxid)) throw this.#gapAt(last, zxid);
+    if (incomplete.some((one) => one.zxid > last && one.zxid < zxid) && !this.#suspectGap?.isBetweenFiles)
+      this.#suspectGap = { report: this.#gapAt(last, zxid), isBetweenFiles: true };
     const follows = this.txnsReplayed > 0 || this.#input.followsSnapshot;
     if (zxid > last + 1 && epochOf(zxid) === epochOf(last) && follows) {
       this.#holes++;
@@ -254,7 +270,15 @@ export class LogReplay {
   #compareDigest(zxid: Zxid, digest: TxnDigest | undefined): void {
     if (!this.#config.digestEnabled) return;
     if (this.#expectedDigest !== undefined) return this.#checkSnapshotDigest(zxid);
-    if (digest?.version === DIGEST_VERSION) this.#onDigest(zxid, this.#input.tree.treeDigest.equals(digest));
+    if (digest?.version !== DIGEST_VERSION) return;
+    const { tree } = this.#input;
+    const same = tree.treeDigest.equals(digest);
+    // Releases up to ecc76f8 stored a leader's fuzzy snapshot as if it were exact.
+    const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.mutants.has("snap-fuzziness-unrecorded");
+    if (mayBeUnrecorded && this.fuzzyUntil <= zxid && hasChangeAfter(tree, zxid)) this.fuzzyUntil = FUZZY_END_UNKNOWN;
+    this.#hasCompared = true;
+    if (same && this.fuzzyUntil === FUZZY_END_UNKNOWN) this.fuzzyUntil = zxid;
+    if (same || zxid >= this.fuzzyUntil) this.#onDigest(zxid, same);
   }
 
   #checkSnapshotDigest(zxid: Zxid): void {
@@ -268,22 +292,19 @@ export class LogReplay {
   /** The tree has the digest that it had then, or not. */
   #onDigest(zxid: Zxid, same: boolean): void {
     const doubt = this.#suspectGap;
-    if (same) {
-      this.#suspectGap = undefined;
-      // A snapshot from a leader is fuzzy and does not record how far. Its tree is right from the first match on.
-      if (!this.#hasMatched && this.txnsReplayed > 0) [this.#hasMatched, this.digestMismatches] = [true, 0];
-    } else if (doubt !== undefined && this.digestMismatches === 0) throw doubt.report;
+    if (same) this.#suspectGap = undefined;
+    else if (doubt !== undefined && this.digestMismatches === 0) throw doubt.report;
     else if (this.digestMismatches++ === 0) this.firstMismatchAt = zxid;
   }
 
   #gapAt(last: Zxid, zxid: Zxid): DamageError {
     const offset = this.#reader!.entryOffset;
     const message = `transactions are missing: in ${this.#name()}, at offset ${offset}, ${formatZxid(zxid)} comes after ${formatZxid(last)}`;
-    return new DamageError(message, { kind: "cut", file: this.#log.file, offset });
+    return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, last);
   }
 
   #withoutSnapshot(first: Zxid): DamageError {
-    const { incomplete } = this.#input;
+    const [incomplete] = this.#input.incomplete;
     const { description } = this.#config;
     if (incomplete !== undefined)
       return new DamageError(
@@ -311,11 +332,8 @@ export class LogReplay {
   }
 
   #damageAt(damage: string, offset: number): DamageError {
-    return new DamageError(`${this.#name()} is damaged at offset ${offset}: ${damage}`, {
-      kind: "cut",
-      file: this.#log.file,
-      offset,
-    });
+    const message = `${this.#name()} is damaged at offset ${offset}: ${damage}`;
+    return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, this.#lastZxid);
   }
 
   /** What the database that was found may lack, although it can be served. */
@@ -323,7 +341,7 @@ export class LogReplay {
     const times = this.#holes;
     if (times > 0) cx.facts.log("warn", "the log skips zxids", { times });
     const needed = this.#input.fuzzyUntil;
-    if (needed <= this.#lastZxid) return;
+    if (needed <= this.#lastZxid || needed === FUZZY_END_UNKNOWN) return;
     cx.facts.log("warn", "the logs end before the snapshot does: what changed while it was written may be missing", {
       last: formatZxid(this.#lastZxid),
       needed: formatZxid(needed),

@@ -53,6 +53,8 @@ export interface Recovered {
   readonly snapshotLoadTime?: Millis;
   /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
   readonly fuzzyUntil?: Zxid | undefined;
+  /** The files show that the history up to here was committed. */
+  readonly knownCommitted?: Zxid;
   readonly txnsReplayed: number;
   readonly digestMismatches: number;
 }
@@ -116,7 +118,11 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     committed: replay.takeCommitted(),
     snapshot: loaded?.file,
     snapshotLoadTime,
-    fuzzyUntil: loaded?.reader.writtenUntil,
+    fuzzyUntil: replay.fuzzyUntil,
+    knownCommitted: Math.max(
+      replay.commits.zxid,
+      Math.min(loaded?.reader.writtenUntil ?? 0, tree.lastProcessedZxid),
+    ) as Zxid,
     txnsReplayed,
     digestMismatches,
   };

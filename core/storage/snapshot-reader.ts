@@ -66,6 +66,11 @@ export class SnapshotReader {
     return this.digest?.zxid ?? this.lastZxid;
   }
 
+  /** It ends with its nodes, as one does that was received from a leader which sends no SNAPEND. */
+  get hasNoSections(): boolean {
+    return this.#tail.length === 0;
+  }
+
   /** The file's next bytes. `last`: there are none behind them. */
   feed(bytes: Uint8Array, last: boolean): SnapshotStep {
     let ok = true;

@@ -26,12 +26,16 @@ import { TERMINATOR, snapshotHeader } from "./formats.ts";
 import { SnapshotBodyWriter } from "./snapshot-body.ts";
 import { encoderFor } from "./snapshot-codecs.ts";
 import type { SnapshotEncoder } from "./snapshot-codecs.ts";
+import type { SnapshotDigest } from "./snapshot-reader.ts";
 
 export type SnapshotConfig = Pick<ServerConfig, "snapshotCompression" | "digestEnabled" | "serializeLastProcessedZxid">;
 
 /** Synced this often. One such stretch may be on its way to the disk while the next is produced, so twice this is the
  * most that is queued, and no later sync of the log waits behind a whole snapshot. */
 const STRETCH_BYTES: number = 4 * 1024 * 1024;
+
+/** Of a tree that was fuzzy when it arrived: the last txn that it may hold effects of, and the digest after that txn. */
+export type FuzzyEnd = Pick<SnapshotDigest, "zxid" | "high" | "low"> | "unknown";
 
 type Phase = "body" | "closing" | "written";
 
@@ -59,6 +63,8 @@ export class SnapshotWriter {
   isFinishing = false;
   /** Of the file, so far. */
   size = 0;
+  /** Set it before writing, unless the tree is exactly that of its last txn. */
+  fuzzyEnd: FuzzyEnd | undefined;
 
   /** `sessions` are those of committed createSession txns; `zxid` is the last txn applied. Both as of now. */
   constructor(
@@ -165,21 +171,25 @@ export class SnapshotWriter {
       this.file = snapshotFileName(lastProcessedZxid, this.#config.snapshotCompression);
     }
     this.#seal();
-    if (this.#config.digestEnabled) {
-      // As of now, not as of the beginning: replay compares when it has come this far. That must be a txn, and
-      // what was left out must have come by then.
-      const { high, low } = treeDigest;
-      const some = counterOf(lastProcessedZxid) > 0 && !this.#body.isShortOf(lastProcessedZxid);
-      raw.long(some ? lastProcessedZxid : 0);
-      raw.int(DIGEST_VERSION);
-      raw.int(some ? high : 0);
-      raw.int(some ? low : 0);
-      this.#seal();
-      // Not without the digest: Apache 3.8 takes what comes first for one.
-      if (!this.#config.serializeLastProcessedZxid) return;
-      raw.long(lastProcessedZxid);
-      this.#seal();
-    }
+    // A snapshot without the following sections says nothing of how far it is fuzzy.
+    if (!this.#config.digestEnabled || this.fuzzyEnd === "unknown") return;
+    // As of now, not as of the beginning: replay compares when it has come this far. That must be a txn, and
+    // what was left out must have come by then.
+    const { zxid, high, low } = this.fuzzyEnd ?? {
+      zxid: lastProcessedZxid,
+      high: treeDigest.high,
+      low: treeDigest.low,
+    };
+    const some = counterOf(zxid) > 0 && !this.#body.isShortOf(zxid);
+    raw.long(some ? zxid : 0);
+    raw.int(DIGEST_VERSION);
+    raw.int(some ? high : 0);
+    raw.int(some ? low : 0);
+    this.#seal();
+    // Not without the digest: Apache 3.8 takes what comes first for one.
+    if (!this.#config.serializeLastProcessedZxid) return;
+    raw.long(zxid);
+    this.#seal();
   }
 
   #seal(): void {
