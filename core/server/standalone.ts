@@ -25,6 +25,7 @@ import type { RunningJob } from "../storage/disk-runner.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { resolveLeftoverRestore } from "../storage/leftover-restore.ts";
 import { recover } from "../storage/recovery.ts";
+import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { Image } from "../storage/restore-files.ts";
 import { TxnLog } from "../storage/txn-log.ts";
@@ -129,6 +130,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   onStarted(cx: Context): void {
     if (!this.#parts.start(cx)) return;
     const { config, mutants, disk } = this.#parts;
+    const prng = this.#prng.fork("lineage");
     this.#isRecovering = true;
     disk.run(
       cx,
@@ -136,6 +138,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
         yield* resolveLeftoverRestore(io, config);
         const recovered = yield* recover(io, config, mutants);
         yield* forgetMembers(io);
+        yield* Lineage.branch(io, recovered.lastZxid, prng);
         return recovered;
       },
       (then, result) => this.#onRecovered(then, result),

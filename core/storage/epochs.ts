@@ -29,7 +29,7 @@ const EPOCH_LIMIT: number = 2 ** 21;
 export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
 /** More elections than an ensemble holds while one of its members lags. */
-const LOST_EPOCHS_MAX = 10_000;
+export const LOST_EPOCHS_MAX = 10_000;
 
 /** What a file holds: an epoch, nothing because it is not there, or why it is unusable. */
 type Found = number | undefined | { readonly error: string };
@@ -105,6 +105,18 @@ export class Epochs {
   /** Like {@link setAccepted}; also false when `epoch` has not been accepted. Call it when that history is durable. */
   setCurrent(cx: Context, epoch: number, done: EpochDone): void {
     this.#enqueue(cx, { file: CURRENT, epoch, done });
+  }
+
+  /**
+   * After a salvage, which sets currentEpoch aside, and while no other epoch is being written. An epoch of 0 would mark this
+   * server as one that has lost its data (server/rejoin.ts).
+   */
+  *resume(io: DiskIo, last: Zxid): DiskJob {
+    const current = Math.max(1, this.current, epochOf(last));
+    for (const file of current > this.accepted ? [ACCEPTED, CURRENT] : [CURRENT]) {
+      yield* explain(`${this.#name(file)} cannot be written`, writeSmallFile(io, file, `${current}`));
+      this.#publish(io.cx, file, current);
+    }
   }
 
   #enqueue(cx: Context, write: EpochWrite): void {
@@ -231,14 +243,15 @@ export function* storedCurrentEpoch(io: DiskIo): DiskJob<number> {
 }
 
 /**
- * For a stopped member whose operator has accepted the loss of its epochs. It gets the lowest currentEpoch that may vote
- * (server/rejoin.ts). Members that are down may have epochs that the others never saw, so it accepts a far higher one:
- * otherwise the next leader could reuse their zxids, or be outvoted when they return.
+ * For a stopped member whose operator has accepted a loss. It gets the currentEpoch of its `last` txn, and at least the
+ * lowest that may vote (server/rejoin.ts). Members that are down may have epochs that the others never saw, so it accepts
+ * a far higher one: otherwise the next leader could reuse their zxids, or be outvoted when they return.
  */
-export function* replaceLostEpochs(io: DiskIo): DiskJob {
+export function* replaceLostEpochs(io: DiskIo, last: Zxid): DiskJob {
   const accepted = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));
-  yield* writeSmallFile(io, ACCEPTED, `${(typeof accepted === "number" ? accepted : 0) + LOST_EPOCHS_MAX}`);
-  yield* writeSmallFile(io, CURRENT, "1");
+  const known = Math.max(typeof accepted === "number" ? accepted : 0, epochOf(last));
+  yield* writeSmallFile(io, ACCEPTED, `${known + LOST_EPOCHS_MAX}`);
+  yield* writeSmallFile(io, CURRENT, `${Math.max(1, epochOf(last))}`);
 }
 
 /** Java reads the first line, and may have written -1 where a server had no data at all. */

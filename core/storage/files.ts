@@ -13,6 +13,9 @@ export const LOG_DIRECTORY: DirectoryName = "log/version-2" as DirectoryName;
 /** Says that a change to the history is unfinished: see history-rewrite.ts. */
 export const REWRITE_NOTE: FileName = "data/version-2/rewriting" as FileName;
 
+/** Says which leaders wrote the history: see lineage-file.ts. */
+export const LINEAGE_FILE: FileName = "data/version-2/lineage" as FileName;
+
 export type Compression = ServerConfig["snapshotCompression"];
 
 const SNAPSHOT_PREFIX = "snapshot";

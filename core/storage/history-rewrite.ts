@@ -15,11 +15,19 @@ import type { Mutants } from "../mutants.ts";
 import { NO_MUTANTS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
-import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import {
+  LOG_DIRECTORY,
+  REWRITE_NOTE,
+  SNAPSHOT_DIRECTORY,
+  baseNameOf,
+  fileIn,
+  temporariesIn,
+  temporaryNameOf,
+} from "./files.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
-import type { HistoryFiles } from "./listing.ts";
-import { listHistory } from "./listing.ts";
+import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
+import { moveHistory, setAside } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { RewritePlan } from "./truncation.ts";
 import { planTruncation } from "./truncation.ts";
@@ -60,6 +68,31 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
   yield* carryOut(io, plan);
 }
 
+/**
+ * Like {@link resetHistory}, but the other files are set aside. `snapshot` is complete under its temporary name, because
+ * the old history may have a snapshot of the same zxid.
+ */
+export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
+  const when = `${io.cx.wall}`;
+  yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}`);
+  yield* finishReplacing(io, config, snapshot, when);
+}
+
+/** The temporary file is there until the old history has gone. If a crash took it before that, nothing has moved. */
+function* finishReplacing(io: DiskIo, config: ServerConfig, snapshot: FileName, when: string): DiskJob {
+  const temporary = temporaryNameOf(snapshot);
+  const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
+  if (temporariesIn(data).includes(temporary)) {
+    // After a kill, the note and the temporary file may not be durable yet.
+    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+    yield* removeMarks(io);
+    yield* setAside(io, config, when);
+    yield* io.must(io.cx.rename(temporary, snapshot));
+  }
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  yield* removeNote(io);
+}
+
 /** From here on a start makes `snapshot` the whole history, if it exists. */
 export function noteRestore(io: DiskIo, snapshot: FileName): DiskJob {
   return writeNote(io, `restore ${baseNameOf(snapshot)}`);
@@ -73,7 +106,8 @@ export function* keepRestored(io: DiskIo, snapshot: FileName): DiskJob {
     // After a kill, the snapshot's name may not be durable yet.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
     yield* removeMarks(io);
-    yield* moveAway(io, history, restored.zxid);
+    const snapshots = history.snapshots.filter(({ zxid }) => zxid !== restored.zxid);
+    yield* moveHistory(io, { snapshots, logs: history.logs }, (volume) => beforeRestore(volume, restored.zxid));
   }
   yield* removeNote(io);
 }
@@ -83,30 +117,19 @@ export function beforeRestore(volume: "data" | "log", zxid: Zxid): DirectoryName
   return `${volume}/before-restore.${zxidHex(zxid)}` as DirectoryName;
 }
 
-/** Moves all of `history` but the snapshot of the restore `zxid` to {@link beforeRestore}. */
-function* moveAway(io: DiskIo, { snapshots, logs }: HistoryFiles, zxid: Zxid): DiskJob {
-  for (const [volume, source, files] of [
-    ["data", SNAPSHOT_DIRECTORY, snapshots.filter((snapshot) => snapshot.zxid !== zxid)],
-    ["log", LOG_DIRECTORY, logs],
-  ] as const) {
-    const target = beforeRestore(volume, zxid);
-    for (const { file } of files) yield* io.must(io.cx.rename(file, fileIn(target, baseNameOf(file))));
-    if (files.length > 0) yield* io.must(io.cx.syncDirectory(target));
-    yield* io.must(io.cx.syncDirectory(source));
-  }
-}
-
 /** Finishes the change that an earlier run noted. */
 export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
   if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair();
-  const [, kind, subject = ""] = /^(keep|restore|truncate) ([^ ]*)$/.exec(text ?? "") ?? [];
+  const [, kind, subject = "", when = ""] =
+    /^(keep|restore|truncate|aside) ([^ ]*)(?: (-?\d+))?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
-  if (kind === undefined || (kind === "truncate" && zxid === undefined))
+  if (kind === undefined || (kind === "truncate" && zxid === undefined) || (kind === "aside") !== (when !== ""))
     throw new StorageError("it cannot be understood");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   if (kind === "restore") return yield* keepRestored(io, fileIn(SNAPSHOT_DIRECTORY, subject));
+  if (kind === "aside") return yield* finishReplacing(io, config, fileIn(SNAPSHOT_DIRECTORY, subject), when);
   const planning =
     zxid === undefined
       ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject))

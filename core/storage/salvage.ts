@@ -5,7 +5,6 @@
  * Each step is durable before the next, and the damage itself goes last, so an interrupted run can be repeated.
  */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
-import { epochOf } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { marksIn } from "./history-marks.ts";
 import { replaceLostEpochs } from "./epochs.ts";
@@ -13,6 +12,7 @@ import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, REWRITE_NOTE, SNAPSHOT_DIRECTORY, baseNameOf, fileIn } from "./files.ts";
+import { Lineage } from "./lineage-file.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { Recovered } from "./recovery.ts";
 import { recover } from "./recovery.ts";
@@ -69,8 +69,11 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
 
 /** After {@link salvage} of a member: it votes with what it has, even if that is nothing. */
 export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
-  const { lastZxid } = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
-  if (epochOf(lastZxid) === 0) yield* replaceLostEpochs(io);
+  const recovered = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
+  yield* replaceLostEpochs(io, recovered.lastZxid);
+  const lineage = new Lineage();
+  yield* lineage.load(io, recovered);
+  yield* lineage.resume(io, recovered.lastZxid);
 }
 
 function* exists(io: DiskIo, file: FileName): DiskJob<boolean> {

@@ -26,14 +26,17 @@ export function* writeSmallFile(io: DiskIo, file: FileName, text: string): DiskJ
 }
 
 /** Asks for the whole of such a file; {@link smallFileText} understands the outcome. */
-export function readSmallFile(cx: Context, file: FileName): DiskOp {
-  return cx.readAt(file, 0, BYTES_MAX + 1);
+export function readSmallFile(cx: Context, file: FileName, bytesMax: number = BYTES_MAX): DiskOp {
+  return cx.readAt(file, 0, bytesMax + 1);
 }
 
 /** Its text; undefined when there is no such file; an error when it cannot be read or is not small. */
-export function smallFileText(outcome: DiskOutcome): string | undefined | { readonly error: string } {
+export function smallFileText(
+  outcome: DiskOutcome,
+  bytesMax: number = BYTES_MAX,
+): string | undefined | { readonly error: string } {
   if (outcome.kind === "failed") return outcome.error === "missing" ? undefined : { error: outcome.detail };
   if (outcome.kind !== "read") return { error: outcome.kind };
-  if (outcome.bytes.length > BYTES_MAX) return { error: `it has more than ${BYTES_MAX} bytes` };
+  if (outcome.bytes.length > bytesMax) return { error: `it has more than ${bytesMax} bytes` };
   return decodeUtf8(outcome.bytes, 0, outcome.bytes.length);
 }

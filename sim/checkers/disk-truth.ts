@@ -14,8 +14,8 @@ import type { Fault } from "../faults/table.ts";
 import type { Blame, Checker } from "./checker.ts";
 import { showZxid } from "./checker.ts";
 
-const LOG_FILE = /version-2\/log\.[0-9a-f]+$/;
-const SNAPSHOT_FILE = /version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
+const LOG_FILE = /^\w+\/version-2\/log\.[0-9a-f]+$/;
+const SNAPSHOT_FILE = /^\w+\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
 
 const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk"];

@@ -13,7 +13,7 @@ import type { Blame } from "./checker.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
-const HISTORY_FILE = /version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
+const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const NOTE = "data/version-2/rewriting";
 const NOTE_TEMPORARY = `${NOTE}.tmp`;
 const PURGE_TAKES: Millis = 1000;

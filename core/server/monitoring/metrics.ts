@@ -173,6 +173,7 @@ export const METRICS: readonly Metric[] = [
   counter("disk_full_count", "times the log's disk was full (not in Apache)"),
   counter("repairs_started", "repairs of damaged data from the leader (not in Apache)"),
   counter("repairs_finished", "such repairs completed (not in Apache)"),
+  counter("histories_set_aside", "times this server kept files that its leader's history lacks (not in Apache)"),
   counter("snapshot_error_count", "failed snapshots"),
   counter("snapshot_rate_limited_count", "snapshot commands answered with 429"),
   counter("restore_error_count", "failed restores"),

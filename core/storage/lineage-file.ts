@@ -1,0 +1,125 @@
+/**
+ * What a member knows of its history beyond the snapshots and logs, in `version-2/lineage`. Apache and earlier releases
+ * ignore the file. Without it a history is one of unknown origin, which costs a SNAP at most.
+ */
+import type { Prng } from "../base/prng.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { counterOf, epochOf, nextZxid, parseZxidHex, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import { crc32 } from "../base/checksums.ts";
+import { encodeUtf8 } from "../jute/utf8.ts";
+import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import { attempt, explain, StorageError } from "./disk-runner.ts";
+import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
+import type { Spans } from "./lineage.ts";
+import { formatSpans, parseSpans, withSpan } from "./lineage.ts";
+import { entriesOf } from "./listing.ts";
+import type { Recovered } from "./recovery.ts";
+import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
+
+const BYTES_MAX = 4096;
+
+export class Lineage {
+  spans: Spans = [];
+  /** The last txn that this server knows to be committed, or 0. It is stored with the rest, and at a graceful stop. */
+  committed: Zxid = ZXID_ZERO;
+  /** A running ensemble has another history. This server abstains until it has set its own aside. */
+  isOther = false;
+  /** The directory came with data of this epoch and without epoch files. It has promised nothing while that is current. */
+  seededEpoch: number | undefined;
+  #stored: string | undefined = this.#text;
+
+  /** Before the epoch files are made. */
+  *load(io: DiskIo, { lastZxid, knownCommitted = ZXID_ZERO }: Recovered): DiskJob {
+    const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
+    const hasFile = yield* this.#read(io);
+    const hasEpochs = entriesOf(yield* io.must(listing)).some(({ name }) => /^(accepted|current)Epoch$/.test(name));
+    // A file beside data that was put in place describes the data that was there before.
+    if (!hasEpochs && (hasFile || lastZxid > 0)) {
+      this.reset([]);
+      this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
+      yield* this.write(io);
+    }
+    if (this.committed > lastZxid) this.committed = ZXID_ZERO;
+    this.noteCommitted(knownCommitted);
+  }
+
+  /** For a standalone server in a former member's directory: the other members may have other txns under its zxids. */
+  static *branch(io: DiskIo, last: Zxid, prng: Prng): DiskJob {
+    const lineage = new Lineage();
+    if (!(yield* lineage.#read(io))) return;
+    lineage.begin(last, nextZxid(last), prng);
+    lineage.isOther = false;
+    // A full disk does not stop a standalone server.
+    if ((yield* attempt(lineage.write(io))) instanceof StorageError) yield* io.remove([LINEAGE_FILE]);
+  }
+
+  /** This server writes the txns from `from` on. */
+  begin(last: Zxid, from: Zxid, prng: Prng): void {
+    this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
+  }
+
+  /** The files hold another history from now on, and the file may be gone. */
+  reset(spans: Spans): void {
+    this.spans = spans;
+    this.committed = ZXID_ZERO;
+    this.isOther = false;
+    this.#stored = undefined;
+  }
+
+  /** A loss is accepted: this server votes with its history up to `last`. */
+  *resume(io: DiskIo, last: Zxid): DiskJob {
+    if (this.committed > last) this.committed = ZXID_ZERO;
+    this.isOther = false;
+    this.seededEpoch = undefined;
+    yield* this.write(io);
+  }
+
+  noteCommitted(zxid: Zxid): void {
+    if (counterOf(zxid) > 0 && zxid > this.committed) this.committed = zxid;
+  }
+
+  get isStored(): boolean {
+    return this.#stored === this.#text;
+  }
+
+  hasStored(spans: Spans): boolean {
+    return this.#stored !== undefined && formatSpans(parseSpans(this.#stored)) === formatSpans(spans);
+  }
+
+  /** One job at a time may write. It may be cancelled. */
+  *write(io: DiskIo): DiskJob {
+    const text = this.#text;
+    this.#stored = undefined;
+    yield* explain(`${LINEAGE_FILE} cannot be written`, writeSmallFile(io, LINEAGE_FILE, `${text}${checksumOf(text)}`));
+    this.#stored = text;
+  }
+
+  /** False if the file is missing or damaged. */
+  *#read(io: DiskIo): DiskJob<boolean> {
+    const whole = smallFileText(yield* io.outcome(readSmallFile(io.cx, LINEAGE_FILE, BYTES_MAX)), BYTES_MAX);
+    if (whole === undefined) return false;
+    const text = typeof whole === "string" ? whole.slice(0, whole.lastIndexOf("crc ")) : "";
+    if (whole !== `${text}${checksumOf(text)}`) {
+      io.cx.facts.log("warn", "ignoring an unusable lineage file", { file: LINEAGE_FILE });
+      return false;
+    }
+    const field = (name: string): Zxid | undefined =>
+      parseZxidHex(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? "");
+    this.spans = parseSpans(text);
+    this.committed = field("committed") ?? ZXID_ZERO;
+    this.seededEpoch = field("seeded");
+    this.isOther = /^other$/m.test(text);
+    this.#stored = this.#text;
+    return true;
+  }
+
+  get #text(): string {
+    const seeded = this.seededEpoch === undefined ? "" : `seeded ${this.seededEpoch.toString(16)}\n`;
+    const other = this.isOther ? "other\n" : "";
+    return `version 1\ncommitted ${zxidHex(this.committed)}\n${seeded}${other}${formatSpans(this.spans)}`;
+  }
+}
+
+function checksumOf(text: string): string {
+  return `crc ${(crc32(encodeUtf8(text)) >>> 0).toString(16)}\n`;
+}

@@ -1,0 +1,91 @@
+/**
+ * A zxid names one txn only within one history: an ensemble that starts anew, or from a backup, uses the same zxids again.
+ * So each leader draws a random id for its epoch, and a history keeps the list of them, as Kafka keeps leader epochs and
+ * PostgreSQL timelines. Two lists show how much two histories share. docs/internals/histories.md has the rules.
+ */
+import type { Zxid } from "../base/zxid.ts";
+import { counterOf, epochOf, parseZxidHex, zxidHex } from "../base/zxid.ts";
+import { LOST_EPOCHS_MAX } from "./epochs.ts";
+
+/** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
+export interface Span {
+  /** No txn of the span is below it: `E:0` for a leader. */
+  readonly from: Zxid;
+  /** The last txn before the span. */
+  readonly after: Zxid;
+  /** Random, and above 0. */
+  readonly id: number;
+}
+
+/** Ascending. */
+export type Spans = readonly Span[];
+
+/**
+ * What one of this server's txns is to a leader's history:
+ * - `shared`: part of it;
+ * - `dropped`: not part of it, because a later leader of the same history went on without it;
+ * - `other`: not part of it, and it may well have been committed;
+ * - `unknown`: the lists do not say.
+ */
+export type Relation = "shared" | "dropped" | "other" | "unknown";
+
+/** As many fit into a packet under the smallest jute.maxbuffer. */
+const SPANS_MAX = 32;
+
+export function spanOf(spans: Spans, zxid: Zxid): Span | undefined {
+  const span = spans.findLast(({ from }) => from <= zxid);
+  return span !== undefined && epochOf(span.from) === epochOf(zxid) ? span : undefined;
+}
+
+/** `zxid`, or the txn that it stands for if it is `E:0`, as far as the list tells. */
+export function lastTxnAt(spans: Spans, zxid: Zxid): Zxid {
+  return counterOf(zxid) === 0 ? (spanOf(spans, zxid)?.after ?? zxid) : zxid;
+}
+
+/** The list of a history that ends with `last`, and goes on at `from`. */
+export function withSpan(spans: Spans, last: Zxid, from: Zxid, id: number): Spans {
+  const after = lastTxnAt(spans, last);
+  // A span without txns stays: another server may hold its uncommitted ones.
+  const kept = spans.filter((span) => span.from < from && (span.from <= last || span.after === after));
+  return [...kept, { from, after, id }].slice(-SPANS_MAX);
+}
+
+/** Both lists name the same writer for `zxid`, or neither names one. Only then can zxids be compared. */
+export function agreeOn(mine: Spans, theirs: Spans, zxid: Zxid): boolean {
+  return [zxid, lastTxnAt(mine, zxid)].every((each) => spanOf(mine, each)?.id === spanOf(theirs, each)?.id);
+}
+
+export function relate(mine: Spans, theirs: Spans, last: Zxid): Relation {
+  const zxid = lastTxnAt(mine, last);
+  const [own, their] = [spanOf(mine, zxid), spanOf(theirs, zxid)];
+  const isRecorded = own !== undefined && their !== undefined;
+  if (isRecorded && own.id !== their.id) return "other";
+  const next = theirs.find(({ from }) => from > zxid);
+  if (next !== undefined && zxid > next.after && counterOf(zxid) > 0) {
+    // Epochs jump when a loss of data is accepted. A leader that knows nothing of the span started from a backup.
+    const followsLoss = epochOf(next.from) - epochOf(zxid) >= LOST_EPOCHS_MAX / 2;
+    // What a standalone server logs is committed.
+    const isStandalone = own !== undefined && counterOf(own.from) > 0;
+    if (followsLoss || isStandalone || counterOf(next.from) > 0 || (own !== undefined && their === undefined))
+      return "other";
+    return "dropped";
+  }
+  // An unrecorded epoch before the next span hides where this one ended.
+  return isRecorded && (next === undefined || epochOf(next.after) === epochOf(zxid)) ? "shared" : "unknown";
+}
+
+/** One line for each span, on disk and on the wire. */
+export function formatSpans(spans: Spans): string {
+  return spans.map(({ from, after, id }) => `span ${zxidHex(from)} ${zxidHex(after)} ${id.toString(16)}\n`).join("");
+}
+
+/** Other lines are skipped. A list that is out of order counts as none. */
+export function parseSpans(text: string): Spans {
+  const spans = Array.from(text.matchAll(/^span ([0-9a-f]{1,13}) ([0-9a-f]{1,13}) ([0-9a-f]{1,8})$/gm), (match) => ({
+    from: parseZxidHex(match[1]!)!,
+    after: parseZxidHex(match[2]!)!,
+    id: Number.parseInt(match[3]!, 16),
+  }));
+  const isOrdered = spans.every(({ from, after }, i) => after < from && from > (spans[i - 1]?.from ?? 0));
+  return isOrdered ? spans.slice(-SPANS_MAX) : [];
+}
