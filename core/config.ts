@@ -136,6 +136,8 @@ export interface EnsembleConfig {
   readonly forceSnapshotSync: boolean;
   /** A member whose log or snapshot is damaged gets its history from the leader. */
   readonly autoRepair: boolean;
+  /** When a quorum has lost data and every voter is present, the ensemble goes on from the best copy. Absent: it waits. */
+  readonly recoverFromBestCopy?: boolean;
   /** `snapshotSizeFactor`; negative: the log on disk is not used to bring learners up to date. */
   readonly snapshotSizeFactor: number;
   /** `leader.maxConcurrentSnapSyncs` and `.maxConcurrentDiffSyncs`. */

@@ -31,6 +31,8 @@ export interface ElectionHost {
   /** Of the durable history. -1 if that is damaged or missing, so that this server may not vote. */
   lastZxid(): Zxid;
   currentEpoch(): number;
+  /** The vote of a server without a history, once a loss of data is accepted. */
+  proxyVote?(): Omit<Vote, "round"> | undefined;
   /** The server is to take its role. Called from {@link Election.onDeadline} only. */
   onElected(cx: Context, vote: Vote): void;
   /** A voter is looking while this server has a role. */
@@ -136,8 +138,10 @@ export class Election {
     if (this.#phase.kind === "settled") this.messenger.replaceLast(this.#phase.state, this.vote);
   }
 
-  /** Sends the settled vote to every voter, for the sake of the report that goes with it. */
+  /** Sends the present vote to every voter, for the sake of the report that goes with it. */
   announceReport(cx: Context): void {
+    if (this.looking) return this.messenger.broadcast(cx, this.#algorithm.proposal, this.#algorithm.round);
+    if (this.#phase.kind !== "settled") return;
     for (const id of this.host.view.voters()) if (id !== this.host.myId) this.#answer(cx, id);
   }
 
@@ -170,15 +174,16 @@ export class Election {
   #onFrame(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): void {
     const sent = this.messenger.read(cx, from, bytes, start, end);
     if (sent === undefined) return;
+    // First the configuration: a server that has an old one would wait for voters that are gone.
+    if (this.looking || (this.mutants.has("gossip-adopted-while-serving") && this.#phase.kind !== "abstaining")) {
+      const config = this.messenger.newerConfig(cx, from, sent);
+      if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);
+    }
     const screened = this.host.screen?.(cx, from, sent);
     if (screened === "ignored") return;
     const n = screened === "no-history" ? { ...sent, zxid: ZXID_NONE } : sent;
     const phase = this.#phase;
     if (phase.kind === "abstaining") return phase.abstention.onNotification(cx, from, n);
-    if (this.looking || this.mutants.has("gossip-adopted-while-serving")) {
-      const config = this.messenger.newerConfig(cx, from, n);
-      if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);
-    }
     const isVoter = this.host.view.isVoter(from);
     if (this.looking && isVoter) return this.#algorithm.onNotification(cx, from, n);
     // Java answers a non-voter in any state, so two non-voters would answer each other forever.

@@ -112,6 +112,10 @@ export class Links {
     return peer !== undefined && peer.link === undefined && peer.down;
   }
 
+  isUp(id: number): boolean {
+    return this.#peers.get(id)?.link !== undefined;
+  }
+
   /** Called for every configuration, because a server may first have to dial after it is removed. */
   #updateOwnAddress(): void {
     this.#ownAddress = this.#host.view.electionAddressOf(this.#host.myId) ?? this.#ownAddress;

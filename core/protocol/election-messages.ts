@@ -85,11 +85,28 @@ export interface MemberReport {
   readonly currentEpoch: number;
   /** The voters that the sender knows to have adopted an epoch, ever. */
   readonly joined: readonly number[];
+  /** Absent from the reports of release ecc76f8. */
+  readonly standing?: Standing;
+}
+
+const CONSENTS = ["no", "all-present", "now"] as const;
+/** When the sender's operator accepts a loss of data: see server/accepted-loss.ts. */
+export type LossConsent = (typeof CONSENTS)[number];
+
+/** The sender's own data. Its vote may be for another server's. */
+export interface Standing {
+  /** Its data is damaged or missing. Then `lastZxid` is what would be left of it. */
+  readonly lacksHistory: boolean;
+  readonly lastZxid: Zxid;
+  readonly consent: LossConsent;
+  /** The lineage's id of the epoch in which it serves. 0 if it does not serve, or has no txn to lose. */
+  readonly servedSpanId: number;
 }
 
 /** `VIVA` */
 const REPORT_MARK = 0x56495641;
 const REPORT_BYTES_MIN = 16;
+const STANDING_BYTES = 17;
 
 /** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
 export function writeWithReport(w: Writer, message: Uint8Array, report: MemberReport): void {
@@ -100,6 +117,13 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
   w.int(report.currentEpoch);
   w.int(report.joined.length);
   for (const id of report.joined) w.long(id);
+  if (report.standing !== undefined) {
+    const { lacksHistory, lastZxid, consent, servedSpanId } = report.standing;
+    w.boolean(lacksHistory);
+    w.long(lastZxid);
+    w.int(CONSENTS.indexOf(consent));
+    w.int(servedSpanId);
+  }
   w.patchInt(start, w.length - start - 4);
 }
 
@@ -107,7 +131,11 @@ function readReport(r: Reader): MemberReport | undefined {
   if (r.remaining < REPORT_BYTES_MIN || r.int() !== REPORT_MARK) return undefined;
   const [acceptedEpoch, currentEpoch, count] = [r.int(), r.int(), r.int()];
   if (acceptedEpoch < 0 || currentEpoch < 0 || count < 0 || count * 8 > r.remaining) return undefined;
-  return { acceptedEpoch, currentEpoch, joined: Array.from({ length: count }, () => r.long()) };
+  const report = { acceptedEpoch, currentEpoch, joined: Array.from({ length: count }, () => r.long()) };
+  if (r.remaining < STANDING_BYTES) return report;
+  const [lacksHistory, lastZxid, consent] = [r.boolean(), r.zxid(), CONSENTS[r.int()]];
+  if (consent === undefined || lastZxid < 0 || !Number.isSafeInteger(lastZxid)) return report;
+  return { ...report, standing: { lacksHistory, lastZxid, consent, servedSpanId: r.int() >>> 0 } };
 }
 
 const V0_BYTES = 28;

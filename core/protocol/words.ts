@@ -38,3 +38,6 @@ export const FOUR_LETTER_WORDS: readonly Word[] = Object.freeze([...WORDS.values
 export function wordOf(firstFourBytes: number): Word | undefined {
   return WORDS.get(firstFourBytes);
 }
+
+/** After `srvr`, it asks a member without a leader why it waits. The plain word has to answer as Apache's does. */
+export const ASK_WHY = " why";

@@ -39,6 +39,11 @@ export class Database {
     return this.tree.lastProcessedZxid < this.#fuzzyUntil;
   }
 
+  /** The server has caught up with an established leader. */
+  onExact(): void {
+    this.#fuzzyUntil = -1;
+  }
+
   /** Another history takes the place of this one (SNAP, TRUNC). */
   replace(cx: Context, recovered: Recovered): void {
     this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;

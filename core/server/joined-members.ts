@@ -49,15 +49,19 @@ export class JoinedMembers {
     return this.#withoutReport.has(id);
   }
 
-  /** `presumed` stands in for a file that is missing, as in Apache's directories, or unusable. */
-  *load(io: DiskIo, presumed: readonly number[]): DiskJob {
+  /**
+   * `presumed` stands in for a file that is missing, as in Apache's directories, or unusable, or of another ensemble.
+   * Returns whether there was a file.
+   */
+  *load(io: DiskIo, presumed: readonly number[], isOfOtherEnsemble: boolean): DiskJob<boolean> {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
-    const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
+    const isUsable = !isOfOtherEnsemble && typeof text === "string" && /^[\d\s]*$/.test(text);
     for (const id of isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed) this.#add(id);
     const loaded = this.#text;
     const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
     if (error instanceof StorageError) this.#onFailure(io.cx, error);
     else this.#stored = loaded;
+    return text !== undefined;
   }
 
   onHeard(cx: Context, from: number, report: MemberReport | undefined): void {

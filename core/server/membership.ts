@@ -6,18 +6,26 @@
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import { ZXID_ZERO, zxidHex } from "../base/zxid.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import type { Mutants } from "../mutants.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import { QuorumView } from "../quorum/view.ts";
-import type { DiskRunner } from "../storage/disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import { CONFIG_PATH } from "../tree/paths.ts";
 import { whatBecomes } from "../zab/reconfig.ts";
 import type { Role } from "../zab/role.ts";
 import { DynamicConfigFiles } from "./dynamic-config.ts";
+import type { FoundData } from "./own-members.ts";
+import { OwnMembers } from "./own-members.ts";
+
+const NEWER_CONFIG_IN_DATA =
+  "the data has a later configuration of this ensemble than the configuration files, and it counts";
+const OTHER_CONFIG_IN_DATA =
+  "the data comes from an ensemble with other members; those in the configuration files count";
 
 export class Membership {
   readonly view: QuorumView;
@@ -25,12 +33,16 @@ export class Membership {
   readonly failure: string | undefined;
   readonly #enabled: boolean;
   readonly #files: DynamicConfigFiles;
+  readonly #own: OwnMembers;
+  readonly #trustsCopies: boolean;
 
   constructor(config: ServerConfig, disk: DiskRunner, mutants: Mutants) {
     const { ensemble, serverId } = config;
     invariant(ensemble !== undefined, "a member has an ensemble");
     this.#enabled = config.reconfigEnabled;
     this.#files = new DynamicConfigFiles(config, disk);
+    this.#own = new OwnMembers(disk);
+    this.#trustsCopies = mutants.has("copied-config-counts");
     const current = QuorumConfig.parse(ensemble.members);
     if ("error" in current) {
       this.failure = current.error;
@@ -48,14 +60,47 @@ export class Membership {
     return this.view.current.members.get(this.view.myId)?.role === "observer";
   }
 
+  *load(io: DiskIo, found: FoundData): DiskJob {
+    if (this.#enabled) yield* this.#own.load(io, this.view.current, found);
+  }
+
+  isOwn(version: Zxid): boolean {
+    return this.#trustsCopies || this.#own.counts(version);
+  }
+
   /**
    * This server's history is that of `tree` from here on: after a start, or because its leader sent it another. A reconfig
-   * that is in it was proposed to this server, whether or not the file that says so became durable before it, and before
-   * NEWLEADER says so: it is the newest seen.
+   * of this ensemble that is in it was proposed to this server, whether or not the file that says so became durable before
+   * it, and before NEWLEADER says so: it is the newest seen.
    */
   onRecovered(cx: Context, tree: DataTree): void {
     const logged = configIn(tree);
-    if (logged !== undefined) this.propose(cx, logged);
+    const { current, lastSeen } = this.view;
+    if (this.#enabled && logged !== undefined && logged.version > lastSeen.version) {
+      const fields = { version: zxidHex(logged.version), members: logged.linesForFile().join(",") };
+      const counts = this.isOwn(logged.version);
+      if (counts) this.propose(cx, logged);
+      if (!logged.sameMembers(current))
+        cx.facts.log("warn", counts ? NEWER_CONFIG_IN_DATA : OTHER_CONFIG_IN_DATA, fields);
+    }
+    this.#initConfigNode(cx, tree);
+  }
+
+  onServing(cx: Context, epoch: number, tree: DataTree): void {
+    if (!this.#enabled) return;
+    // A DIFF may have brought a reconfig that does not count.
+    const logged = configIn(tree)?.version ?? ZXID_ZERO;
+    if (logged > this.view.lastSeen.version) this.#initConfigNode(cx, tree);
+    this.#own.onServing(cx, packZxid(epoch, 0));
+  }
+
+  /** The operator gives up the pending configuration, although the history has it. */
+  dropProposed(cx: Context, tree: DataTree): void {
+    cx.facts.log("error", "a loss of data is accepted: dropping a configuration", {
+      version: zxidHex(this.view.lastSeen.version),
+    });
+    this.withdraw(cx);
+    this.#own.disown(cx);
     this.#initConfigNode(cx, tree);
   }
 
@@ -64,8 +109,9 @@ export class Membership {
    * pending, and stays: who is sent this tree hears of it in no other way.
    */
   #initConfigNode(cx: Context, tree: DataTree): void {
-    const { current } = this.view;
-    if (this.#enabled && (configIn(tree)?.version ?? ZXID_ZERO) > current.version) return;
+    const { current, lastSeen } = this.view;
+    const logged = configIn(tree)?.version ?? ZXID_ZERO;
+    if (this.#enabled && logged > current.version && (logged <= lastSeen.version || this.isOwn(logged))) return;
     tree.fillConfig(encodeUtf8(current.text()), current.version, cx.wall);
   }
 
@@ -111,6 +157,7 @@ export class Membership {
     this.view.current = config;
     if (this.view.lastSeen.version <= config.version) this.view.lastSeen = config;
     this.#files.activate(cx, config);
+    this.#own.onActivated(cx, config);
     this.#initConfigNode(cx, tree);
     cx.facts.activated(config.version);
   }

@@ -19,12 +19,14 @@ import type { Recovered } from "../storage/recovery.ts";
 import { Leader } from "../zab/leader/leader.ts";
 import { Learner } from "../zab/learner/learner.ts";
 import type { RoleHost } from "../zab/role.ts";
+import { AcceptedLoss } from "./accepted-loss.ts";
 import { Database } from "./database.ts";
 import { deadSessions } from "./dead-sessions.ts";
 import { EarlyLearners } from "./early-learners.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
 import type { Membership } from "./membership.ts";
 import { configIn } from "./membership.ts";
+import { sharesAddress } from "./own-members.ts";
 import type { InRole, Next, Phase, Settling } from "./peer-phase.ts";
 import { TRANSITIONS } from "./peer-phase.ts";
 import { Rejoin } from "./rejoin.ts";
@@ -32,12 +34,13 @@ import type { Repair } from "./repair.ts";
 import { RoleState } from "./role-state.ts";
 import type { ServerParts } from "./server-parts.ts";
 
-type Host = RoleHost & ElectionHost & { readonly repair: Repair };
+type Host = RoleHost & ElectionHost & Required<Pick<ElectionHost, "report">> & { readonly repair: Repair };
 
 export class PeerLifecycle {
   readonly election: Election;
   readonly backoff: ElectionBackoff;
   readonly rejoin: Rejoin;
+  readonly loss: AcceptedLoss;
   readonly earlyLearners: EarlyLearners = new EarlyLearners();
   phase: Phase = { kind: "recovering" };
   /** {@link phase} if it has a role. Each message reads this field, which has one shape where `phase` has many. */
@@ -64,6 +67,7 @@ export class PeerLifecycle {
     this.backoff = new ElectionBackoff(host.ensemble, host.config.tickTime, parts.mutants);
     this.election = new Election(host, prng.fork("election"), parts.mutants);
     this.rejoin = new Rejoin(host, parts.mutants, this);
+    this.loss = new AcceptedLoss(host, this);
   }
 
   get inRole(): InRole {
@@ -107,12 +111,25 @@ export class PeerLifecycle {
   }
 
   *#load(io: DiskIo): DiskJob<Recovered> {
-    const { config, epochs, repair, view } = this.#host;
+    const { config, epochs, lineage, repair, view } = this.#host;
     yield* resolveLeftoverRestore(io, config);
-    const recovered = yield* epochs.load(io, repair.recover(io, view));
+    function* recovery(): DiskJob<Recovered> {
+      const result = yield* repair.recover(io, view);
+      yield* lineage.load(io, result);
+      return result;
+    }
+    const recovered = yield* epochs.load(io, recovery());
     // The configuration in the tree is the one that this directory last ran with. A single server's tree has none.
-    const last = repair.isNeeded ? view.current : configIn(recovered.tree);
-    yield* this.rejoin.joined.load(io, (epochs.current > 0 && last?.voters) || []);
+    const logged = configIn(recovered.tree);
+    const isClone = logged !== undefined && logged.voters.length > 0 && !sharesAddress(logged, view.current);
+    const last = repair.isNeeded ? view.current : logged;
+    const wasMember = yield* this.rejoin.joined.load(
+      io,
+      (this.rejoin.hasAdopted && !isClone && last?.voters) || [],
+      isClone,
+    );
+    const isEmpty = recovered.lastZxid <= 0 && epochs.current === 0;
+    yield* this.#membership.load(io, { isEmpty, logged, wasMember: wasMember && this.rejoin.hasAdopted });
     return recovered;
   }
 
@@ -132,7 +149,8 @@ export class PeerLifecycle {
       const sessions = result.sessions.size;
       cx.facts.log("info", "recovered", { zxid, epoch, nodes: tree.nodeCount, sessions, milliseconds });
     }
-    this.rejoin.onRecovered(cx.now, result.lastZxid <= 0);
+    this.rejoin.onRecovered(cx, result.lastZxid <= 0);
+    this.loss.onUnavailable(cx);
     this.election.start();
     this.lookForLeader(cx);
   }
@@ -172,6 +190,17 @@ export class PeerLifecycle {
     else this.active?.role.abort(cx, "this server has lost its data");
   }
 
+  onSalvaged(cx: Context, recovered: Recovered): void {
+    this.#replace(cx, recovered);
+    cx.facts.recovered(recovered.lastZxid, recovered.tree.treeDigest.to53());
+  }
+
+  dropProposedConfig(cx: Context): void {
+    this.#membership.dropProposed(cx, this.recovered.tree);
+    this.election.viewChanged(cx);
+    this.lookForLeader(cx);
+  }
+
   // In a role
 
   takeRole(cx: Context, vote: Vote): void {
@@ -200,11 +229,16 @@ export class PeerLifecycle {
   }
 
   replaceDatabase(cx: Context, recovered: Recovered): void {
+    this.#replace(cx, recovered);
+    this.inRole.roleState = this.#newRoleState(cx);
+  }
+
+  #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
+    this.#host.repair.proxyVote = undefined;
     this.#isSnapshotDue = !this.#parts.mutants.has("tree-kept-after-half-snap");
     this.#membership.onRecovered(cx, this.recovered.tree);
     this.election.viewChanged(cx);
-    this.inRole.roleState = this.#newRoleState(cx);
   }
 
   serve(cx: Context): void {
@@ -218,6 +252,10 @@ export class PeerLifecycle {
     if (kind === "leading") stats.observe("leader_unavailable_time", unavailable);
     else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
     tree.servedSince = packZxid(epoch, 0);
+    this.recovered.onExact();
+    this.#membership.onServing(cx, epoch, tree);
+    this.rejoin.reports.clear();
+    this.loss.onServing();
     port.serve(cx, roleState.state, roleState.reads);
     if (kind === "leading") {
       roleState.startExpiry(cx, role);
@@ -240,7 +278,11 @@ export class PeerLifecycle {
     if (next.kind === "stop") cx.facts.log("info", "stopping", {});
     else cx.facts.log("warn", "leaving the role", { role: role.kind, epoch: role.epoch, reason });
     this.backoff.onRoleEnded(role.kind, this.election.vote.leader, hasServed);
-    if (hasServed) this.#unavailableSince = cx.now;
+    if (hasServed) {
+      this.#unavailableSince = cx.now;
+      this.loss.onUnavailable(cx);
+      this.#host.lineage.noteCommitted(this.recovered.committedLog.max);
+    }
     this.#enter({ kind: "leaving", since: cx.now, role, roleState });
     this.#parts.port.unserve(cx);
     const unapplied = role.stop(cx);
@@ -301,8 +343,12 @@ export class PeerLifecycle {
     else this.#halt(cx);
   }
 
+  /** A log does not show its last commits, so the lineage keeps them. A failure to store it loses no data. */
   #halt(cx: Context): void {
+    const { lineage, repair, disk } = this.#host;
+    const mayStore = !["recovering", "stopped"].includes(this.phase.kind) && !repair.isNeeded && !this.rejoin.isWriting;
     if (this.phase.kind !== "stopped") this.#enter({ kind: "stopped" });
-    cx.halt(EXIT_OK, "stopped");
+    if (!mayStore || lineage.isStored) return cx.halt(EXIT_OK, "stopped");
+    disk.run(cx, lineage.write.bind(lineage), (then) => then.halt(EXIT_OK, "stopped"));
   }
 }

@@ -6,6 +6,7 @@ import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, 
 import { Prng } from "../base/prng.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
+import { packZxid } from "../base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../config.ts";
 import type { ElectionHost, Screened } from "../election/election.ts";
 import type { Vote } from "../election/vote.ts";
@@ -23,6 +24,8 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import { Epochs } from "../storage/epochs.ts";
+import { lastTxnAt, spanOf } from "../storage/lineage.ts";
+import { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { CommittedLog } from "../zab/committed-log.ts";
@@ -38,6 +41,7 @@ import { PeerLifecycle } from "./peer-lifecycle.ts";
 import { Repair } from "./repair.ts";
 import { ServerParts } from "./server-parts.ts";
 import type { Monitor, ServerFacts } from "./monitoring/monitor.ts";
+import type { Waiting } from "./waiting.ts";
 
 export interface PeerOptions {
   /** Planted bugs: see mutants.ts. */
@@ -50,6 +54,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly myId: number;
   readonly replies: Replies;
   readonly epochs: Epochs;
+  readonly lineage: Lineage = new Lineage();
   readonly disk: DiskRunner;
   readonly repair: Repair;
   readonly restore: Restore;
@@ -83,6 +88,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   }
   get role(): Role | undefined {
     return this.#life.active?.role;
+  }
+
+  /** Why this member has no leader, if that is known, and what ends the wait. */
+  get waiting(): Waiting | undefined {
+    return this.#life.loss.waiting;
   }
 
   /** Replaces the data of the whole ensemble. It begins at the next deadline. */
@@ -175,7 +185,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     const { active, election, earlyLearners } = this.#life;
     let at = Math.min(election.deadline(), earlyLearners.deadline());
     if (active === undefined) return Math.min(at, this.#deadlineWithoutRole());
-    at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.repair.remindAt);
+    at = Math.min(at, active.role.deadline(), this.#port.deadline(), this.#life.loss.checkAt);
     if (active.kind !== "serving") return at;
     return Math.min(at, active.roleState.nextExpiry(), active.roleState.snapshots.deadline());
   }
@@ -183,7 +193,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   #deadlineWithoutRole(): Millis {
     const { isStopping, lookAt, readOnlyAt } = this.#life;
     if (isStopping) return this.restore.giveUpAt;
-    return Math.min(this.restore.giveUpAt, lookAt, readOnlyAt, this.#port.deadline(), this.repair.remindAt);
+    return Math.min(this.restore.giveUpAt, lookAt, readOnlyAt, this.#port.deadline(), this.#life.loss.checkAt);
   }
 
   /** Any step may change the phase, so each one reads it again. */
@@ -192,7 +202,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#port.begin(cx);
     if (cx.now >= life.lookAt) life.lookForLeader(cx);
     life.earlyLearners.onDeadline(cx);
-    this.repair.onDeadline(cx);
+    if (!life.isStopping) life.loss.onDeadline(cx);
     if (this.restore.isNew) this.#requestLead(cx);
     else if (life.active === undefined) this.restore.onDeadline(cx);
     life.election.onDeadline(cx);
@@ -298,6 +308,12 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   onJoined(cx: Context, id: number): void {
     this.#life.rejoin.joined.add(cx, [id]);
   }
+  onOtherHistory(cx: Context, evidence: string): void {
+    this.#life.rejoin.onOtherHistory(cx, evidence);
+  }
+  isOwnConfig(version: Zxid): boolean {
+    return this.#membership.isOwn(version);
+  }
   proposeConfig(cx: Context, config: QuorumConfig): void {
     this.#membership.propose(cx, config);
     this.#life.election.viewChanged(cx);
@@ -329,9 +345,23 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   currentEpoch(): number {
     return this.#mutants.has("vote-ignores-history") ? 0 : this.epochs.current;
   }
+  proxyVote(): Omit<Vote, "round"> | undefined {
+    return this.repair.proxyVote;
+  }
   report(): MemberReport {
-    const { accepted, current } = this.epochs;
-    return { acceptedEpoch: accepted, currentEpoch: current, joined: this.#life.rejoin.joined.ids };
+    const { epochs, lineage, repair } = this;
+    const { rejoin, loss, recovered, active } = this.#life;
+    const last = recovered.tree.lastProcessedZxid;
+    const servesTxns = active?.kind === "serving" && lastTxnAt(lineage.spans, last) > 0;
+    const standing = {
+      lacksHistory: repair.isNeeded || last < 0,
+      lastZxid: last < 0 ? repair.surviving : last,
+      consent: loss.consent,
+      servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
+    };
+    // The others do not count the vote of a member that has joined and reports 0.
+    const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
+    return { acceptedEpoch: epochs.accepted, currentEpoch, joined: rejoin.joined.ids, standing };
   }
   screen(cx: Context, from: number, n: Notification): Screened {
     return this.#life.rejoin.screen(cx, from, n);
@@ -405,6 +435,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       mode: this.mode,
       role: active?.role.describe(),
       view: this.view,
+      waiting: this.waiting,
       servingSince: active?.kind === "serving" ? active.since : undefined,
     };
   }

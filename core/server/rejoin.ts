@@ -1,25 +1,31 @@
 /**
- * A member that has never adopted an epoch is new, or has lost its disk. It votes as a new member until another one says
- * that it has joined before. From then on it needs a repair (repair.ts), and follows no leader until it has made up for
- * its promises (lost-promises.ts).
+ * A member that has never adopted an epoch in its directory is new, or has lost its disk. It votes as a new member until
+ * another one says that it has joined before. From then on it needs a repair (repair.ts), and follows no leader until it
+ * has made up for its promises (lost-promises.ts). A member whose ensemble runs on another history needs a repair too.
  */
-import type { Context, Millis } from "../actor.ts";
-import type { Screened } from "../election/election.ts";
+import type { Context } from "../actor.ts";
+import { packZxid } from "../base/zxid.ts";
+import type { Election, Screened } from "../election/election.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import type { Mutants } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import { StorageError } from "../storage/disk-runner.ts";
 import { EPOCHS_AHEAD_MAX } from "../storage/epochs.ts";
+import { spanOf } from "../storage/lineage.ts";
 import { noteRepair } from "../storage/repair-files.ts";
 import type { RoleHost } from "../zab/role.ts";
 import { JoinedMembers } from "./joined-members.ts";
 import { LostPromises } from "./lost-promises.ts";
 import type { Repair } from "./repair.ts";
+import { VoterReports } from "./voter-reports.ts";
 
-type RejoinHost = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "disk"> & { readonly repair: Repair };
+type RejoinHost = Pick<RoleHost, "config" | "ensemble" | "view" | "epochs" | "lineage" | "disk"> & {
+  readonly repair: Repair;
+};
 
 interface Lifecycle {
+  readonly election: Election;
   readonly isElecting: boolean;
   onDataLost(cx: Context): void;
   lookForLeader(cx: Context): void;
@@ -33,6 +39,7 @@ type Phase = "unnoted" | "writing" | "asking" | "ready";
 
 export class Rejoin {
   readonly joined: JoinedMembers;
+  readonly reports: VoterReports;
   readonly #host: RejoinHost;
   readonly #mutants: Mutants;
   readonly #lifecycle: Lifecycle;
@@ -45,23 +52,55 @@ export class Rejoin {
     this.#mutants = mutants;
     this.#lifecycle = lifecycle;
     this.joined = new JoinedMembers(host.view, host.disk);
+    this.reports = new VoterReports(host.view, (id) => lifecycle.election.links.isUp(id));
     this.#promises = new LostPromises(host.view);
   }
 
+  /** The epoch of a directory that was seeded with data is no evidence of a promise. */
+  get hasAdopted(): boolean {
+    const { epochs, lineage } = this.#host;
+    return epochs.current > 0 && epochs.current !== lineage.seededEpoch;
+  }
+  get lacksPromises(): boolean {
+    return this.#phase === "asking";
+  }
+  get isWriting(): boolean {
+    return this.#phase === "unnoted" || this.#phase === "writing";
+  }
+
   /** `isEmpty`: the directory holds no txn. */
-  onRecovered(now: Millis, isEmpty: boolean): void {
-    const { config, ensemble, epochs, repair } = this.#host;
+  onRecovered(cx: Context, isEmpty: boolean): void {
+    const { config, ensemble, lineage, repair, view } = this.#host;
     this.#isEmpty = isEmpty;
     // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
-    this.#promises.settledAt = now + 2 * ensemble.initLimit * config.tickTime;
-    if (repair.isNeeded && epochs.current === 0) this.#phase = "asking";
+    this.#promises.settledAt = cx.now + 2 * ensemble.initLimit * config.tickTime;
+    if (view.isAlone) lineage.isOther = false;
+    if (lineage.isOther && !repair.isNeeded) repair.beginOther(cx, "an earlier run found that");
+    if (repair.isNeeded && !this.hasAdopted && !lineage.isOther) this.#phase = "asking";
+  }
+
+  onOtherHistory(cx: Context, evidence: string): void {
+    this.#host.lineage.isOther = true;
+    this.#host.repair.beginOther(cx, evidence);
+    this.#phase = "unnoted";
+  }
+
+  /** For an accepted loss. This server accepts `epoch`, and follows no leader until `then` has called `done`. */
+  giveUpPromises(cx: Context, epoch: number, then: (cx: Context, done: (cx: Context) => void) => void): void {
+    const { epochs } = this.#host;
+    this.#phase = "writing";
+    epochs.setAccepted(cx, epoch, (later, ok) => {
+      if (!ok) return later.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
+      then(later, (last) => this.#onReady(last));
+    });
   }
 
   /** Sees each notification before the election does, and decides how it counts there. */
   screen(cx: Context, from: number, n: Notification): Screened {
     this.joined.onHeard(cx, from, n.report);
+    this.reports.onHeard(from, n);
     if (this.#mutants.has("wiped-member-votes")) return "counts";
-    if (this.#revealsLoss(cx, from, n)) this.#lifecycle.onDataLost(cx);
+    if (this.#revealsLoss(cx, from, n) || this.#revealsOtherHistory(cx)) this.#lifecycle.onDataLost(cx);
     const mayFollow = this.#phase === "ready";
     if (this.#lifecycle.isElecting) this.#advance(cx);
     if (n.state !== PeerState.looking) return mayFollow ? "counts" : "ignored";
@@ -71,28 +110,51 @@ export class Rejoin {
   /** True for the first notification that shows that this server has lost its data. */
   #revealsLoss(cx: Context, from: number, n: Notification): boolean {
     const { view, epochs, repair } = this.#host;
-    if (epochs.current > 0 || !view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX)
-      return false;
+    if (this.hasAdopted || !view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX) return false;
     this.#promises.onHeard(cx.now, from, n);
-    if (repair.isNeeded || view.isAlone) return false;
+    if (repair.isNeeded || view.isAlone || this.#phase !== "ready") return false;
     // Apache's servers and earlier releases keep no list. If they have had a leader, this voter may have been there.
-    const hasJoined = n.report?.joined.includes(view.myId) ?? (n.peerEpoch > 0 && view.isVoter(view.myId));
+    const mayHaveJoined = epochs.current === 0 && n.peerEpoch > 0 && view.isVoter(view.myId);
+    const hasJoined = n.report?.joined.includes(view.myId) ?? mayHaveJoined;
     if (!hasJoined) return false;
     repair.beginEmpty(cx, from, n.report !== undefined);
     this.#phase = "unnoted";
     return true;
   }
 
+  /**
+   * A quorum serves in an epoch that has another leader in this server's lineage. With a later epoch of its own, this
+   * server would otherwise win the next election, and replace the data that clients are using.
+   */
+  #revealsOtherHistory(cx: Context): boolean {
+    const { lineage, repair } = this.#host;
+    if (repair.isNeeded || !this.#lifecycle.isElecting || this.#mutants.has("other-history-mixed")) return false;
+    const { served } = this.reports;
+    const own = served && spanOf(lineage.spans, packZxid(served.epoch, 0));
+    if (own === undefined || own.id === served!.spanId || this.#mutants.has("other-history-deleted")) return false;
+    this.onOtherHistory(
+      cx,
+      `a quorum serves in epoch ${served!.epoch}, which had another leader in this server's history`,
+    );
+    return true;
+  }
+
+  #onReady(cx: Context): void {
+    this.#phase = "ready";
+    if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
+  }
+
   /** Only between roles, when no role can write a note or an epoch. */
   #advance(cx: Context): void {
-    const { disk, epochs } = this.#host;
+    const { disk, epochs, lineage } = this.#host;
     if (this.#phase === "unnoted") {
       this.#phase = "writing";
       disk.run(
         cx,
-        (io) => noteRepair(io, this.#isEmpty),
+        (io) => (lineage.isOther ? lineage.write(io) : noteRepair(io, this.#isEmpty)),
         (then, error) => {
           if (error instanceof StorageError) return then.halt(EXIT_DATA_DIRECTORY, error.message);
+          if (lineage.isOther) return this.#onReady(then);
           this.#phase = "asking";
           this.#advance(then);
         },
@@ -104,9 +166,9 @@ export class Rejoin {
       this.#phase = "writing";
       epochs.setAccepted(cx, Math.max(epochs.accepted, epoch), (then, ok) => {
         if (!ok) return then.halt(EXIT_DATA_DIRECTORY, epochs.writeFailure);
-        this.#phase = areCovered ? "ready" : "asking";
-        if (areCovered) this.#lifecycle.lookForLeader(then);
-        else this.#advance(then);
+        if (areCovered) return this.#onReady(then);
+        this.#phase = "asking";
+        this.#advance(then);
       });
     }
   }

@@ -8,19 +8,25 @@ import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { ZXID_ZERO } from "../base/zxid.ts";
 import { ZXID_NONE } from "../protocol/quorum-packets.ts";
+import type { ServerConfig } from "../config.ts";
+import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
+import { NO_MUTANTS } from "../mutants.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { emptyTree } from "../storage/empty-tree.ts";
 import { SNAPSHOT_DIRECTORY } from "../storage/files.ts";
+import { readHistory } from "../storage/history-reading.ts";
+import { listHistory } from "../storage/listing.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { recover } from "../storage/recovery.ts";
 import { markRepaired, UnfinishedRepair } from "../storage/repair-files.ts";
+import { salvage } from "../storage/salvage.ts";
 import { databaseOf } from "../zab/install.ts";
-import type { RoleRepair } from "../zab/role.ts";
+import type { RoleHost, RoleRepair } from "../zab/role.ts";
 import type { ServerParts } from "./server-parts.ts";
 
 export const REPAIR_STARTED =
@@ -32,15 +38,20 @@ export const REPAIR_WAITING =
 export const REPAIR_OF_EMPTY =
   "this server has no history, but may have had one: it does not vote until a leader has repaired it";
 
-const REMINDER_INTERVAL: Millis = 30_000;
+export const REPAIR_OF_OTHER =
+  "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 export class Repair implements RoleRepair {
-  /** When {@link onDeadline} is due. */
-  remindAt: Millis = Infinity;
   /** The note is being removed. No other role may begin meanwhile. */
   isFinishing = false;
+  needsSnapshot = false;
+  /** Why a repair is needed. */
+  damage: string | undefined;
+  /** The last txn that would be left of a damaged history. */
+  surviving: Zxid = ZXID_ZERO;
+  /** See accepted-loss.ts. It holds until the database is replaced. */
+  proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "mutants" | "stats" | "disk">;
-  #damage: string | undefined;
   #since: Millis = 0;
 
   constructor(parts: Pick<ServerParts, "config" | "mutants" | "stats" | "disk">) {
@@ -48,12 +59,16 @@ export class Repair implements RoleRepair {
   }
 
   get isNeeded(): boolean {
-    return this.#damage !== undefined;
+    return this.damage !== undefined;
+  }
+
+  get countsAsEmpty(): boolean {
+    return this.proxyVote !== undefined;
   }
 
   get reportedZxid(): Zxid | undefined {
-    if (!this.isNeeded) return undefined;
-    return this.#parts.mutants.has("votes-before-repair") ? ZXID_ZERO : ZXID_NONE;
+    if (!this.isNeeded && !this.countsAsEmpty) return undefined;
+    return this.countsAsEmpty || this.#parts.mutants.has("votes-before-repair") ? ZXID_ZERO : ZXID_NONE;
   }
 
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
@@ -66,6 +81,8 @@ export class Repair implements RoleRepair {
     if (!isWanted || view.isAlone) throw result;
     // A killed process may have left a new epoch file whose name is not durable. A recovery that succeeds syncs it.
     yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+    this.surviving =
+      result instanceof UnfinishedRepair ? yield* survivingZxid(io, config) : (result as DamageError).surviving;
     this.#begin(io.cx, result.message);
     io.cx.facts.log("error", REPAIR_STARTED, { damage: result.message });
     const tree = emptyTree(config);
@@ -82,10 +99,14 @@ export class Repair implements RoleRepair {
     cx.facts.log(isListed ? "error" : "warn", REPAIR_OF_EMPTY, { damage });
   }
 
+  beginOther(cx: Context, evidence: string): void {
+    this.#begin(cx, evidence);
+    cx.facts.log("error", REPAIR_OF_OTHER, { evidence });
+  }
+
   #begin(cx: Context, damage: string): void {
-    this.#damage = damage;
+    this.damage = damage;
     this.#since = cx.now;
-    this.remindAt = cx.now + REMINDER_INTERVAL;
     this.#parts.stats.count("repairs_started");
   }
 
@@ -96,20 +117,40 @@ export class Repair implements RoleRepair {
       if (error instanceof StorageError)
         return later.halt(EXIT_DATA_DIRECTORY, `the repair cannot be finished: ${error.message}`);
       this.isFinishing = false;
-      this.#damage = undefined;
-      this.remindAt = Infinity;
+      this.damage = undefined;
       this.#parts.stats.count("repairs_finished");
       later.facts.log("warn", REPAIR_FINISHED, { milliseconds: later.now - this.#since });
       then(later);
     });
   }
 
-  onDeadline(cx: Context): void {
-    if (cx.now < this.remindAt) return;
-    this.remindAt = cx.now + REMINDER_INTERVAL;
-    cx.facts.log("warn", REPAIR_WAITING, {
-      damage: this.#damage,
-      advice: 'start the other servers; if too many are damaged to form a quorum, see "vivarium data repair --help"',
+  /** Ends the repair without a leader: this server votes with what is left of its files. It has accepted an epoch. */
+  salvage(
+    cx: Context,
+    { epochs, lineage }: Pick<RoleHost, "epochs" | "lineage">,
+    then: (cx: Context, recovered: Recovered) => void,
+  ): void {
+    const config = { ...this.#parts.config, dbAutocreate: true, purgeInterval: 0 };
+    function* job(io: DiskIo): DiskJob<Recovered> {
+      const recovered =
+        (yield* salvage(io, () => recover(io, config), io.cx.wall)).recovered ?? (yield* recover(io, config));
+      yield* epochs.resume(io, recovered.lastZxid);
+      yield* lineage.resume(io, recovered.lastZxid);
+      return recovered;
+    }
+    this.#parts.disk.run(cx, job, (later, result) => {
+      if (result instanceof StorageError)
+        return later.halt(EXIT_DATA_DIRECTORY, `the damaged history cannot be salvaged: ${result.message}`);
+      if (this.isNeeded) this.#parts.stats.count("repairs_finished");
+      this.damage = undefined;
+      then(later, result);
     });
   }
+}
+
+/** Of the files beside the note of an unfinished repair. */
+function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
+  const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_MUTANTS));
+  if (!(history instanceof StorageError)) return history.tree.lastProcessedZxid;
+  return history instanceof DamageError ? history.surviving : ZXID_ZERO;
 }

@@ -3,7 +3,7 @@
  * Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is appended before
  * that. A disk failure halts the server.
  */
-import type { Context, Millis } from "../actor.ts";
+import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -12,19 +12,22 @@ import { encodeUtf8 } from "../jute/utf8.ts";
 import type { MutantName } from "../mutants.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
-import { resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
+import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
+import type { Spans } from "../storage/lineage.ts";
+import { FUZZY_END_UNKNOWN } from "../storage/log-replay.ts";
 import { reload } from "../storage/recovery.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import { setHistoryAside } from "../storage/repair-files.ts";
 import type { Image } from "../storage/restore-files.ts";
 import { RestoreWriter } from "../storage/restore-files.ts";
+import type { FuzzyEnd } from "../storage/snapshot-writer.ts";
 import { SnapshotWriter } from "../storage/snapshot-writer.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { RoleHost } from "./role.ts";
 
 export type InstallResult =
   /** `zxid` is where the history should end now. */
-  | { readonly how: "snap" | "trunc"; readonly zxid: Zxid }
+  | { readonly how: SyncMode; readonly zxid: Zxid }
   /** The log cannot be cut there, or the restored tree cannot be written. Nothing has changed. */
   | { readonly refused: string };
 export type Installed = (cx: Context, result: InstallResult) => void;
@@ -43,25 +46,64 @@ export interface Install {
 /** Mutants that, like Java, do not check where a truncation ended. */
 const UNCHECKED: readonly MutantName[] = ["truncate-cuts-too-much", "truncate-keeps-next", "truncate-error-ignored"];
 
-export function installSnapshot(
-  cx: Context,
-  host: RoleHost,
-  tree: DataTree,
-  sessions: Map<SessionId, Millis>,
-  done: Installed,
-): Install {
+export interface ReceivedSnapshot {
+  readonly tree: DataTree;
+  readonly sessions: Map<SessionId, Millis>;
+  /** Undefined: the tree is exactly that of its zxid. */
+  readonly fuzzyEnd?: FuzzyEnd | undefined;
+  /** The leader's lineage, if it keeps one. */
+  readonly spans?: Spans | undefined;
+  /** The present snapshots and logs are set aside instead of deleted. A repair keeps them in any case. */
+  readonly keepsFiles?: boolean;
+}
+
+export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
+  const { config, lineage, repair } = host;
+  const { mutants, stats } = host.state;
+  const { tree, sessions, fuzzyEnd, spans, keepsFiles = false } = received;
   const zxid = tree.lastProcessedZxid;
-  const isRepair = host.repair.isNeeded;
-  const writer = new SnapshotWriter(tree, sessions, zxid, host.config, host.state.mutants);
-  const job = run(cx, host, done, function* (io) {
-    if (isRepair) yield* explain("the damaged history cannot be set aside", setHistoryAside(io));
-    // No client is served meanwhile, so slices follow each other at once.
+  const isDamaged = repair.isNeeded && !(keepsFiles && lineage.isOther);
+  const writer = new SnapshotWriter(tree, sessions, zxid, config, mutants);
+  if (!mutants.has("snap-fuzziness-unrecorded")) writer.fuzzyEnd = fuzzyEnd;
+  const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
+  // No client is served meanwhile, so the snapshot's slices follow each other at once.
+  function* replace(io: DiskIo): DiskJob {
+    if (isDamaged) {
+      yield* explain("the damaged history cannot be set aside", setHistoryAside(io));
+      lineage.reset([]);
+    }
+    yield* adoptLineage(io, host, spans);
     yield* explain("the leader's snapshot", writer.write(io, 0));
-    if (!isRepair) yield* resetHistory(io, writer.file);
-    host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file });
+    if (!isDamaged) yield* resetHistory(io, writer.file);
+  }
+  function* replaceAndKeep(io: DiskIo): DiskJob {
+    yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
+    yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file));
+    stats.count("histories_set_aside");
+    lineage.reset([]);
+    yield* adoptLineage(io, host, spans);
+  }
+  const job = run(cx, host, done, function* (io) {
+    yield* keepsFiles && !isDamaged ? replaceAndKeep(io) : replace(io);
+    host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };
   });
-  return writing(job, writer, !isRepair);
+  return writing(job, writer, !isDamaged);
+}
+
+/** Before a DIFF, so that no txn is on disk without the record of its leader. */
+export function installLineage(cx: Context, host: RoleHost, spans: Spans, done: Installed): Install {
+  const job = run(cx, host, done, function* (io) {
+    host.lineage.spans = spans;
+    yield* host.lineage.write(io);
+    return { how: "diff", zxid: host.state.tree.lastProcessedZxid };
+  });
+  return { job, written: 0, abandon: () => (job.cancel(), true) };
+}
+
+function* adoptLineage(io: DiskIo, { lineage }: RoleHost, spans: Spans | undefined): DiskJob {
+  lineage.spans = spans ?? lineage.spans;
+  if (!lineage.hasStored(lineage.spans)) yield* lineage.write(io);
 }
 
 /** Makes `image` this server's history, as `zxid`. The ensemble keeps its members: the backup may come from another. */
@@ -73,6 +115,7 @@ export function installRestored(cx: Context, host: RoleHost, image: Image, zxid:
   const job = run(cx, host, done, function* (io) {
     const refusal = yield* writer.write(io, () => host.restore.onCommitPoint());
     if (refusal !== undefined) return refusal;
+    host.lineage.reset([]);
     host.replaceDatabase(io.cx, databaseOf(tree, new Map(image.sessions)));
     return { how: "snap", zxid };
   });
@@ -96,19 +139,20 @@ function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): 
 
 /** For an observer that kept no log and needs one now: a log could not continue what its disk has. */
 export function installFromMemory(cx: Context, host: RoleHost, done: Installed): Install {
-  return installSnapshot(cx, host, host.state.tree, new Map(host.state.sessions.committed()), done);
+  return installSnapshot(cx, host, { tree: host.state.tree, sessions: new Map(host.state.sessions.committed()) }, done);
 }
 
 /** `beforeReload` is called once the log is cut, when the tree in memory is of no more use. */
 export function installTruncation(
   cx: Context,
   host: RoleHost,
-  zxid: Zxid,
+  { zxid, spans }: { readonly zxid: Zxid; readonly spans: Spans | undefined },
   beforeReload: (cx: Context) => void,
   done: Installed,
 ): Install {
   const { config, mutants } = host.state;
   const job = run(cx, host, done, function* (io) {
+    yield* adoptLineage(io, host, spans);
     const cut = explain(
       `the transaction log cannot be cut after ${formatZxid(zxid)}`,
       truncateHistory(io, config, zxid, mutants),

@@ -15,6 +15,7 @@ import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { DiskRunner } from "../storage/disk-runner.ts";
 import type { Epochs } from "../storage/epochs.ts";
+import type { Lineage } from "../storage/lineage-file.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 import type { Prng } from "../base/prng.ts";
@@ -34,6 +35,10 @@ export interface RoleRepair {
   readonly isNeeded: boolean;
   /** -1 while a repair is needed, so that no election or epoch counts on the history here. */
   readonly reportedZxid: Zxid | undefined;
+  /** This server lacks a history, and counts as an empty one all the same: see server/accepted-loss.ts. */
+  readonly countsAsEmpty: boolean;
+  /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
+  needsSnapshot: boolean;
   /** The leader's history up to NEWLEADER and its epoch are durable. */
   finish(cx: Context, then: (cx: Context) => void): void;
 }
@@ -44,6 +49,7 @@ export interface RoleHost {
   readonly myId: number;
   readonly view: QuorumView;
   readonly epochs: Epochs;
+  readonly lineage: Lineage;
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;
   readonly restore: Restore;
@@ -78,6 +84,11 @@ export interface RoleHost {
   /** Requests have left the pipeline: who was held back may go on. Once per event, at its end. */
   released(cx: Context): void;
 
+  /** The tree is not the leader's. The role ends, and this server abstains until it has set its history aside. */
+  onOtherHistory(cx: Context, evidence: string): void;
+
+  /** A reconfig with this zxid was proposed to this ensemble, and not to one that the data was copied from. */
+  isOwnConfig(version: Zxid): boolean;
   /** A newer configuration was proposed to this server: `view.lastSeen`, kept on disk as well. */
   proposeConfig(cx: Context, config: QuorumConfig): void;
   /** What was proposed last, and is not in force, never will be. */

@@ -5,12 +5,15 @@
 import type { Address, Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";
+import { printable } from "../../base/printable.ts";
 import { formatZxid, zxidHex } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
+import { decodeUtf8 } from "../../jute/utf8.ts";
 import type { ServerState } from "../../pipeline/state.ts";
 import { portOf } from "../../quorum/config.ts";
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Word } from "../../protocol/words.ts";
+import { ASK_WHY } from "../../protocol/words.ts";
 import { dumpGlobalSessions, dumpSessions, formatJavaDate } from "../../session/dump.ts";
 import type { ZxidDigest } from "../../tree/digest-log.ts";
 import { wchc, wchp, wchs } from "../../watch/dump.ts";
@@ -46,6 +49,8 @@ export function answerWord(
   word: Word,
   rest: Uint8Array,
 ): string | Generator<string> | undefined {
+  if (word === "srvr" && source.waiting !== undefined && decodeUtf8(rest, 0, rest.length) === ASK_WHY)
+    return `Waiting: ${printable(source.waiting.reason)}\nCommand: ${printable(source.waiting.command)}\n`;
   if (source.state === undefined && !ALWAYS.has(word)) return NOT_SERVING;
   const state = source.state!;
   switch (word) {

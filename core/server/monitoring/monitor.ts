@@ -12,6 +12,7 @@ import { directorySizes } from "../../storage/listing.ts";
 import type { ClientLink } from "../clients/connection.ts";
 import type { ClientPort, ServerMode, WordAnswer } from "../clients/port.ts";
 import { LATER } from "../clients/port.ts";
+import type { Waiting } from "../waiting.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
 
 /** What depends on the server's role. */
@@ -23,6 +24,8 @@ export interface ServerFacts {
   readonly role?: RoleDescription | undefined;
   /** Of an ensemble member. */
   readonly view?: QuorumView | undefined;
+  /** Of an ensemble member that has no leader. */
+  readonly waiting?: Waiting | undefined;
   readonly servingSince?: Millis | undefined;
 }
 

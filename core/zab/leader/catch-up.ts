@@ -10,12 +10,14 @@
 import type { Context, Millis, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, formatZxid } from "../../base/zxid.ts";
+import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
 import { CATCH_UP_BYTES_PER_EVENT, CATCH_UP_QUEUE_BYTES, SNAPSHOT_NODES_PER_EVENT } from "../../limits.ts";
 import type { Mutants } from "../../mutants.ts";
-import { PacketType, writePacket } from "../../protocol/quorum-packets.ts";
+import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { StorageError } from "../../storage/disk-runner.ts";
+import { formatSpans } from "../../storage/lineage.ts";
 import type { LoggedTxn } from "../../storage/log-replay.ts";
 import type { TailSizes } from "../../storage/log-tail.ts";
 import { LogTail } from "../../storage/log-tail.ts";
@@ -35,7 +37,7 @@ const LOG_TAIL_RETRIES = 100;
 /** Above this a scratch buffer is given back. */
 const SCRATCH_KEPT_BYTES = 4 * CATCH_UP_BYTES_PER_EVENT;
 
-export type CatchUpHost = Pick<RoleHost, "config" | "ensemble" | "state" | "committedLog" | "disk">;
+export type CatchUpHost = Pick<RoleHost, "config" | "ensemble" | "state" | "committedLog" | "disk" | "lineage">;
 
 export class CatchUp {
   readonly #host: CatchUpHost;
@@ -120,9 +122,9 @@ export class CatchUp {
       case "disk":
         return this.#beginDisk(cx, peer);
       case "diff":
-        return this.#begin(cx, PacketType.diff, peer === last ? peer : committedLog.max, plan.after);
+        return this.#begin(cx, "diff", peer === last ? peer : committedLog.max, plan.after);
       case "trunc":
-        return this.#begin(cx, PacketType.trunc, plan.after, plan.after);
+        return this.#begin(cx, "trunc", plan.after, plan.after);
     }
   }
 
@@ -147,10 +149,9 @@ export class CatchUp {
     if (this.#state === "busy") this.#fail("the connection is gone");
   }
 
-  #begin(cx: Context, type: number, zxid: Zxid, after: Zxid): void {
+  #begin(cx: Context, how: "diff" | "trunc", zxid: Zxid, after: Zxid): void {
     this.#sent = after;
-    this.#announce(cx, type === PacketType.diff ? "diff" : "trunc", zxid);
-    writePacket(this.#w, type, zxid, null);
+    this.#announce(cx, how, zxid);
     this.#sendNext(cx);
   }
 
@@ -161,7 +162,6 @@ export class CatchUp {
     this.#sent = zxid;
     this.#followsSnapshot = true;
     this.#announce(cx, "snap", zxid, why);
-    writePacket(this.#w, PacketType.snap, zxid, null);
     this.#tree = new SnapshotStreamWriter(state.tree, state.sessions.committed());
     this.#sendNext(cx);
   }
@@ -207,10 +207,16 @@ export class CatchUp {
     for (let records = 0; records < SNAPSHOT_NODES_PER_EVENT; records += RECORDS_PER_STEP) {
       if (tree.produce(this.#w, RECORDS_PER_STEP, CATCH_UP_BYTES_PER_EVENT)) {
         this.#tree = undefined;
-        return;
+        return this.#link.takesLineage ? this.#writeSnapEnd() : undefined;
       }
       if (this.#w.length >= this.#batchBytes) return;
     }
+  }
+
+  #writeSnapEnd(): void {
+    const { committedLog, config, state } = this.#host;
+    const zxid = Math.max(this.#sent, committedLog.max) as Zxid;
+    writeSnapEnd(this.#w, zxid, config.digestEnabled ? state.tree.treeDigest : undefined);
   }
 
   #writeCommitted(): void {
@@ -260,11 +266,7 @@ export class CatchUp {
 
   #onBatch(cx: Context, batch: readonly LoggedTxn[]): void {
     if (batch.length === 0) return this.#onDiskEnd(cx);
-    if (!this.#announced) {
-      const zxid = this.#host.committedLog.max;
-      this.#announce(cx, "diff", zxid, "from the log on disk");
-      writePacket(this.#w, PacketType.diff, zxid, null);
-    }
+    if (!this.#announced) this.#announce(cx, "diff", this.#host.committedLog.max, "from the log on disk");
     this.#ends = 0;
     this.#writeBatch(batch);
     if (this.#uncommitted.length === 0 || this.#host.committedLog.reaches(this.#sent)) this.#sendNext(cx);
@@ -302,6 +304,8 @@ export class CatchUp {
 
   #announce(cx: Context, how: SyncMode, zxid: Zxid, why?: string): void {
     this.#announced = true;
+    const lineage = this.#link.takesLineage ? encodeUtf8(formatSpans(this.#host.lineage.spans)) : null;
+    writePacket(this.#w, PacketType[how], zxid, lineage);
     this.#host.state.stats.count(how === "snap" ? "snap_count" : "diff_count");
     cx.facts.log("info", "synchronizing a learner", {
       learner: this.#link.id,

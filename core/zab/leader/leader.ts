@@ -15,6 +15,8 @@ import type { Reader } from "../../jute/reader.ts";
 import { LOCAL_OWNER } from "../../pipeline/request.ts";
 import type { Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
+import type { RunningJob } from "../../storage/disk-runner.ts";
+import { StorageError } from "../../storage/disk-runner.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Ending } from "./broadcast.ts";
 import type { Install } from "../install.ts";
@@ -58,6 +60,8 @@ export class Leader implements Role, LearnerEvents {
   #install: Install | undefined;
   /** How much of it was written at the last ping. */
   #written = 0;
+  /** Stores the lineage with this leader's epoch. */
+  #recording: RunningJob | undefined;
   /** What this server had when the role began. */
   readonly #summary: StateSummary;
   readonly #discovery: Discovery;
@@ -143,6 +147,7 @@ export class Leader implements Role, LearnerEvents {
   stop(cx: Context): readonly Proposal[] {
     this.#phase = "ended";
     this.#install?.job.cancel();
+    this.#recording?.cancel();
     this.#learners.closeAll(cx);
     return this.#broadcast?.stop() ?? NO_PROPOSALS;
   }
@@ -286,7 +291,7 @@ export class Leader implements Role, LearnerEvents {
   // Synchronization
 
   #synchronize(cx: Context): void {
-    const { config, view, myId, epochs } = this.#host;
+    const { config, view, state, lineage, disk, prng } = this.#host;
     this.#beginPhase(cx, "synchronizing");
     const { current, lastSeen } = view;
     // The first configuration of all has to become one that others can be newer than.
@@ -294,14 +299,25 @@ export class Leader implements Role, LearnerEvents {
       this.#host.proposeConfig(cx, current.withVersion(packZxid(this.#epoch, 0)));
     }
     this.#newLeaderAcks = view.ackSet();
-    epochs.setCurrent(cx, this.#epoch, (then, ok) => {
+    const first = packZxid(this.#epoch, 0);
+    const last = state.tree.lastProcessedZxid;
+    // Nothing precedes a restored tree, which has a zxid of this epoch.
+    lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
+    this.#recording = disk.run(cx, lineage.write.bind(lineage), (then, error) => {
+      if (error instanceof StorageError) this.#end(error.message);
+      else this.#adoptEpoch(then);
+    });
+    this.#learners.catchUpAll(cx);
+  }
+
+  #adoptEpoch(cx: Context): void {
+    this.#host.epochs.setCurrent(cx, this.#epoch, (then, ok) => {
       if (this.#phase !== "synchronizing") return;
       if (!ok) return this.#end("the new epoch cannot be written to disk");
       this.#adopted = true;
-      this.#newLeaderAcks!.add(myId);
+      this.#newLeaderAcks!.add(this.#host.myId);
       this.#considerEstablished(then);
     });
-    this.#learners.catchUpAll(cx);
   }
 
   /** initLimit bounds the time without progress, not the size of a tree. */

@@ -376,6 +376,7 @@ export class Learners {
     link.observer = stream.type === PacketType.observerInfo;
     link.isVivarium = info.isVivarium;
     link.takesExtensions = info.takesExtensions === true;
+    link.takesLineage = info.takesLineage === true;
     link.owner = { learner: info.serverId };
     link.state = "announced";
     this.#leader.onAnnounced(cx, link, accepted);

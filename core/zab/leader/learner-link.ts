@@ -48,6 +48,7 @@ export class LearnerLink {
   /** Not a Java server: cuts its log as it should. */
   isVivarium = false;
   takesExtensions = false;
+  takesLineage = false;
   owner: SessionOwner = { learner: -1 };
   /** From ACKEPOCH: where its history ended. */
   lastZxid: Zxid = ZXID_ZERO;

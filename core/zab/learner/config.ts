@@ -24,6 +24,8 @@ export class LearnerConfig {
   /** A txn was proposed: if it is a reconfig, its voters have a say from here on. */
   onProposed(cx: Context, { txn, zxid }: Request): string | undefined {
     if (txn?.type !== OpCode.reconfig || !this.#host.config.reconfigEnabled) return undefined;
+    // A DIFF may bring an old reconfig of the ensemble that the data was copied from.
+    if (this.#ofLeader === undefined && !this.#host.isOwnConfig(zxid)) return undefined;
     const config = parse(txn.data);
     if (config === undefined) return `the configuration proposed at ${formatZxid(zxid)} is invalid`;
     this.#propose(cx, config);

@@ -31,14 +31,20 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
     configVersion: host.view.current.version,
     isVivarium: true,
     takesExtensions: true,
+    takesLineage: true,
   });
   const type = isObserver ? PacketType.observerInfo : PacketType.followerInfo;
   writePacket(out, type, packZxid(host.epochs.accepted, 0), info.bytes, 0, info.length);
 }
 
 /** The end of the log: a server applies all of it before it votes or takes a role (ZOOKEEPER-2845 and 4712). */
-export function reportedZxid({ repair, state }: RoleHost): Zxid {
+function reportedZxid({ repair, state }: RoleHost): Zxid {
   return repair.reportedZxid ?? state.tree.lastProcessedZxid;
+}
+
+/** ACKEPOCH, for a promise that was just made. */
+export function writePromise(out: Writer, host: RoleHost): void {
+  writeAckEpoch(out, reportedZxid(host), host.repair.countsAsEmpty ? 0 : host.epochs.current);
 }
 
 export type EpochAnswer = { readonly refused: string } | "answered" | "promising";
@@ -46,7 +52,7 @@ export type EpochAnswer = { readonly refused: string } | "answered" | "promising
 /**
  * LEADERINFO names an epoch. "promising": the promise has to reach the disk first, and `promised` is called when it has
  * (the role may be over by then); "answered": it was given before, and ACKEPOCH has been written to `out`.
- * `needsSnapshot`: what is here is of no use, so that this server asks for everything. It can only where its answer does
+ * A server that needs a snapshot reports no history. It can do so only where its answer does
  * not count: otherwise a leader would be told of a history that falls short of what this server has acknowledged.
  */
 export function answerEpoch(
@@ -55,7 +61,6 @@ export function answerEpoch(
   out: Writer,
   zxid: Zxid,
   data: Uint8Array | null,
-  needsSnapshot: boolean,
   promised: () => void,
 ): EpochAnswer {
   const version = readIntData(data);
@@ -74,7 +79,7 @@ export function answerEpoch(
   }
   if (epoch <= accepted) {
     const answer = host.state.mutants.has("epoch-reused") ? epochs.current : ALREADY_PROMISED;
-    writeAckEpoch(out, needsSnapshot ? NO_HISTORY : reportedZxid(host), answer);
+    writeAckEpoch(out, host.repair.needsSnapshot ? NO_HISTORY : reportedZxid(host), answer);
     return "answered";
   }
   epochs.setAccepted(cx, epoch, (then, ok) => {

@@ -21,16 +21,18 @@ import {
   readActivate,
   readRevalidateReply,
   readTextData,
-  writeAckEpoch,
   writePacket,
   writePingReply,
 } from "../../protocol/quorum-packets.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
+import { parseSpans } from "../../storage/lineage.ts";
+import { Continuity } from "./continuity.ts";
 import { Forwarding } from "./forwarding.ts";
 import { LeaderLink } from "./leader-link.ts";
 import { LearnerConfig } from "./config.ts";
-import { adoptEpoch, answerEpoch, introduce, reportedZxid } from "./handshake.ts";
+import { adoptEpoch, answerEpoch, introduce, writePromise } from "./handshake.ts";
 import { LearnerLog } from "./log.ts";
+import { OwnHistory } from "./own-history.ts";
 import type { Vote } from "../../election/vote.ts";
 import type { InstallResult } from "../install.ts";
 import { cannotTakePart } from "../restore.ts";
@@ -70,8 +72,8 @@ export class Learner implements Role {
   #log: LearnerLog;
   #phase: Phase = "connecting";
   #epoch = 0;
-  /** The leader's TRUNC is impossible here: only a tree will do. */
-  #needsSnapshot = false;
+  readonly #ownHistory: OwnHistory;
+  readonly #continuity: Continuity;
   /** For a mutant: {@link LearnerLog.applyLate}. */
   readonly #lags: boolean;
   /** Why the role ends as soon as memory and disk are one history again. */
@@ -97,9 +99,11 @@ export class Learner implements Role {
     });
     this.#forwarding = new Forwarding(this.#link.out);
     this.#config = new LearnerConfig(host);
-    const onFreed = (): void => void (this.#log = this.#newLog(false));
+    this.#ownHistory = new OwnHistory(host);
+    this.#continuity = new Continuity(host);
+    const onFreed = (): void => void (this.#log = this.#newLog());
     this.#receiver = new SyncReceiver(host, this.#link, onFreed, (cx, result) => this.#onInstalled(cx, result));
-    this.#log = this.#newLog(host.isTreeFuzzy === true);
+    this.#log = this.#newLog();
   }
 
   get epoch(): number {
@@ -238,7 +242,7 @@ export class Learner implements Role {
 
   #read(cx: Context): void {
     const { stream } = this.#link;
-    while (this.#phase !== "ended" && this.#phase !== "receiving") {
+    while (this.#phase !== "ended" && this.#phase !== "receiving" && this.#phase !== "connecting") {
       const status = stream.next();
       if (status === "malformed") return this.#leave(cx, "the leader sent a malformed packet");
       if (status === "partial") break;
@@ -269,10 +273,10 @@ export class Learner implements Role {
     if (packet.type !== PacketType.leaderInfo) return this.#leaveForType(cx, packet);
     const { zxid, data } = packet;
     this.#leaderTakesExtensions = leaderTakesExtensions(data);
-    const answer = answerEpoch(cx, this.#host, this.#link.out, zxid, data, this.#needsSnapshot, () => {
+    const answer = answerEpoch(cx, this.#host, this.#link.out, zxid, data, () => {
       if (this.#phase !== "promising") return;
-      writeAckEpoch(this.#link.out, reportedZxid(this.#host), this.#host.epochs.current);
-      this.#needsSnapshot = false;
+      writePromise(this.#link.out, this.#host);
+      this.#host.repair.needsSnapshot = false;
       this.#phase = "choosing";
     });
     if (typeof answer === "object") return this.#leave(cx, answer.refused);
@@ -281,38 +285,43 @@ export class Learner implements Role {
   }
 
   #onSyncMode(cx: Context, packet: PacketStream): void {
-    const { type, zxid } = packet;
-    if ((this.#needsSnapshot || this.#host.repair.isNeeded) && type !== PacketType.snap)
-      return this.#leaveForType(cx, packet);
-    switch (type) {
-      case PacketType.diff:
-        // Its zxid says where the leader is. What is here moves only by what is received (ZOOKEEPER-2355).
-        cx.facts.synced("diff", zxid);
-        this.#phase = "syncing";
-        if (this.#host.state.mutants.has("memory-zxid-from-diff")) {
-          this.#host.state.tree.lastProcessedZxid = zxid;
-          this.#log = this.#newLog(false);
-        }
-        return;
-      case PacketType.trunc:
-        cx.facts.synced("trunc", zxid);
-        this.#phase = "receiving";
-        return this.#receiver.beginTruncation(cx, zxid);
-      case PacketType.snap:
-        cx.facts.synced("snap", zxid);
-        this.#phase = "receiving";
-        this.#reported = { progress: 0, at: cx.now };
-        return this.#leave(cx, this.#receiver.beginSnapshot(cx, zxid));
-      default:
-        return this.#leaveForType(cx, packet);
+    const { type, zxid, data } = packet;
+    const { repair, lineage } = this.#host;
+    const spans = this.#leaderTakesExtensions && data !== null ? parseSpans(readTextData(data)) : undefined;
+    const leader = { spans, maySkipZxids: !this.#leaderTakesExtensions };
+    if (type === PacketType.snap) {
+      cx.facts.synced("snap", zxid);
+      this.#phase = "receiving";
+      this.#reported = { progress: 0, at: cx.now };
+      this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
+      const keepsFiles = this.#ownHistory.keepsFiles(spans, zxid);
+      return this.#leave(cx, this.#receiver.beginSnapshot(cx, { zxid, spans, keepsFiles }));
     }
+    const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
+    if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);
+    if (repair.countsAsEmpty) return this.#requestSnapshot(cx, "this server has no history");
+    if (repair.isNeeded) return this.#leaveForType(cx, packet);
+    const refusal = this.#ownHistory.whyNotContinued(spans, how === "trunc" ? zxid : undefined);
+    if (refusal !== undefined) return this.#requestSnapshot(cx, refusal);
+    cx.facts.synced(how, zxid);
+    this.#continuity.begin({ ...leader, how, zxid, isProven: this.#ownHistory.isProven(spans) });
+    this.#phase = "receiving";
+    if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, spans);
+    // A DIFF's zxid says where the leader is. What is here moves only by what is received (ZOOKEEPER-2355).
+    if (this.#host.state.mutants.has("memory-zxid-from-diff")) {
+      this.#host.state.tree.lastProcessedZxid = zxid;
+      this.#log = this.#newLog();
+    }
+    if (spans === undefined || lineage.hasStored(spans)) this.#phase = "syncing";
+    else this.#receiver.beginLineage(cx, spans);
   }
 
   /** The history that was received is durable, and this server's. */
   #onInstalled(cx: Context, result: InstallResult): void {
     if ("refused" in result) return this.#requestSnapshot(cx, result.refused);
     const { how, zxid } = result;
-    this.#log = this.#newLog(how === "snap");
+    if (how === "snap") this.#host.repair.needsSnapshot = false;
+    this.#log = this.#newLog();
     if (this.#leaveOnceInstalled !== undefined) return this.#leave(cx, this.#leaveOnceInstalled);
     const { last } = this.#log;
     if (last !== zxid) return this.#leave(cx, `cut after ${formatZxid(zxid)}, the log ends with ${formatZxid(last)}`);
@@ -324,7 +333,7 @@ export class Learner implements Role {
   #requestSnapshot(cx: Context, refusal: string): void {
     cx.facts.log("warn", "requesting a snapshot from the leader", { reason: refusal });
     if (this.#leaveOnceInstalled !== undefined) return this.#leave(cx, this.#leaveOnceInstalled);
-    this.#needsSnapshot = true;
+    this.#host.repair.needsSnapshot = true;
     this.#phase = "connecting";
     this.#link.start(cx);
   }
@@ -370,6 +379,8 @@ export class Learner implements Role {
       case PacketType.commitAndActivate:
       case PacketType.informAndActivate:
         return this.#onActivation(cx, packet);
+      case PacketType.snapEnd:
+        return this.#leaveForType(cx, packet);
       case PacketType.requestLead:
       case PacketType.refuseLead:
       case PacketType.handOver:
@@ -425,7 +436,7 @@ export class Learner implements Role {
     if (zxid !== packZxid(this.#epoch, 0)) {
       return this.#leave(cx, `the leader said NEWLEADER of ${formatZxid(zxid)} in epoch ${this.#epoch}`);
     }
-    const reason = this.#config.onNewLeader(cx, this.#epoch, data);
+    const reason = this.#continuity.onNewLeader(cx, this.#log.last) ?? this.#config.onNewLeader(cx, this.#epoch, data);
     if (reason !== undefined) return this.#leave(cx, reason);
     // Its leader may count it for the configuration that it completes.
     if (!this.#logs && this.#host.view.isVoter(this.#host.myId)) {
@@ -459,8 +470,9 @@ export class Learner implements Role {
     this.#host.serve(cx);
   }
 
-  #newLog(isFuzzy: boolean): LearnerLog {
-    const options = { acknowledges: !this.#isObserver, logs: this.#logs, isFuzzy };
+  #newLog(): LearnerLog {
+    const isFuzzy = this.#host.isTreeFuzzy === true;
+    const options = { acknowledges: !this.#isObserver, logs: this.#logs, isFuzzy, continuity: this.#continuity };
     return new LearnerLog(this.#host, this.#link, this.#forwarding, this.#config, options);
   }
 

@@ -9,7 +9,7 @@ import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
 import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { counterOf, epochOf, formatZxid, nextZxid } from "../../base/zxid.ts";
+import { formatZxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import { Reader } from "../../jute/reader.ts";
@@ -21,6 +21,7 @@ import { OpCode } from "../../protocol/op-codes.ts";
 import type { TxnDigest, TxnEntry } from "../../protocol/txns.ts";
 import { readTxnEntry } from "../../protocol/txns.ts";
 import { DIGEST_VERSION } from "../../tree/digest.ts";
+import type { Continuity } from "./continuity.ts";
 import type { Forwarding } from "./forwarding.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
@@ -42,6 +43,7 @@ export interface LearnerLogOptions {
   readonly logs: boolean;
   /** The digests of txns tell nothing yet: the tree came from a snapshot that was taken while it changed. */
   readonly isFuzzy: boolean;
+  readonly continuity: Continuity;
 }
 
 export class LearnerLog implements LogSink {
@@ -60,6 +62,8 @@ export class LearnerLog implements LogSink {
   readonly #late: PendingTxn[] = [];
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
+  /** The newest of those, while they are kept out of the log: the first digest may show that they are of another history. */
+  readonly #held: PendingTxn[] = [];
   #isFuzzy: boolean;
   /** The newest txn there is here, and the newest committed one. */
   #last: Zxid;
@@ -109,13 +113,6 @@ export class LearnerLog implements LogSink {
   propose(cx: Context, zxid: Zxid, data: Uint8Array | null): string | undefined {
     // A snapshot may hold more than its zxid says, and be followed by what it holds.
     if (zxid <= this.#last) return undefined;
-    // Java's leader passes over a zxid for each malformed multi. Ours never does.
-    if (!this.#follows(zxid)) {
-      cx.facts.log("warn", "the leader skipped zxids", {
-        zxid: formatZxid(zxid),
-        expected: formatZxid(nextZxid(this.#last)),
-      });
-    }
     const payload = this.#arena.keep(data ?? NO_BYTES);
     const entry = readTxnEntry(this.#reader.reset(payload, 0, payload.length));
     if (entry === undefined) return `the leader proposed ${formatZxid(zxid)}, which cannot be decoded`;
@@ -124,13 +121,23 @@ export class LearnerLog implements LogSink {
     }
     const local = this.#forwarding.match(entry.header);
     const request = this.#requestOf(cx, entry, local);
+    const { continuity } = this.#options;
+    const gap = continuity.onProposed(cx, this.#last, request);
+    if (gap !== undefined) return gap;
     if (entry.txn.type === OpCode.reconfig) {
       const reason = this.#config.onProposed(cx, request);
       if (reason !== undefined) return reason;
     }
     this.#last = zxid;
-    this.#pending.push({ request, payload, isLocal: local !== undefined });
-    if (!this.#options.logs) return undefined;
+    const txn = { request, payload, isLocal: local !== undefined };
+    this.#pending.push(txn);
+    if (continuity.isInDoubt && this.#adopted === undefined) this.#held.push(txn);
+    else this.#append(cx, txn);
+    return undefined;
+  }
+
+  #append(cx: Context, { request, payload }: PendingTxn): void {
+    if (!this.#options.logs) return;
     const { stats } = this.#host.state;
     stats.totals.proposalsReceived++;
     stats.proposalLatency.addElapsed(cx.wall - request.time);
@@ -138,8 +145,11 @@ export class LearnerLog implements LogSink {
     this.#backlog += payload.length;
     if (this.#backlog > (this.#host.config.sizes?.batchBytes ?? LEARNER_BACKLOG_BYTES))
       this.#link.pause(cx, Pause.backlog);
-    if (this.#acksFlow && this.#acksOnReceipt) this.#link.ack(zxid);
-    return undefined;
+    if (this.#acksFlow && this.#acksOnReceipt) this.#link.ack(request.zxid);
+  }
+
+  #appendHeld(cx: Context, count: number = Infinity): void {
+    for (const txn of this.#held.splice(0, count)) this.#append(cx, txn);
   }
 
   /**
@@ -166,6 +176,12 @@ export class LearnerLog implements LogSink {
     stats.commitLatency.addElapsed(cx.wall - head.request.time);
     if (this.#isLate) this.#late.push(head);
     else this.#host.apply(cx, head);
+    const { continuity } = this.#options;
+    if (continuity.isInDoubt) {
+      const mismatch = continuity.onApplied(cx, head.request);
+      if (mismatch !== undefined) return mismatch;
+      this.#appendHeld(cx, continuity.isInDoubt ? Number(this.#held[0] === head) : Infinity);
+    }
     return designated === undefined ? undefined : this.#config.onCommitted(cx, head.request, designated);
   }
 
@@ -180,6 +196,7 @@ export class LearnerLog implements LogSink {
    * the leader has also committed everything that its snapshot may have held too early.
    */
   adopt(cx: Context, then: (cx: Context) => void): void {
+    this.#appendHeld(cx);
     this.#adopted = this.#last;
     this.#isFuzzy = false;
     if (this.#host.state.mutants.has("newleader-ack-before-log")) return then(cx);
@@ -220,7 +237,8 @@ export class LearnerLog implements LogSink {
     this.#onSettled = undefined;
     if (!this.#options.logs) return [];
     const left: Proposal[] = this.#late.splice(0);
-    for (let next = this.#pending.shift(); next !== undefined; next = this.#pending.shift()) left.push(next);
+    for (let next = this.#pending.shift(); next !== undefined; next = this.#pending.shift())
+      if (!this.#held.includes(next)) left.push(next);
     return left;
   }
 
@@ -247,14 +265,6 @@ export class LearnerLog implements LogSink {
   }
 
   onLogEmptied(): void {}
-
-  /** Contiguous within an epoch; a later epoch begins where it begins. */
-  #follows(zxid: Zxid): boolean {
-    const last = this.#last;
-    if (zxid === nextZxid(last) || epochOf(zxid) > epochOf(last)) return true;
-    // testingonly.initialZxid lets the first epoch begin elsewhere.
-    return this.#host.ensemble.initialCounter > 0 && counterOf(last) === 0;
-  }
 
   #requestOf(cx: Context, { header, txn, digest }: TxnEntry, local: Request | undefined): Request {
     const request = local ?? new Request(undefined, header.clientId, header.cxid, header.type, cx.now);

@@ -9,13 +9,24 @@
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
-import { ZXID_ZERO } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
 import { STALE_TREE_KEPT_BYTES } from "../../limits.ts";
+import type { PacketStream } from "../../protocol/quorum-packets.ts";
+import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
+import type { Spans } from "../../storage/lineage.ts";
 import { SnapshotStreamReader } from "../../storage/snapshot-stream.ts";
+import type { FuzzyEnd } from "../../storage/snapshot-writer.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
 import type { Install, Installed } from "../install.ts";
-import { databaseOf, installFromDisk, installFromMemory, installSnapshot, installTruncation } from "../install.ts";
+import {
+  databaseOf,
+  installFromDisk,
+  installFromMemory,
+  installLineage,
+  installSnapshot,
+  installTruncation,
+} from "../install.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import { Pause } from "./leader-link.ts";
 import type { RoleHost } from "../role.ts";
@@ -23,12 +34,23 @@ import type { RoleHost } from "../role.ts";
 /** About what a node takes in memory beside its path and data. */
 const NODE_BYTES = 128;
 
+interface SnapshotOffer {
+  readonly zxid: Zxid;
+  /** A leader that sends its lineage also sends SNAPEND. */
+  readonly spans: Spans | undefined;
+  readonly keepsFiles: (received: DataTree) => boolean;
+}
+
+interface IncomingSnapshot extends SnapshotOffer {
+  readonly reader: SnapshotStreamReader;
+  hasAllNodes: boolean;
+}
+
 export class SyncReceiver {
   readonly #host: RoleHost;
   readonly #link: LeaderLink;
   readonly #onInstalled: Installed;
-  #snapshot: SnapshotStreamReader | undefined;
-  #snapshotZxid: Zxid = ZXID_ZERO;
+  #snapshot: IncomingSnapshot | undefined;
   #install: Install | undefined;
   readonly #onFreed: () => void;
   /** The server's tree is an empty stand-in. */
@@ -54,38 +76,52 @@ export class SyncReceiver {
 
   /** Changes while a snapshot arrives or is written. */
   get progress(): number {
-    return this.#snapshot?.size ?? this.#install?.written ?? 0;
+    return this.#snapshot?.reader.size ?? this.#install?.written ?? 0;
   }
 
   /** SNAP was read; the snapshot's bytes follow it. Returns why the role must end, if it must. */
-  beginSnapshot(cx: Context, zxid: Zxid): string | undefined {
-    this.#snapshotZxid = zxid;
+  beginSnapshot(cx: Context, offer: SnapshotOffer): string | undefined {
     this.#freeTree(cx);
-    this.#snapshot = new SnapshotStreamReader(() => emptyTree(this.#host.config), this.#host.config);
+    const reader = new SnapshotStreamReader(() => emptyTree(this.#host.config), this.#host.config);
+    this.#snapshot = { ...offer, reader, hasAllNodes: false };
     return this.onBytes(cx, this.#link.stream.takeRest());
   }
 
   /** The snapshot's next bytes, lent. Returns why the role must end, if it must. */
   onBytes(cx: Context, bytes: Uint8Array): string | undefined {
-    const reader = this.#snapshot!;
-    const step = reader.accept(bytes);
+    const snapshot = this.#snapshot!;
+    const { reader } = snapshot;
+    const { stream } = this.#link;
+    const step = snapshot.hasAllNodes ? undefined : reader.accept(bytes);
     if (step === "more") return undefined;
-    this.#snapshot = undefined;
     if (step === "malformed") return `the leader's snapshot is damaged: ${reader.failure}`;
-    const { tree, sessions, rest } = reader;
-    tree.lastProcessedZxid = this.#snapshotZxid;
-    this.#link.stream.accept(rest);
-    this.#link.stream.keep();
-    const { mutants } = this.#host.state;
-    const kept = mutants.has("sessions-not-synced") ? new Map<SessionId, Millis>() : sessions;
-    if (mutants.has("tree-kept-after-half-snap")) this.#host.replaceDatabase(cx, databaseOf(tree, kept));
-    this.#begin(cx, () => installSnapshot(cx, this.#host, tree, kept, this.#onInstalled));
+    snapshot.hasAllNodes = true;
+    stream.accept(step === "done" ? reader.rest : bytes);
+    const end = snapshot.spans === undefined ? "unknown" : readFuzzyEnd(stream, snapshot.zxid);
+    stream.keep();
+    if (end === "malformed") return "the leader sent a malformed packet after its snapshot";
+    if (end !== "partial") this.#installSnapshot(cx, snapshot, end);
     return undefined;
   }
 
-  beginTruncation(cx: Context, zxid: Zxid): void {
+  #installSnapshot(cx: Context, snapshot: IncomingSnapshot, fuzzyEnd: FuzzyEnd | undefined): void {
+    const { tree } = snapshot.reader;
+    const { mutants } = this.#host.state;
+    this.#snapshot = undefined;
+    tree.lastProcessedZxid = snapshot.zxid;
+    const sessions = mutants.has("sessions-not-synced") ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
+    const received = { tree, sessions, fuzzyEnd, spans: snapshot.spans, keepsFiles: snapshot.keepsFiles(tree) };
+    if (mutants.has("tree-kept-after-half-snap")) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
+    this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
+  }
+
+  beginTruncation(cx: Context, zxid: Zxid, spans: Spans | undefined): void {
     const beforeReload = (then: Context): void => this.#freeTree(then);
-    this.#begin(cx, () => installTruncation(cx, this.#host, zxid, beforeReload, this.#onInstalled));
+    this.#begin(cx, () => installTruncation(cx, this.#host, { zxid, spans }, beforeReload, this.#onInstalled));
+  }
+
+  beginLineage(cx: Context, spans: Spans): void {
+    this.#begin(cx, () => installLineage(cx, this.#host, spans, this.#onInstalled));
   }
 
   beginFromMemory(cx: Context): void {
@@ -135,4 +171,14 @@ export class SyncReceiver {
     this.#link.pause(cx, Pause.installing);
     this.#install = install();
   }
+}
+
+/** SNAPEND, for a snapshot that began at `begin`. Undefined: no txn was applied while it was sent. */
+function readFuzzyEnd(stream: PacketStream, begin: Zxid): FuzzyEnd | undefined | "partial" | "malformed" {
+  const status = stream.next();
+  if (status !== "packet") return status;
+  if (stream.type !== PacketType.snapEnd) return "malformed";
+  if (stream.zxid <= begin) return undefined;
+  const digest = readSnapEndDigest(stream.data);
+  return digest === undefined ? "unknown" : { zxid: stream.zxid, ...digest };
 }

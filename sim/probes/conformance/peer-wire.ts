@@ -78,7 +78,7 @@ export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, 0, 1, 2 ** 30],
 ].map((rest) => jute(PacketType.ping, rest));
 
-/** After the mark: this learner takes Vivarium's own packets. */
-export const EXTENSIONS: Field = 1;
+/** After the mark: this learner takes Vivarium's own packets and its leader's lineage. */
+export const EXTENSIONS: Field = 2;
 /** After its FOLLOWERINFO: this learner may be sent a TRUNC. */
 export const VIVARIUM_MARK: Field = 0x56495641;

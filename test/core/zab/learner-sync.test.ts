@@ -45,7 +45,7 @@ test("a snapshot takes the place of everything, in memory and on the disk, in ho
   theirs.create("/e", "x", 0x300n, 1, true);
   theirs.closeSession(0x301n);
   for (const size of [1, 13, 4096, 1 << 20]) {
-    const bench = withHistory(new History(1).fill(2, "/old"));
+    const bench = withHistory(new History(1).fill(2, "/n", "y".repeat(100)));
     const rest = [newLeader(2), ping(0 as Zxid)];
     for (const part of cutInto(theirs.snap(), size)) bench.say(part);
     if (!bench.paused) throw new Error("the leader has to wait until the snapshot is durable");

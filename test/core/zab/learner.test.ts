@@ -25,7 +25,7 @@ test("a follower says what Java's says, and eight bytes more about itself", () =
   expect(bench.dialled).toEqual(["10.0.0.3:2888"]);
   bench.connected();
   expect(bench.heardBytes()).toBe(
-    "0000000b00000000000000000000001c00000000000000010001000000000000000000005649" + "564100000001ffffffff",
+    "0000000b00000000000000000000001c00000000000000010001000000000000000000005649" + "564100000002ffffffff",
   );
   bench.say(leaderInfo(1));
   bench.run();
@@ -277,23 +277,6 @@ test("txns that are here already are passed over, and so are their commits", () 
   bench.say(...history.txns.flatMap(pair));
   expect(bench.left).toBeUndefined();
   expect(bench.committed.length).toBe(3);
-});
-
-test("Apache's leader may pass over zxids inside an epoch, a later epoch goes on from wherever the last one ended", () => {
-  const history = new History(1).fill(2);
-  history.beginEpoch(3);
-  history.create("/later");
-  history.create("/latest");
-  history.create("/last");
-  const [a, b, c, d, e] = history.txns;
-  const gap = inDiff(new LearnerBench(), 3);
-  gap.say(...pair(a!), ...pair(c!), ...pair(e!));
-  expect([gap.left, gap.lastZxid]).toEqual([undefined, "0x300000003"]);
-  const within = inDiff(new LearnerBench(), 3);
-  within.say(...pair(b!));
-  expect(within.left).toBeUndefined();
-  within.say(...pair(c!), ...pair(d!));
-  expect(within.lastZxid).toBe("0x300000002");
 });
 
 test("a commit for what was not proposed, or not next, ends the role", () => {

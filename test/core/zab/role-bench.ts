@@ -23,6 +23,7 @@ import { Repair } from "../../../core/server/repair.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { Database } from "../../../core/server/database.ts";
 import { Epochs } from "../../../core/storage/epochs.ts";
+import { Lineage } from "../../../core/storage/lineage-file.ts";
 import type { Recovered } from "../../../core/storage/recovery.ts";
 import type { TxnLog } from "../../../core/storage/txn-log.ts";
 import type { DataTree } from "../../../core/tree/data-tree.ts";
@@ -57,6 +58,9 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   repair!: Repair;
   restore!: Restore;
   epochs!: Epochs;
+  lineage = new Lineage();
+  /** Why the role took its history for another than the leader's. */
+  otherHistory: string | undefined;
   state!: ServerState;
   readonly replies: Replies;
   readonly prng: Prng = new Prng(7);
@@ -156,6 +160,15 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.leave(cx, `${designated} leads next`);
   }
   onJoined(): void {}
+  onOtherHistory(_cx: Context, evidence: string): void {
+    this.otherHistory = evidence;
+  }
+  isOwnConfig(): boolean {
+    return true;
+  }
+  get isTreeFuzzy(): boolean {
+    return this.database.isFuzzy;
+  }
   lacksExtensions(): boolean {
     return false;
   }

@@ -1,0 +1,175 @@
+/**
+ * A member that waits for a leader says why (waiting.ts). If a quorum has lost data, it waits until the loss is accepted:
+ * by the operator's command at any voter, or by `recoverFromBestCopy` once every voter is present. Then:
+ *
+ * 1. If the best copy among the voters is a damaged one, its member salvages it, and votes.
+ * 2. The other members without a history vote for the holder of the best copy, never for themselves. That leader counts
+ *    them as empty servers, and repairs them. It needs no part in this, so it may be Apache's.
+ */
+import type { Context, Millis } from "../actor.ts";
+import { formatZxid } from "../base/zxid.ts";
+import type { Election, ElectionHost } from "../election/election.ts";
+import type { LossConsent } from "../protocol/election-messages.ts";
+import { LOST_EPOCHS_MAX } from "../storage/epochs.ts";
+import type { Recovered } from "../storage/recovery.ts";
+import type { RoleHost } from "../zab/role.ts";
+import { LOSS_REQUEST_LIFETIME, takeLossRequest } from "./loss-request.ts";
+import type { Rejoin } from "./rejoin.ts";
+import type { Repair } from "./repair.ts";
+import { REPAIR_WAITING } from "./repair.ts";
+import type { Copy } from "./voter-reports.ts";
+import { copyOf } from "./voter-reports.ts";
+import type { Waiting } from "./waiting.ts";
+import { bestCopy, describeWait } from "./waiting.ts";
+
+export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+
+/** Voters that start together are heard by then. */
+const GRACE_MAX: Millis = 3000;
+const CHECK_INTERVAL_MAX: Millis = 500;
+const REMINDER_INTERVAL: Millis = 30_000;
+
+type Host = Pick<RoleHost, "config" | "ensemble" | "myId" | "view" | "epochs" | "lineage" | "disk"> &
+  Required<Pick<ElectionHost, "report">> & { readonly repair: Repair };
+
+interface Lifecycle {
+  readonly election: Election;
+  readonly rejoin: Rejoin;
+  readonly isElecting: boolean;
+  lookForLeader(cx: Context): void;
+  onSalvaged(cx: Context, recovered: Recovered): void;
+  dropProposedConfig(cx: Context): void;
+}
+
+export class AcceptedLoss {
+  /** When {@link onDeadline} is due. Infinity while this server serves. */
+  checkAt: Millis = Infinity;
+  readonly #host: Host;
+  readonly #life: Lifecycle;
+  /** While the operator's command holds. */
+  #commandedUntil: Millis | undefined;
+  #isPolling = false;
+  #logged = { reason: "", at: -Infinity };
+
+  constructor(host: Host, lifecycle: Lifecycle) {
+    this.#host = host;
+    this.#life = lifecycle;
+  }
+
+  /** What this server tells the other voters. */
+  get consent(): LossConsent {
+    if (this.#commandedUntil !== undefined) return "now";
+    return this.#host.ensemble.recoverFromBestCopy === true ? "all-present" : "no";
+  }
+
+  get waiting(): Waiting | undefined {
+    if (!this.#life.isElecting) return undefined;
+    const { view, config } = this.#host;
+    const { reports, lacksPromises } = this.#life.rejoin;
+    const { dataDir } = config.description;
+    return describeWait({ view, copies: this.#copies, hasLeader: reports.hasLeader, lacksPromises, dataDir });
+  }
+
+  /** At a start, and when a role has ended in which this server served. */
+  onUnavailable(cx: Context): void {
+    this.checkAt = cx.now + Math.min(GRACE_MAX, this.#host.ensemble.syncLimit * this.#host.config.tickTime);
+  }
+
+  onServing(): void {
+    this.checkAt = Infinity;
+    this.#commandedUntil = undefined;
+    this.#logged = { reason: "", at: -Infinity };
+  }
+
+  onDeadline(cx: Context): void {
+    if (cx.now < this.checkAt) return;
+    this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
+    if (cx.now >= (this.#commandedUntil ?? Infinity)) this.#setCommand(cx, undefined);
+    if (!this.#life.isElecting || this.#life.rejoin.isWriting) return;
+    const { waiting } = this;
+    if (waiting !== undefined) this.#log(cx, waiting);
+    if (waiting?.kind === "data" || waiting?.kind === "config") this.#poll(cx);
+    // A prospective leader may still need this server.
+    if (this.#life.rejoin.reports.hasLeader) return;
+    if (waiting?.kind === "config" && this.#consents.includes("now")) this.#life.dropProposedConfig(cx);
+    else this.#goOn(cx, waiting?.kind === "data" ? this.#acceptedCopy : undefined);
+  }
+
+  get #copies(): Copy[] {
+    const { myId, view } = this.#host;
+    const { reports, joined } = this.#life.rejoin;
+    const { currentEpoch, standing } = this.#host.report();
+    const others = reports.copies((id) => joined.has(id));
+    return view.isVoter(myId) ? [...others, copyOf(myId, currentEpoch, standing!)] : others;
+  }
+
+  get #consents(): (LossConsent | undefined)[] {
+    return [this.consent, ...this.#life.rejoin.reports.present.map(([, n]) => n.report?.standing?.consent)];
+  }
+
+  get #acceptedCopy(): Copy | undefined {
+    const { view, config } = this.#host;
+    const copies = this.#copies;
+    const best = bestCopy(view, copies);
+    if (this.#consents.includes("now")) return best;
+    const mayBeUnattended = copies.length === view.voters().length && (best?.zxid !== 0 || config.dbAutocreate);
+    return mayBeUnattended && this.#consents.includes("all-present") ? best : undefined;
+  }
+
+  #goOn(cx: Context, best: Copy | undefined): void {
+    const { myId, repair } = this.#host;
+    if (this.#copies.find(({ id }) => id === myId)?.isIntact !== false) return;
+    if (best === undefined || (!best.isIntact && best.id !== myId)) {
+      if (repair.proxyVote === undefined) return;
+      repair.proxyVote = undefined;
+      return this.#life.lookForLeader(cx);
+    }
+    const { id: leader, epoch: peerEpoch, zxid } = best;
+    const cast = repair.proxyVote;
+    if (cast?.leader === leader && cast.peerEpoch === peerEpoch && cast.zxid === zxid) return;
+    cx.facts.log("error", LOSS_ACCEPTED, { server: leader, zxid: formatZxid(zxid) });
+    this.#life.rejoin.giveUpPromises(cx, this.#epochToAccept, (then, done) => {
+      if (leader === myId)
+        return repair.salvage(
+          then,
+          this.#host,
+          (later, recovered) => (this.#life.onSalvaged(later, recovered), done(later)),
+        );
+      repair.proxyVote = { leader, peerEpoch, zxid };
+      done(then);
+    });
+  }
+
+  /** A member that is absent may have later epochs. The next leader must neither reuse their zxids nor be outvoted. */
+  get #epochToAccept(): number {
+    const { view, epochs } = this.#host;
+    const heard = this.#life.rejoin.reports.present.map(([, n]) => n);
+    const accepted = Math.max(1, epochs.accepted, ...heard.map((n) => n.report?.acceptedEpoch ?? n.peerEpoch));
+    const current = Math.max(epochs.current, ...heard.map((n) => n.report?.currentEpoch ?? n.peerEpoch));
+    return Math.max(accepted, this.#copies.length < view.members().length ? current + LOST_EPOCHS_MAX : 0);
+  }
+
+  #poll(cx: Context): void {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    this.#host.disk.run(cx, takeLossRequest, (then, isRequested) => {
+      this.#isPolling = false;
+      if (isRequested !== true || this.checkAt === Infinity) return;
+      then.facts.log("warn", "the operator accepts a loss of data", {});
+      this.#setCommand(then, then.now + LOSS_REQUEST_LIFETIME);
+    });
+  }
+
+  #setCommand(cx: Context, until: Millis | undefined): void {
+    this.#commandedUntil = until;
+    this.#life.election.announceReport(cx);
+  }
+
+  #log(cx: Context, { reason, command }: Waiting): void {
+    if (reason === this.#logged.reason && cx.now < this.#logged.at + REMINDER_INTERVAL) return;
+    this.#logged = { reason, at: cx.now };
+    const { damage } = this.#host.repair;
+    if (damage === undefined) cx.facts.log("warn", "still waiting for a leader", { reason, command });
+    else cx.facts.log("warn", REPAIR_WAITING, { damage, reason, command });
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Whether a configuration in the snapshots and logs continues the one in this server's files. It does if it was proposed
+ * here before the files could be written. It does not if the data is a copy, or the operator has changed the members.
+ *
+ * `version-2/ownMembers` tells these apart: the zxid from which on the directory has belonged to this ensemble, and a
+ * checksum of each list of members that it has run under since. It exists only with reconfigEnabled.
+ */
+import type { Context, FileName } from "../actor.ts";
+import { crc32 } from "../base/checksums.ts";
+import type { Zxid } from "../base/zxid.ts";
+import { parseZxidHex, zxidHex } from "../base/zxid.ts";
+import { usableAddresses } from "../election/addresses.ts";
+import { encodeUtf8 } from "../jute/utf8.ts";
+import type { QuorumConfig } from "../quorum/config.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
+import { attempt, StorageError } from "../storage/disk-runner.ts";
+import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
+import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-file.ts";
+
+const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
+/** As many fit into a small file. */
+const LISTS_MAX = 24;
+
+export interface FoundData {
+  /** The directory holds no txn, and has lost none. */
+  readonly isEmpty: boolean;
+  /** The configuration in its tree. */
+  readonly logged: QuorumConfig | undefined;
+  /** A member of release ecc76f8 or later has run on it. */
+  readonly wasMember: boolean;
+}
+
+export class OwnMembers {
+  readonly #disk: DiskRunner;
+  /** Infinity while the directory has data, and has not served under the members in this server's files. */
+  #since = 0;
+  #lists: string[] = [];
+  #stored: string | undefined;
+  #isWriting = false;
+
+  constructor(disk: DiskRunner) {
+    this.#disk = disk;
+  }
+
+  counts(version: Zxid): boolean {
+    return version >= this.#since;
+  }
+
+  /** `own` is what the configuration files say. */
+  *load(io: DiskIo, own: QuorumConfig, { isEmpty, logged, wasMember }: FoundData): DiskJob {
+    const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
+    const [, since, lists = ""] =
+      /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
+    this.#lists = lists.match(/\S+/g) ?? [];
+    this.#since = since === undefined ? 0 : (parseZxidHex(since) ?? Infinity);
+    // The record may lag behind a dynamic file, and earlier releases kept none.
+    const mayLackRecord = own.version > 0 || (since === undefined && wasMember);
+    const isNearby = logged !== undefined && sharesAddress(own, logged);
+    if (!this.#lists.includes(checksumOf(own)) && !(mayLackRecord && isNearby)) {
+      this.#lists = [];
+      this.#since = isEmpty ? 0 : Infinity;
+    }
+    this.#note(own);
+    // If this fails, the next start comes to the same result.
+    if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)
+      this.#stored = this.#text;
+  }
+
+  onActivated(cx: Context, config: QuorumConfig): void {
+    this.#note(config);
+    this.#store(cx);
+  }
+
+  /** Whatever is proposed from `first` on is proposed to this ensemble. */
+  onServing(cx: Context, first: Zxid): void {
+    if (this.#since === Infinity) this.#since = first;
+    this.#store(cx);
+  }
+
+  /** No configuration in the present history counts any more. */
+  disown(cx: Context): void {
+    this.#since = Infinity;
+    this.#store(cx);
+  }
+
+  /** The first list stays: a container is made anew with its first zoo.cfg. */
+  #note(config: QuorumConfig): void {
+    if (!this.#lists.includes(checksumOf(config))) this.#lists.push(checksumOf(config));
+    if (this.#lists.length > LISTS_MAX) this.#lists.splice(1, 1);
+  }
+
+  get #text(): string {
+    return `since ${this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid)}\nlists ${this.#lists.join(" ")}\n`;
+  }
+
+  /** A write that fails is repeated with the next change or role. */
+  #store(cx: Context): void {
+    const text = this.#text;
+    if (this.#isWriting || text === this.#stored) return;
+    this.#isWriting = true;
+    this.#disk.run(
+      cx,
+      (io) => writeSmallFile(io, OWN_MEMBERS, text),
+      (then, error) => {
+        this.#isWriting = false;
+        if (error instanceof StorageError)
+          return then.facts.log("warn", "the record of this ensemble's members could not be written", {
+            failure: error.message,
+          });
+        this.#stored = text;
+        this.#store(then);
+      },
+    );
+  }
+}
+
+/** Some member has the same id and address in both. A wildcard is the same in every ensemble, and shows nothing. */
+export function sharesAddress(one: QuorumConfig, other: QuorumConfig): boolean {
+  return [...one.members.values()].some(({ id, quorumAddresses }) =>
+    usableAddresses(quorumAddresses).some((address) => other.members.get(id)?.quorumAddresses.includes(address)),
+  );
+}
+
+function checksumOf(config: QuorumConfig): string {
+  return (crc32(encodeUtf8(config.linesForFile().join("\n"))) >>> 0).toString(16);
+}

@@ -1,0 +1,74 @@
+/** What the other voters last said in the election, for a member that has no leader. */
+import type { Zxid } from "../base/zxid.ts";
+import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
+import type { Notification, Standing } from "../protocol/election-messages.ts";
+import { PeerState } from "../protocol/election-messages.ts";
+import type { QuorumView } from "../quorum/view.ts";
+
+/** A voter's data, ranked as a vote is. */
+export interface Copy {
+  readonly id: number;
+  /** It has all that it ever acknowledged, and votes. Otherwise `zxid` is what would be left of its files. */
+  readonly isIntact: boolean;
+  readonly epoch: number;
+  readonly zxid: Zxid;
+}
+
+export function copyOf(id: number, currentEpoch: number, { lastZxid, lacksHistory }: Standing): Copy {
+  const epoch = Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch);
+  return { id, isIntact: !lacksHistory, epoch, zxid: lastZxid };
+}
+
+export class VoterReports {
+  readonly #view: QuorumView;
+  readonly #isConnected: (id: number) => boolean;
+  readonly #heard = new Map<number, Notification>();
+
+  constructor(view: QuorumView, isConnected: (id: number) => boolean) {
+    this.#view = view;
+    this.#isConnected = isConnected;
+  }
+
+  onHeard(from: number, n: Notification): void {
+    if (this.#view.isVoter(from)) this.#heard.set(from, n);
+  }
+
+  /** This server serves, so all of it is out of date. */
+  clear(): void {
+    this.#heard.clear();
+  }
+
+  get present(): [id: number, n: Notification][] {
+    return [...this.#heard].filter(([id]) => this.#view.isVoter(id) && this.#isConnected(id));
+  }
+
+  get hasLeader(): boolean {
+    return this.present.some(([, { state }]) => state !== PeerState.looking);
+  }
+
+  /** `hasJoined`: such a voter has lost its data if it reports no epoch, although it may not know yet. */
+  copies(hasJoined: (id: number) => boolean): Copy[] {
+    return this.present.map(([id, { report, leader, zxid, peerEpoch }]) => {
+      const isEmptied = report?.currentEpoch === 0 && hasJoined(id);
+      const standing = report?.standing;
+      if (standing !== undefined)
+        return copyOf(id, report!.currentEpoch, { ...standing, lacksHistory: standing.lacksHistory || isEmptied });
+      // Apache's servers and earlier releases show their history only while it is the best that they know.
+      const isIntact = zxid >= 0 && !isEmptied;
+      return isIntact && leader === id
+        ? { id, isIntact, epoch: peerEpoch, zxid }
+        : { id, isIntact, epoch: 0, zxid: ZXID_ZERO };
+    });
+  }
+
+  /** The epoch in which a quorum serves, with the id of its span. */
+  get served(): { readonly epoch: number; readonly spanId: number } | undefined {
+    const { present } = this;
+    for (const [, { report }] of present) {
+      const spanId = report?.standing?.servedSpanId ?? 0;
+      const ids = present.filter(([, n]) => n.report?.standing?.servedSpanId === spanId).map(([id]) => id);
+      if (spanId > 0 && this.#view.containsQuorum(ids)) return { epoch: report!.currentEpoch, spanId };
+    }
+    return undefined;
+  }
+}

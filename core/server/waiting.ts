@@ -1,0 +1,74 @@
+/** Why a member has no leader, and what ends that. The log, `vivarium status` and the status page show it. */
+import { shellQuote } from "../base/printable.ts";
+import { formatZxid } from "../base/zxid.ts";
+import type { QuorumView } from "../quorum/view.ts";
+import type { Copy } from "./voter-reports.ts";
+
+export interface Waiting {
+  /**
+   * - `quorum`: too few voters are reachable;
+   * - `config`: enough are for the configuration in force, but not for one that was proposed;
+   * - `data`: too few of them have their data;
+   * - `repair`: there is a leader, which this member may not follow yet.
+   */
+  readonly kind: "quorum" | "config" | "data" | "repair";
+  readonly reason: string;
+  readonly command: string;
+}
+
+export interface WaitFacts {
+  readonly view: QuorumView;
+  /** Of the voters that are present, this server included if it is one. */
+  readonly copies: readonly Copy[];
+  readonly hasLeader: boolean;
+  /** This server has lost its epochs, and has yet to hear those of the others. */
+  readonly lacksPromises: boolean;
+  readonly dataDir: string;
+}
+
+const START = "vivarium serve zoo.cfg";
+
+/** Undefined: nothing that is known stands in the way of an election. */
+export function describeWait({ view, copies, hasLeader, lacksPromises, dataDir }: WaitFacts): Waiting | undefined {
+  const present = copies.map(({ id }) => id);
+  const absent = view.voters().filter((id) => !present.includes(id));
+  const unreachable = `no answer from ${servers(absent)}`;
+  if (hasLeader) {
+    if (!lacksPromises || absent.length === 0) return undefined;
+    const reason = `this server has lost its epochs, and has ${unreachable}. Start each with the command, or wait for twice initLimit`;
+    return { kind: "repair", reason, command: START };
+  }
+  if (!view.current.containsQuorum(present)) {
+    const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, one at a time; if its data is gone, with an empty directory`;
+    return { kind: "quorum", reason, command: START };
+  }
+  const command = `vivarium data accept-loss ${shellQuote(dataDir)}`;
+  if (!view.containsQuorum(present)) {
+    const reason =
+      `${unreachable}, so the configuration proposed at ${formatZxid(view.lastSeen.version)} has no quorum. Start them if you can. ` +
+      "Only if they are gone for good, the command drops that configuration, and any write that only they have";
+    return { kind: "config", reason, command };
+  }
+  if (view.containsQuorum(copies.filter(({ isIntact }) => isIntact).map(({ id }) => id))) return undefined;
+  const best = bestCopy(view, copies);
+  const reason = [
+    `data is damaged or missing on ${servers(copies.filter(({ isIntact }) => !isIntact).map(({ id }) => id))}, and the other voters are no quorum`,
+    ...(absent.length === 0 ? [] : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
+    best === undefined || best.zxid === 0
+      ? "No voter that is present has any data. The command starts an empty ensemble"
+      : `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}. The command goes on from it, and gives up any later write`,
+  ].join(". ");
+  return { kind: "data", reason, command };
+}
+
+/** An intact copy wins a tie, because it needs no salvage. */
+export function bestCopy(view: QuorumView, copies: readonly Copy[]): Copy | undefined {
+  return copies
+    .filter(({ id }) => view.weightOf(id) > 0)
+    .sort((a, b) => a.epoch - b.epoch || a.zxid - b.zxid || Number(a.isIntact) - Number(b.isIntact) || a.id - b.id)
+    .at(-1);
+}
+
+function servers(ids: readonly number[]): string {
+  return `${ids.length === 1 ? "server" : "servers"} ${ids.toSorted((a, b) => a - b).join(", ")}`;
+}

@@ -1,0 +1,95 @@
+/**
+ * A learner applies no txn across a gap. Inside an epoch the zxids show one, and between epochs the leader's lineage does.
+ * Where neither proves that a txn continues the tree here, its digest has to. Methods return why the role must end.
+ */
+import type { Context, SyncMode } from "../../actor.ts";
+import type { Zxid } from "../../base/zxid.ts";
+import { counterOf, epochOf, formatZxid, nextZxid } from "../../base/zxid.ts";
+import type { Request } from "../../pipeline/request.ts";
+import { OpCode } from "../../protocol/op-codes.ts";
+import type { Spans } from "../../storage/lineage.ts";
+import { spanOf } from "../../storage/lineage.ts";
+import type { RoleHost } from "../role.ts";
+
+interface Synchronization {
+  readonly how: SyncMode;
+  /** Of the DIFF, TRUNC or SNAP packet. */
+  readonly zxid: Zxid;
+  readonly spans: Spans | undefined;
+  /** Apache's leader can use up a zxid on a malformed request, and propose nothing for it. Ours never does. */
+  readonly maySkipZxids: boolean;
+  /** The history that it starts from is known to be the leader's. */
+  readonly isProven: boolean;
+}
+
+type Host = Pick<RoleHost, "ensemble" | "state" | "repair" | "onOtherHistory">;
+
+export class Continuity {
+  readonly #host: Host;
+  #sync: Synchronization | undefined;
+  /** The leader forwards txns as it proposes them, and does not read them from a log that may lack a file. */
+  #isLive = false;
+  /** Each txn up to here, or else the next one, has to give the tree its digest. */
+  #doubtUntil: number | undefined;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  get isInDoubt(): boolean {
+    return this.#doubtUntil !== undefined;
+  }
+
+  begin(sync: Synchronization): void {
+    this.#sync = sync;
+    this.#isLive = sync.how === "snap";
+    this.#doubtUntil = sync.isProven ? undefined : 0;
+  }
+
+  /** `digest` is below 0 if the txn has none that can be compared. */
+  onProposed(cx: Context, last: Zxid, { zxid, digest }: Request): string | undefined {
+    if (zxid === nextZxid(last) || this.#beginsEpoch(last, zxid)) return undefined;
+    const gap = reportGap(cx, last, zxid);
+    if (!this.#sync!.maySkipZxids || (!this.#isLive && digest < 0)) return this.#refuse(gap);
+    this.#doubtUntil = zxid;
+    return undefined;
+  }
+
+  /** A DIFF's zxid says how far it goes. */
+  onNewLeader(cx: Context, last: Zxid): string | undefined {
+    const { how, zxid } = this.#sync!;
+    this.#isLive = true;
+    if (how !== "diff" || counterOf(zxid) === 0 || last >= zxid) return undefined;
+    return this.#refuse(reportGap(cx, last, nextZxid(zxid)));
+  }
+
+  /** While {@link isInDoubt}. A txn without a digest shows nothing. A failed request has none, but the next txn may. */
+  onApplied(cx: Context, { zxid, digest, txn }: Request): string | undefined {
+    if (digest < 0 && txn?.type === OpCode.error) return undefined;
+    if (zxid >= this.#doubtUntil!) this.#doubtUntil = undefined;
+    if (digest < 0 || digest === this.#host.state.tree.treeDigest.to53()) return undefined;
+    const evidence = `the tree lacks the leader's digest after ${formatZxid(zxid)}`;
+    this.#host.onOtherHistory(cx, evidence);
+    return evidence;
+  }
+
+  #beginsEpoch(last: Zxid, zxid: Zxid): boolean {
+    // testingonly.initialZxid lets the first epoch begin elsewhere.
+    const { initialCounter } = this.#host.ensemble;
+    const isFirst = counterOf(zxid) === 1 || (initialCounter > 0 && counterOf(zxid) === initialCounter + 1);
+    if (!isFirst || (epochOf(zxid) === epochOf(last) && counterOf(last) > 0)) return false;
+    const after = spanOf(this.#sync!.spans ?? [], zxid)?.after ?? last;
+    return after === last || counterOf(after) === 0 || counterOf(last) === 0;
+  }
+
+  /** The same leader would send the same DIFF again. */
+  #refuse(gap: string): string {
+    if (!this.#isLive) this.#host.repair.needsSnapshot = true;
+    return gap;
+  }
+}
+
+function reportGap(cx: Context, last: Zxid, zxid: Zxid): string {
+  cx.facts.log("warn", "the leader skipped zxids", { zxid: formatZxid(zxid), expected: formatZxid(nextZxid(last)) });
+  return `the leader's txns do not continue ${formatZxid(last)}`;
+}

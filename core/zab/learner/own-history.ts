@@ -1,0 +1,66 @@
+/**
+ * What becomes of a learner's files when its leader synchronizes it. The leader chooses DIFF, TRUNC or SNAP by zxids alone,
+ * as Apache's does, so the learner checks that the two have one history. docs/internals/histories.md has the rules.
+ */
+import type { Zxid } from "../../base/zxid.ts";
+import { formatZxid } from "../../base/zxid.ts";
+import type { Relation, Spans } from "../../storage/lineage.ts";
+import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
+import { TreeSample } from "../../tree/ancestry.ts";
+import type { DataTree } from "../../tree/data-tree.ts";
+import type { RoleHost } from "../role.ts";
+
+type Host = Pick<RoleHost, "lineage" | "state">;
+
+/** Ask it before the history changes. */
+export class OwnHistory {
+  readonly #host: Host;
+  /** A leader has asked to cut off committed txns. By its next SNAP it may have reused their zxids. */
+  #wasCutRefused = false;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Why a DIFF, or a TRUNC to `cut`, cannot be accepted. `theirs` is undefined if the leader keeps no lineage. */
+  whyNotContinued(theirs: Spans | undefined, cut: Zxid | undefined): string | undefined {
+    const { lineage, state } = this.#host;
+    const last = state.tree.lastProcessedZxid;
+    if (cut !== undefined && cut < lineage.committed && !state.mutants.has("other-history-deleted")) {
+      this.#wasCutRefused = true;
+      return `the leader lacks ${formatZxid(lineage.committed)}, which was committed`;
+    }
+    if (theirs === undefined || last <= 0 || state.mutants.has("other-history-mixed")) return undefined;
+    const relation = relate(lineage.spans, theirs, last);
+    const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
+    if (fits && agreeOn(lineage.spans, theirs, last)) return undefined;
+    return `the leader's lineage does not show that it has this server's history up to ${formatZxid(last)}`;
+  }
+
+  /** The lineages prove that the two histories are one. Otherwise the first digest has to show it. */
+  isProven(theirs: Spans | undefined): boolean {
+    const { lineage, state } = this.#host;
+    const last = lastTxnAt(lineage.spans, state.tree.lastProcessedZxid);
+    if (last <= 0 || state.mutants.has("other-history-mixed")) return true;
+    const relation = this.#relate(theirs, last);
+    return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
+  }
+
+  /** For a SNAP at `zxid`. The result says of the leader's tree whether the files here have to be kept. */
+  keepsFiles(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => boolean {
+    const { lineage, state } = this.#host;
+    const { committed } = lineage;
+    const last = state.tree.lastProcessedZxid;
+    if (last <= 0 || state.mutants.has("other-history-deleted")) return () => false;
+    const lacksCommits = zxid < committed || ["dropped", "other"].includes(this.#relate(theirs, committed));
+    if (lineage.isOther || this.#wasCutRefused || lacksCommits || this.#relate(theirs, last) === "other")
+      return () => true;
+    if (this.isProven(theirs)) return () => false;
+    const sample = new TreeSample(state.tree, committed);
+    return (received) => !sample.isAncestorOf(received);
+  }
+
+  #relate(theirs: Spans | undefined, zxid: Zxid): Relation {
+    return theirs === undefined ? "unknown" : relate(this.#host.lineage.spans, theirs, zxid);
+  }
+}
