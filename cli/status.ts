@@ -4,6 +4,7 @@ import path from "node:path";
 import tls from "node:tls";
 import type { Command } from "commander";
 import { printable } from "../core/base/printable.ts";
+import { ASK_WHY } from "../core/protocol/words.ts";
 import { readClientConfig } from "../net/config/client.ts";
 import { inspectConfig } from "../net/config/file.ts";
 import { Findings } from "../net/config/findings.ts";
@@ -19,7 +20,8 @@ const HELP = `
 Sends srvr to the client port in zoo.cfg or its dynamic configuration file. If there is only a secureClientPort,
 the zookeeper.ssl.* properties in CLIENT_JVMFLAGS, SERVER_JVMFLAGS and JVMFLAGS name the key and trust stores.
 
-Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve.`;
+Exit code: 0 if the server serves, otherwise 1. A member without a quorum does not serve: standard error
+then has the reason, and the command that ends the wait.`;
 
 interface Target {
   readonly host: string;
@@ -47,8 +49,9 @@ async function printStatus(file: string | undefined): Promise<boolean> {
   const { host, port, isSecure } = target;
   process.stdout.write(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.\n`);
   try {
-    const answer = await askSrvr(target);
+    const answer = await ask(target, "srvr");
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
+    if (mode === undefined || mode === "Mode: read-only") await printWait(target);
     if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
     process.stdout.write(`${printable(mode)}\n`);
     return true;
@@ -78,11 +81,17 @@ function targetIn(file: string): Target | undefined {
   return undefined;
 }
 
-async function askSrvr({ host, port, isSecure }: Target): Promise<string> {
+async function printWait(target: Target): Promise<void> {
+  const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
+  const [, reason, command] = /^Waiting: (.*)\nCommand: (.*)\n$/.exec(answer) ?? [];
+  if (reason !== undefined) process.stderr.write(`Waiting: ${printable(reason)}.\nCommand: ${printable(command!)}\n`);
+}
+
+async function ask({ host, port, isSecure }: Target, question: string): Promise<string> {
   const socket = isSecure ? tls.connect({ ...tlsOptions(), host, port }) : net.connect({ host, port });
   const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
   try {
-    socket.setEncoding("utf8").write("srvr");
+    socket.setEncoding("utf8").write(question);
     let answer = "";
     for await (const text of socket) if ((answer += text as string).length > ANSWER_BYTES_MAX) break;
     return answer;

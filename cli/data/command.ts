@@ -11,6 +11,7 @@ import { configFromSettings, readConfigFile } from "../../net/config/file.ts";
 import { kindOfFile } from "../../net/data/read-files.ts";
 import { hasEpochs, historyOf } from "../../net/data/dry-runs.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
+import { acceptLoss } from "./accept-loss.ts";
 import { print, RECORD_BYTES_MAX, verify } from "./inspect.ts";
 import { purgeFiles } from "./purge.ts";
 import type { RepairOptions } from "./repair.ts";
@@ -20,10 +21,17 @@ const REPAIR_HELP = `
 A single server gives up the damaged part of its history and everything after it.
 A member of an ensemble is marked for a repair from the leader, which loses nothing.
 
-If all members are running and too many are damaged or empty to elect a leader,
-stop those and run this command with --local on each, without confirming. Confirm
-on as few as a quorum needs, choosing those that keep the highest zxid. The others
-are then repaired from the leader. Acknowledged writes may be lost.`;
+If too many members are damaged or empty to elect a leader, start them all and see
+"vivarium data accept-loss --help". --local does the same for one stopped member: it
+then votes with what is left of its files, whether or not that is the best copy.`;
+
+const ACCEPT_LOSS_HELP = `
+Run it once, as the server's user, beside any one running voter whose log or
+"vivarium status" names this command. The ensemble goes on from the best copy among
+the voters that are present. Writes that this copy lacks are no longer served, even if
+they were acknowledged. No file is deleted: a member that has them sets them aside.
+
+Exit code: 0 if the server has taken the request, 1 if it has not.`;
 
 interface Place {
   readonly logDir?: string | undefined;
@@ -66,6 +74,19 @@ export function register(command: Command): void {
       run(() => {
         const config = configOf(server, options);
         return repair(config, hasPeers(config), options);
+      }),
+    );
+  command
+    .command("accept-loss")
+    .description("end the wait of an ensemble whose quorum has lost data")
+    .argument("<server>", "the zoo.cfg or data directory of a running member")
+    .addHelpText("after", ACCEPT_LOSS_HELP)
+    .action((server: string) =>
+      run(() => {
+        const config = configOf(server, statOf(server).isFile() ? {} : { logDir: server });
+        if (config.server.ensemble === undefined)
+          refuse(`${server} is not of a member of an ensemble; for a single server, use "vivarium data repair"`);
+        return acceptLoss(config);
       }),
     );
   ofServer("purge", "remove old snapshots and logs, also of a running server")

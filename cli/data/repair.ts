@@ -46,7 +46,7 @@ export async function repair(config: ServeConfig, hasPeers: boolean, options: Re
 
 async function fromLeader(config: ServeConfig, damage: DamageError, options: RepairOptions): Promise<boolean> {
   await say("This is a member of an ensemble. A leader can repair it, and then nothing is lost.");
-  await say('If too many members are damaged to elect a leader, see "vivarium data repair --help".');
+  await say('If too many members are damaged to elect a leader, see "vivarium data accept-loss --help".');
   if (!(damage instanceof UnfinishedRepair)) {
     if (!(await confirm("Have the next start ask a leader for a repair?", options))) return false;
     runJobWriting(config, (io) => writeSmallFile(io, REWRITE_NOTE, REPAIR_REQUESTED));

@@ -17,13 +17,14 @@ export async function statusPage(commandUrl: string): Promise<string> {
 }
 
 export const STATUS_COMMAND: Command = always("status", (call) => {
-  const { config, state, mode, role, view } = call;
+  const { config, state, mode, role, view, waiting } = call;
   const metrics = state === undefined ? [] : [...monitorValues(call, monotonicNow())];
   return {
     server_id: config.serverId,
     server_state: state === undefined ? "not serving" : mode,
     version: config.description.version,
     last_zxid: state && formatZxid(state.tree.shownZxid),
+    waiting: waiting && { ...waiting },
     leader_id: state && role?.leader,
     members: Array.from(view?.current.members.values() ?? [], ({ id, quorumAddresses }) => ({
       id,

@@ -12,6 +12,7 @@ interface Status {
   readonly version: string;
   readonly last_zxid?: string;
   readonly leader_id?: number;
+  readonly waiting?: { readonly reason: string; readonly command: string };
   readonly members: readonly { id: number; address: string; voting: boolean; state?: string; lag?: number }[];
   readonly metrics: Readonly<Record<string, number>>;
 }
@@ -70,6 +71,12 @@ function App(): VNode {
         <h1>{status ? `Server ${status.server_id}: ${status.server_state}` : silence}</h1>
       </header>
       <main>
+        {status?.waiting && (
+          <section class="waiting">
+            <p>Waiting: {status.waiting.reason}.</p>
+            <code>{status.waiting.command}</code>
+          </section>
+        )}
         <dl>
           <div>
             <dt>Last zxid</dt>
