@@ -21,13 +21,14 @@ import {
   SNAPSHOT_DIRECTORY,
   baseNameOf,
   fileIn,
+  snapshotsIn,
   temporariesIn,
   temporaryNameOf,
 } from "./files.ts";
 import { markReached, removeMarks } from "./history-marks.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import { REPAIR_RECEIVING, REPAIR_REQUESTED, UnfinishedRepair } from "./repair-files.ts";
-import { moveHistory, setAside } from "./set-aside.ts";
+import { asideDirectory, moveHistory, setAsideAllBut } from "./set-aside.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
 import type { RewritePlan } from "./truncation.ts";
 import { planTruncation } from "./truncation.ts";
@@ -74,22 +75,26 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
  */
 export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
   const when = `${io.cx.wall}`;
+  // A note without the temporary file means that the snapshot has its name.
+  yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}`);
   yield* finishReplacing(io, config, snapshot, when);
 }
 
-/** The temporary file is there until the old history has gone. If a crash took it before that, nothing has moved. */
+/** The snapshot gets its name before the other files move, so that the directory always holds a history. */
 function* finishReplacing(io: DiskIo, config: ServerConfig, snapshot: FileName, when: string): DiskJob {
-  const temporary = temporaryNameOf(snapshot);
-  const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
-  if (temporariesIn(data).includes(temporary)) {
-    // After a kill, the note and the temporary file may not be durable yet.
-    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-    yield* removeMarks(io);
-    yield* setAside(io, config, when);
-    yield* io.must(io.cx.rename(temporary, snapshot));
-  }
+  // After a kill, the note and the last rename may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
+  const temporary = temporaryNameOf(snapshot);
+  if (temporariesIn(data).includes(temporary)) {
+    const namesakes = snapshotsIn(data).filter(({ file }) => file === snapshot);
+    yield* moveHistory(io, { snapshots: namesakes, logs: [] }, (volume) => asideDirectory(volume, when));
+    yield* io.must(io.cx.rename(temporary, snapshot));
+    yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+  }
+  yield* removeMarks(io);
+  yield* setAsideAllBut(io, config, snapshot, when);
   yield* removeNote(io);
 }
 

@@ -2,10 +2,11 @@
  * Keeps a history that the leader's does not continue. It becomes `set-aside.TIME/version-2` in dataDir and dataLogDir,
  * so a server can be started on it as it is. No recovery or purge reads those directories.
  */
-import type { DirectoryName } from "../actor.ts";
+import type { DirectoryName, FileName } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
-import { baseNameOf, displayName, fileIn, LINEAGE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
+import { StorageError } from "./disk-runner.ts";
+import { baseNameOf, fileIn, LINEAGE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { HistoryFiles } from "./listing.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 
@@ -14,12 +15,20 @@ type Volume = "data" | "log";
 export const HISTORY_SET_ASIDE =
   'set aside transactions that the leader lacks; "Serve data that was set aside" in docs/procedures.md has the steps';
 
-/** Leaves no snapshot, log or lineage. Only under a note: see history-rewrite.ts. */
-export function* setAside(io: DiskIo, { description }: ServerConfig, when: string): DiskJob {
-  const root = (volume: Volume): DirectoryName => `${volume}/set-aside.${when}` as DirectoryName;
+export function asideDirectory(volume: Volume, when: string): DirectoryName {
+  return `${volume}/set-aside.${when}/version-2` as DirectoryName;
+}
+
+/** Leaves no other snapshot, no log and no lineage. Only under a note: see history-rewrite.ts. */
+export function* setAsideAllBut(io: DiskIo, { description }: ServerConfig, kept: FileName, when: string): DiskJob {
+  const { snapshots, logs } = yield* listHistory(io);
+  if (!snapshots.some(({ file }) => file === kept)) throw new StorageError(`${kept} is not there`);
   yield* io.remove([LINEAGE_FILE]);
-  yield* moveHistory(io, yield* listHistory(io), (volume) => `${root(volume)}/version-2` as DirectoryName);
-  const [dataDir, dataLogDir] = [root("data"), root("log")].map((directory) => displayName(directory, description));
+  const others = snapshots.filter(({ file }) => file !== kept);
+  yield* moveHistory(io, { snapshots: others, logs }, (volume) => asideDirectory(volume, when));
+  const [dataDir, dataLogDir] = [description.dataDir, description.dataLogDir].map(
+    (root) => `${root}/set-aside.${when}`,
+  );
   io.cx.facts.log("error", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
 }
 
