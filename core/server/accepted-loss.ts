@@ -67,7 +67,14 @@ export class AcceptedLoss {
     const { view, config } = this.#host;
     const { reports, lacksPromises } = this.#life.rejoin;
     const { dataDir } = config.description;
-    return describeWait({ view, copies: this.#copies, hasLeader: reports.hasLeader, lacksPromises, dataDir });
+    return describeWait({
+      view,
+      copies: this.#copies,
+      leadersConfig: reports.leadersConfig,
+      hasLeader: reports.hasLeader,
+      lacksPromises,
+      dataDir,
+    });
   }
 
   /** At a start, and when a role has ended in which this server served. */
@@ -88,7 +95,8 @@ export class AcceptedLoss {
     if (!this.#life.isElecting || this.#life.rejoin.isWriting) return;
     const { waiting } = this;
     if (waiting !== undefined) this.#log(cx, waiting);
-    if (waiting?.kind === "data" || waiting?.kind === "config") this.#poll(cx);
+    const isVoter = this.#host.view.isVoter(this.#host.myId);
+    if (isVoter && (waiting?.kind === "data" || waiting?.kind === "config")) this.#poll(cx);
     // A prospective leader may still need this server.
     if (this.#life.rejoin.reports.hasLeader) return;
     if (waiting?.kind === "config" && this.#consents.includes("now")) this.#life.dropProposedConfig(cx);

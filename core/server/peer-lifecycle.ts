@@ -164,6 +164,7 @@ export class PeerLifecycle {
     this.#enter({ kind: "looking", since: cx.now, readOnlyAt });
     stats.count("looking_count");
     this.election.lookForLeader(cx);
+    this.rejoin.onLooking(cx);
   }
 
   serveReadOnly(cx: Context): void {

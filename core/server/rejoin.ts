@@ -85,6 +85,11 @@ export class Rejoin {
     this.#phase = "unnoted";
   }
 
+  /** What was found during a role is stored at once, whether or not another server answers. */
+  onLooking(cx: Context): void {
+    if (this.#phase === "unnoted") this.#advance(cx);
+  }
+
   /** For an accepted loss. This server accepts `epoch`, and follows no leader until `then` has called `done`. */
   giveUpPromises(cx: Context, epoch: number, then: (cx: Context, done: (cx: Context) => void) => void): void {
     const { epochs } = this.#host;

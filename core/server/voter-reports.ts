@@ -3,6 +3,7 @@ import type { Zxid } from "../base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
 import type { Notification, Standing } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
+import { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 
 /** A voter's data, ranked as a vote is. */
@@ -44,6 +45,12 @@ export class VoterReports {
 
   get hasLeader(): boolean {
     return this.present.some(([, { state }]) => state !== PeerState.looking);
+  }
+
+  get leadersConfig(): QuorumConfig | undefined {
+    const text = this.present.find(([, { state }]) => state === PeerState.leading)?.[1].config;
+    const config = text ? QuorumConfig.parse(text) : undefined;
+    return config === undefined || "error" in config ? undefined : config;
   }
 
   /** `hasJoined`: such a voter has lost its data if it reports no epoch, although it may not know yet. */

@@ -1,6 +1,7 @@
 /** Why a member has no leader, and what ends that. The log, `vivarium status` and the status page show it. */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
+import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { Copy } from "./voter-reports.ts";
 
@@ -21,6 +22,7 @@ export interface WaitFacts {
   /** Of the voters that are present, this server included if it is one. */
   readonly copies: readonly Copy[];
   readonly hasLeader: boolean;
+  readonly leadersConfig: QuorumConfig | undefined;
   /** This server has lost its epochs, and has yet to hear those of the others. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
@@ -29,10 +31,17 @@ export interface WaitFacts {
 const START = "vivarium serve zoo.cfg";
 
 /** Undefined: nothing that is known stands in the way of an election. */
-export function describeWait({ view, copies, hasLeader, lacksPromises, dataDir }: WaitFacts): Waiting | undefined {
+export function describeWait(facts: WaitFacts): Waiting | undefined {
+  const { view, copies, hasLeader, leadersConfig, lacksPromises, dataDir } = facts;
   const present = copies.map(({ id }) => id);
   const absent = view.voters().filter((id) => !present.includes(id));
   const unreachable = `no answer from ${servers(absent)}`;
+  if (leadersConfig !== undefined && leadersConfig.version < view.current.version) {
+    const reason =
+      "the leader refuses this server, whose configuration has a higher version than its own. If that lasts, the ensemble " +
+      "was started anew: stop this server, put the leader's server.N lines in place of dynamicConfigFile, and start it with the command";
+    return { kind: "repair", reason, command: START };
+  }
   if (hasLeader) {
     if (!lacksPromises || absent.length === 0) return undefined;
     const reason = `this server has lost its epochs, and has ${unreachable}. Start each with the command, or wait for twice initLimit`;
@@ -42,7 +51,8 @@ export function describeWait({ view, copies, hasLeader, lacksPromises, dataDir }
     const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, one at a time; if its data is gone, with an empty directory`;
     return { kind: "quorum", reason, command: START };
   }
-  const command = `vivarium data accept-loss ${shellQuote(dataDir)}`;
+  // An observer has no part in the decision.
+  const command = `vivarium data accept-loss ${view.isVoter(view.myId) ? shellQuote(dataDir) : "DATA_DIR_OF_A_VOTER"}`;
   if (!view.containsQuorum(present)) {
     const reason =
       `${unreachable}, so the configuration proposed at ${formatZxid(view.lastSeen.version)} has no quorum. Start them if you can. ` +

@@ -11,7 +11,7 @@ import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import { LINEAGE_FILE, SNAPSHOT_DIRECTORY } from "./files.ts";
 import type { Spans } from "./lineage.ts";
-import { formatSpans, parseSpans, withSpan } from "./lineage.ts";
+import { formatSpans, lastTxnAt, parseSpans, withSpan } from "./lineage.ts";
 import { entriesOf } from "./listing.ts";
 import type { Recovered } from "./recovery.ts";
 import { readSmallFile, smallFileText, writeSmallFile } from "./small-file.ts";
@@ -24,7 +24,7 @@ export class Lineage {
   committed: Zxid = ZXID_ZERO;
   /** A running ensemble has another history. This server abstains until it has set its own aside. */
   isOther = false;
-  /** The directory came with data of this epoch and without epoch files. It has promised nothing while that is current. */
+  /** The directory came with data of this epoch and without epoch files, and has followed no leader since. */
   seededEpoch: number | undefined;
   #stored: string | undefined = this.#text;
 
@@ -56,6 +56,7 @@ export class Lineage {
   /** This server writes the txns from `from` on. */
   begin(last: Zxid, from: Zxid, prng: Prng): void {
     this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
+    this.seededEpoch = undefined;
   }
 
   /** The files hold another history from now on, and the file may be gone. */
@@ -75,15 +76,22 @@ export class Lineage {
   }
 
   noteCommitted(zxid: Zxid): void {
-    if (counterOf(zxid) > 0 && zxid > this.committed) this.committed = zxid;
+    const txn = lastTxnAt(this.spans, zxid);
+    if (counterOf(txn) > 0 && txn > this.committed) this.committed = txn;
+  }
+
+  /** This server follows a leader with this lineage, or with none. Returns whether the file has to be written. */
+  adopt(spans: Spans = this.spans): boolean {
+    const isNews =
+      this.#stored === undefined || this.seededEpoch !== undefined || formatSpans(spans) !== formatSpans(this.spans);
+    this.spans = spans;
+    this.seededEpoch = undefined;
+    if (isNews) this.#stored = undefined;
+    return isNews;
   }
 
   get isStored(): boolean {
     return this.#stored === this.#text;
-  }
-
-  hasStored(spans: Spans): boolean {
-    return this.#stored !== undefined && formatSpans(parseSpans(this.#stored)) === formatSpans(spans);
   }
 
   /** One job at a time may write. It may be cancelled. */

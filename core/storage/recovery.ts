@@ -6,7 +6,7 @@
  */
 import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
-import { ZXID_ZERO, formatZxid } from "../base/zxid.ts";
+import { ZXID_ZERO, counterOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import type { Mutants } from "../mutants.ts";
@@ -111,6 +111,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
       firstAt: formatZxid(replay.firstMismatchAt),
     });
   }
+  const applied = Math.min(loaded?.reader.writtenUntil ?? 0, tree.lastProcessedZxid) as Zxid;
   return {
     tree,
     sessions,
@@ -119,10 +120,7 @@ function recoveredFrom(io: DiskIo, { tree, sessions, loaded, snapshotLoadTime, r
     snapshot: loaded?.file,
     snapshotLoadTime,
     fuzzyUntil: replay.fuzzyUntil,
-    knownCommitted: Math.max(
-      replay.commits.zxid,
-      Math.min(loaded?.reader.writtenUntil ?? 0, tree.lastProcessedZxid),
-    ) as Zxid,
+    knownCommitted: counterOf(applied) > 0 && applied > replay.commits.zxid ? applied : replay.commits.zxid,
     txnsReplayed,
     digestMismatches,
   };

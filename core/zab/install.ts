@@ -92,9 +92,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
 }
 
 /** Before a DIFF, so that no txn is on disk without the record of its leader. */
-export function installLineage(cx: Context, host: RoleHost, spans: Spans, done: Installed): Install {
+export function installLineage(cx: Context, host: RoleHost, done: Installed): Install {
   const job = run(cx, host, done, function* (io) {
-    host.lineage.spans = spans;
     yield* host.lineage.write(io);
     return { how: "diff", zxid: host.state.tree.lastProcessedZxid };
   });
@@ -102,8 +101,7 @@ export function installLineage(cx: Context, host: RoleHost, spans: Spans, done: 
 }
 
 function* adoptLineage(io: DiskIo, { lineage }: RoleHost, spans: Spans | undefined): DiskJob {
-  lineage.spans = spans ?? lineage.spans;
-  if (!lineage.hasStored(lineage.spans)) yield* lineage.write(io);
+  if (lineage.adopt(spans)) yield* lineage.write(io);
 }
 
 /** Makes `image` this server's history, as `zxid`. The ensemble keeps its members: the backup may come from another. */

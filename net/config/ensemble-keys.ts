@@ -133,12 +133,14 @@ export const ENSEMBLE: readonly KeyRow[] = [
     flag,
     "a member with a damaged log or snapshot is repaired from the leader; not in Apache",
   ),
-  row(
-    "recoverFromBestCopy",
-    flag,
-    false,
-    "when a quorum has lost data and every voter is present, go on from the best copy, which may lack acknowledged writes; not in Apache",
-    (d, v) => (d.ensemble.recoverFromBestCopy = v),
+  ensembleOnly(
+    row(
+      "recoverFromBestCopy",
+      flag,
+      false,
+      "when a quorum has lost data and every voter is present, go on from the best copy, which may lack acknowledged writes; not in Apache",
+      (d, v) => (d.ensemble.recoverFromBestCopy = v),
+    ),
   ),
   ensemble("forceSnapshotSync", "forceSnapshotSync", flag, "learners always get a whole snapshot"),
   ensemble(

@@ -74,7 +74,7 @@ export function answerEpoch(
     return { refused: `the leader's epoch ${epoch} is over: this server has accepted epoch ${accepted}` };
   }
   // A damaged server may have lost the reconfig that gave it a vote. It acknowledged nothing after its currentEpoch.
-  if (epoch < epochs.current && host.repair.isNeeded && host.config.reconfigEnabled) {
+  if (epoch < epochs.current && host.repair.isNeeded && !host.lineage.isOther && host.config.reconfigEnabled) {
     return { refused: `the leader's epoch ${epoch} is too old to repair a history of epoch ${epochs.current}` };
   }
   if (epoch <= accepted) {

@@ -312,8 +312,8 @@ export class Learner implements Role {
       this.#host.state.tree.lastProcessedZxid = zxid;
       this.#log = this.#newLog();
     }
-    if (spans === undefined || lineage.hasStored(spans)) this.#phase = "syncing";
-    else this.#receiver.beginLineage(cx, spans);
+    if (lineage.adopt(spans)) this.#receiver.beginLineage(cx);
+    else this.#phase = "syncing";
   }
 
   /** The history that was received is durable, and this server's. */

@@ -3,7 +3,7 @@
  * as Apache's does, so the learner checks that the two have one history. docs/internals/histories.md has the rules.
  */
 import type { Zxid } from "../../base/zxid.ts";
-import { formatZxid } from "../../base/zxid.ts";
+import { epochOf, formatZxid } from "../../base/zxid.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { TreeSample } from "../../tree/ancestry.ts";
@@ -33,7 +33,9 @@ export class OwnHistory {
     if (theirs === undefined || last <= 0 || state.mutants.has("other-history-mixed")) return undefined;
     const relation = relate(lineage.spans, theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
-    if (fits && agreeOn(lineage.spans, theirs, last)) return undefined;
+    // Every standalone server uses the zxids of epoch 0. Without digests, only a record can show more than zxids do.
+    const isCheckable = this.isProven(theirs) || (state.config.digestEnabled && epochOf(last) > 0);
+    if (fits && isCheckable && agreeOn(lineage.spans, theirs, last)) return undefined;
     return `the leader's lineage does not show that it has this server's history up to ${formatZxid(last)}`;
   }
 

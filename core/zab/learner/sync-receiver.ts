@@ -120,8 +120,8 @@ export class SyncReceiver {
     this.#begin(cx, () => installTruncation(cx, this.#host, { zxid, spans }, beforeReload, this.#onInstalled));
   }
 
-  beginLineage(cx: Context, spans: Spans): void {
-    this.#begin(cx, () => installLineage(cx, this.#host, spans, this.#onInstalled));
+  beginLineage(cx: Context): void {
+    this.#begin(cx, () => installLineage(cx, this.#host, this.#onInstalled));
   }
 
   beginFromMemory(cx: Context): void {
