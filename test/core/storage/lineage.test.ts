@@ -1,0 +1,55 @@
+import { expect, test } from "vitest";
+import { packZxid as z } from "../../../core/base/zxid.ts";
+import type { Spans } from "../../../core/storage/lineage.ts";
+import { agreeOn, formatSpans, parseSpans, relate, withSpan } from "../../../core/storage/lineage.ts";
+
+/** Each step is the last zxid of a history, the epoch that continues it, and that epoch's id. */
+function lineage(...steps: [last: [number, number], epoch: number, id: number][]): Spans {
+  return steps.reduce<Spans>((spans, [last, epoch, id]) => withSpan(spans, z(...last), z(epoch, 0), id), []);
+}
+
+const mine = lineage([[0, 0], 1, 11], [[1, 50], 2, 22]);
+
+test.each([
+  ["the same leader", mine, "shared"],
+  ["a successor that has the txn", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[2, 30], 3, 33]), "shared"],
+  ["a successor without it", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[2, 29], 3, 33]), "dropped"],
+  ["a successor without any txn of its epoch", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[1, 50], 3, 33]), "dropped"],
+  ["a successor after an accepted loss", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[2, 29], 10_003, 33]), "other"],
+  ["another leader of the same epoch", lineage([[0, 0], 1, 11], [[1, 50], 2, 99]), "other"],
+  ["a leader that started from an earlier backup", lineage([[2, 10], 3, 33]), "other"],
+  ["a leader that started from a later backup", lineage([[2, 40], 3, 33]), "unknown"],
+  ["a successor of an unrecorded leader", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[3, 5], 4, 44]), "unknown"],
+] as const)("relation of 2:30 to %s", (_, theirs, relation) => {
+  expect(relate(mine, theirs, z(2, 30))).toBe(relation);
+});
+
+test("a standalone server in a member's directory branches off, in both directions", () => {
+  const branch = withSpan(mine, z(2, 30), z(2, 31), 77);
+  expect(relate(branch, mine, z(2, 30))).toBe("shared");
+  expect([relate(branch, mine, z(2, 31)), relate(mine, branch, z(2, 31))]).toEqual(["other", "other"]);
+  expect(relate(branch, withSpan(branch, z(2, 31), z(3, 0), 33), z(2, 32))).toBe("other");
+});
+
+test("the start of an empty epoch stands for the txn before it, and both must have the same leaders", () => {
+  expect(relate(mine, lineage([[0, 0], 1, 11], [[1, 50], 3, 33]), z(2, 0))).toBe("shared");
+  expect(agreeOn(mine, lineage([[0, 0], 1, 11], [[1, 70], 2, 99]), z(2, 0))).toBe(false);
+  expect([agreeOn([], [], z(2, 5)), agreeOn([], mine, z(2, 5))]).toEqual([true, false]);
+});
+
+test("a leader drops the spans that its history never reached", () => {
+  expect(withSpan(mine, z(1, 40), z(3, 0), 33).map(({ id }) => id)).toEqual([11, 33]);
+});
+
+test("the newest 32 spans are kept, in fewer bytes than the smallest packet takes", () => {
+  let spans: Spans = [];
+  for (let epoch = 1_000_001; epoch <= 1_000_040; epoch++)
+    spans = withSpan(spans, z(epoch - 1, 0xffff_ffff), z(epoch, 0), 0xffff_ffff);
+  expect(spans).toHaveLength(32);
+  expect(formatSpans(spans).length).toBeLessThan(2048);
+  expect(parseSpans(formatSpans(spans))).toEqual(spans);
+});
+
+test("a list that is out of order counts as none", () => {
+  expect(parseSpans(formatSpans(mine.toReversed()))).toEqual([]);
+});

@@ -1,0 +1,168 @@
+/** A learner whose leader keeps no lineage, as Apache's does: gaps, other histories, and snapshots that are fuzzy. */
+import { expect, test } from "vitest";
+import { formatZxid, packZxid } from "../../../core/base/zxid.ts";
+import { encodeUtf8 } from "../../../core/jute/utf8.ts";
+import { Writer } from "../../../core/jute/writer.ts";
+import { OpCode } from "../../../core/protocol/op-codes.ts";
+import { writeLeaderInfo } from "../../../core/protocol/quorum-packets.ts";
+import { recover } from "../../../core/storage/recovery.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { LearnerBench } from "./learner-bench.ts";
+import { asked, inDiff, serving } from "./learner-scenes.ts";
+import { History, diff, leaderInfo, newLeader, pair, trunc, upToDate } from "./scripted-leader.ts";
+
+/** It has served with `mine` in epoch 1, knows all of that to be committed, and has been asked by a leader of epoch 3. */
+function withHistory(mine: History): LearnerBench {
+  const bench = serving(new LearnerBench(), mine, 1);
+  bench.cut();
+  bench.settleRole();
+  bench.lineage.noteCommitted(mine.last);
+  return asked(bench, 3);
+}
+
+const setAside = (bench: LearnerBench) => bench.names().flatMap((name) => /set-aside.*\/(.*)/.exec(name)?.[1] ?? []);
+const setData = (history: History, path: string, version: number, time = 1000) =>
+  history.txn({ type: OpCode.setData, path, data: encodeUtf8(`v${version}`), version }, 5n, 1, time);
+
+/** Its second txn takes up a zxid, and changes nothing. */
+function withUnusedZxid() {
+  const history = new History(1);
+  return [history.create("/a"), history.error(-5), history.create("/b")] as const;
+}
+
+test("gaps: Apache's leader may leave out a zxid that changed nothing", () => {
+  const [a, , b] = withUnusedZxid();
+  const bench = inDiff(new LearnerBench(), 1);
+  bench.say(...pair(a), ...pair(b));
+  expect([bench.left, bench.lastZxid]).toEqual([undefined, formatZxid(b.zxid)]);
+  expect(bench.log.appendedZxid).toBe(b.zxid);
+});
+
+test("gaps: a txn after a missing change is not logged, and the role ends", () => {
+  const [a, , c] = new History(1).fill(3).txns;
+  const bench = inDiff(new LearnerBench(), 1);
+  bench.say(...pair(a!), ...pair(c!));
+  expect(bench.otherHistory).toBe("the tree lacks the leader's digest after 0x100000003");
+  expect([bench.left, bench.log.appendedZxid, bench.unapplied]).toEqual([bench.otherHistory, a!.zxid, []]);
+});
+
+test("gaps: without digests, one in a DIFF ends the role, and the next synchronization asks for a snapshot", () => {
+  const [a, , b] = withUnusedZxid();
+  const bench = inDiff(new LearnerBench({ config: { digestEnabled: false } }), 1);
+  bench.say(...pair(a), ...pair(b));
+  expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
+  bench.settleRole();
+  bench.begin();
+  bench.connected();
+  bench.heard();
+  bench.say(leaderInfo(1));
+  expect(bench.heardLines()).toEqual([expect.stringMatching(/^ACKEPOCH 0x0\b/)]);
+});
+
+test("gaps: Vivarium's leader may leave out no zxid", () => {
+  const [a, , b] = withUnusedZxid();
+  const bench = new LearnerBench();
+  bench.begin();
+  bench.connected();
+  const info = new Writer();
+  writeLeaderInfo(info, packZxid(1, 0), true);
+  bench.say(info.take());
+  bench.run();
+  bench.say(diff(packZxid(1, 0)), ...pair(a), ...pair(b));
+  expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
+});
+
+test("gaps: NEWLEADER before the end of a DIFF ends the role", () => {
+  const [a, b] = new History(1).fill(2).txns;
+  const bench = asked(new LearnerBench(), 2);
+  bench.say(diff(b!.zxid), ...pair(a!), newLeader(2));
+  expect(bench.left).toBe("the leader's txns do not continue 0x100000001");
+  expect(bench.epochs.current).toBe(0);
+});
+
+test("other history: a DIFF with the same zxids is found out by its first digest, before it is logged", () => {
+  const mine = new History(1).fill(2, "/mine");
+  const theirs = new History(1).fill(4, "/theirs");
+  const bench = withHistory(mine);
+  bench.say(diff(theirs.last), ...theirs.txns.slice(2).flatMap(pair));
+  expect(bench.otherHistory).toMatch(/digest after 0x100000003/);
+  expect(bench.log.appendedZxid).toBe(mine.last);
+});
+
+test("other history: a TRUNC of committed txns is refused, and the SNAP after it sets the files aside", () => {
+  const mine = new History(1).fill(5);
+  const theirs = mine.forkAt(packZxid(1, 2));
+  const bench = withHistory(mine);
+  bench.say(trunc(theirs.last));
+  expect(bench.lastZxid).toBe(formatZxid(mine.last));
+  bench.connected();
+  bench.say(leaderInfo(3), theirs.snap());
+  bench.run();
+  expect([bench.lastZxid, setAside(bench)]).toEqual([formatZxid(theirs.last), ["snapshot.0", "log.100000001"]]);
+});
+
+const LATER_TREES: [string, boolean, (mine: History) => History][] = [
+  ["more nodes", false, (mine) => mine.forkAt(mine.last).fill(3, "/more")],
+  ["a later epoch", false, (mine) => continued(mine.forkAt(mine.last), (theirs) => setData(theirs, "/n0", 2))],
+  ["unrelated nodes under the same zxids", true, () => new History(1).fill(20, "/theirs")],
+  ["new nodes in place of the newest", true, (mine) => continued(mine.forkAt(packZxid(1, 2)), (t) => t.fill(9, "/x"))],
+  ["no trace of the last change", true, (mine) => continued(mine.forkAt(packZxid(1, 4)), (t) => t.fill(9, "/x"))],
+];
+
+function continued(history: History, go: (history: History) => unknown): History {
+  history.beginEpoch(2);
+  go(history);
+  return history;
+}
+
+test.each(LATER_TREES)("SNAP: a tree with %s, files are kept: %s", (_, isKept, make) => {
+  const mine = new History(1).fill(4);
+  setData(mine, "/n0", 1);
+  const bench = withHistory(mine);
+  bench.say(make(mine).snap());
+  bench.run();
+  expect(setAside(bench)).toEqual(isKept ? ["snapshot.0", "log.100000001"] : []);
+});
+
+test.each([false, true])("SNAP: a crash at any step of a set-aside keeps both histories (power loss: %s)", (power) => {
+  const mine = new History(1).fill(3, "/mine");
+  const theirs = new History(1).fill(3, "/theirs");
+  const found = new Set<boolean>();
+  for (let steps = 0, isDone = false; !isDone; steps++) {
+    const bench = withHistory(mine);
+    // The old history has a snapshot with the name of the new one.
+    bench.say(mine.snap());
+    bench.run();
+    bench.cut();
+    bench.settleRole();
+    asked(bench, 4).say(theirs.snap());
+    for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
+    bench.restart(power);
+    const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
+    found.add(isReplaced);
+    expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
+    expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
+  }
+  expect([...found]).toEqual([false, true]);
+});
+
+test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a digest mismatch", () => {
+  const theirs = new History(1).fill(3);
+  const begin = theirs.last;
+  theirs.beginEpoch(2);
+  const later = [setData(theirs, "/n0", 1), setData(theirs, "/n1", 1), setData(theirs, "/n2", 1)];
+  const bench = asked(new LearnerBench(), 2);
+  bench.say(theirs.snap(begin));
+  bench.run();
+  const recovered = () => runJob(bench, (io) => recover(io, bench.config));
+  bench.say(...pair(later[0]!));
+  bench.run();
+  bench.restart(false);
+  expect(recovered()).toMatchObject({ lastZxid: later[0]!.zxid, digestMismatches: 0 });
+  inDiff(bench, 2).say(...later.slice(1).flatMap(pair), newLeader(2));
+  bench.run();
+  bench.say(upToDate());
+  expect([bench.serving, bench.otherHistory]).toEqual([true, undefined]);
+  bench.restart(false);
+  expect(recovered()).toMatchObject({ lastZxid: theirs.last, digestMismatches: 0 });
+});
