@@ -254,6 +254,7 @@ export class PeerLifecycle {
     else stats.observe(kind === "observing" ? "observer_sync_time" : "follower_sync_time", cx.now - stats.startedAt);
     tree.servedSince = packZxid(epoch, 0);
     this.recovered.onExact();
+    this.#host.lineage.hasServed = true;
     this.#membership.onServing(cx, epoch, tree);
     this.rejoin.reports.clear();
     this.loss.onServing();

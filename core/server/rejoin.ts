@@ -128,19 +128,17 @@ export class Rejoin {
   }
 
   /**
-   * A quorum serves in an epoch that has another leader in this server's lineage. With a later epoch of its own, this
-   * server would otherwise win the next election, and replace the data that clients are using.
+   * A quorum serves in an epoch that this server's history has passed without that leader. This server could otherwise win
+   * the next election, and replace the data that clients are using.
    */
   #revealsOtherHistory(cx: Context): boolean {
-    const { lineage, repair } = this.#host;
-    if (repair.isNeeded || !this.#lifecycle.isElecting || this.#mutants.has("other-history-mixed")) return false;
-    const { served } = this.reports;
-    const own = served && spanOf(lineage.spans, packZxid(served.epoch, 0));
-    if (own === undefined || own.id === served!.spanId || this.#mutants.has("other-history-deleted")) return false;
-    this.onOtherHistory(
-      cx,
-      `a quorum serves in epoch ${served!.epoch}, which had another leader in this server's history`,
-    );
+    const { epochs, lineage, repair } = this.#host;
+    const served = repair.isNeeded || !this.#lifecycle.isElecting ? undefined : this.reports.served;
+    if (served === undefined) return false;
+    if (this.#mutants.has("other-history-mixed") || this.#mutants.has("other-history-deleted")) return false;
+    const own = spanOf(lineage.spans, packZxid(served.epoch, 0));
+    if (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) return false;
+    this.onOtherHistory(cx, `a quorum serves in epoch ${served.epoch}, whose leader is not in this server's history`);
     return true;
   }
 

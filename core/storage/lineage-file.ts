@@ -26,6 +26,8 @@ export class Lineage {
   isOther = false;
   /** The directory came with data of this epoch and without epoch files, and has followed no leader since. */
   seededEpoch: number | undefined;
+  /** This process has served with this history. Not stored. */
+  hasServed = false;
   #stored: string | undefined = this.#text;
 
   /** Before the epoch files are made. */

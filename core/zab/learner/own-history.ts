@@ -30,13 +30,19 @@ export class OwnHistory {
       this.#wasCutRefused = true;
       return `the leader lacks ${formatZxid(lineage.committed)}, which was committed`;
     }
-    if (theirs === undefined || last <= 0 || state.mutants.has("other-history-mixed")) return undefined;
-    const relation = relate(lineage.spans, theirs, last);
+    if (last <= 0 || state.mutants.has("other-history-mixed")) return undefined;
+    const relation = this.#relate(theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
-    // Every standalone server uses the zxids of epoch 0. Without digests, only a record can show more than zxids do.
+    // Every standalone server uses the zxids of epoch 0.
     const isCheckable = this.isProven(theirs) || (state.config.digestEnabled && epochOf(last) > 0);
-    if (fits && isCheckable && agreeOn(lineage.spans, theirs, last)) return undefined;
-    return `the leader's lineage does not show that it has this server's history up to ${formatZxid(last)}`;
+    // With a leader that records nothing, one SNAP after a start has to do.
+    if (
+      theirs === undefined
+        ? isCheckable || lineage.hasServed
+        : fits && isCheckable && agreeOn(lineage.spans, theirs, last)
+    )
+      return undefined;
+    return `nothing shows that the leader has this server's history up to ${formatZxid(last)}`;
   }
 
   /** The lineages prove that the two histories are one. Otherwise the first digest has to show it. */

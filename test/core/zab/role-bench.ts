@@ -144,7 +144,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.synced.push(request);
   }
   serve(): void {
-    this.serving = true;
+    this.serving = this.lineage.hasServed = true;
     this.note("serves");
   }
   leave(cx: Context, reason: string): void {
