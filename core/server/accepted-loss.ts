@@ -70,7 +70,8 @@ export class AcceptedLoss {
     return describeWait({
       view,
       copies: this.#copies,
-      leadersConfig: reports.leadersConfig,
+      leader: reports.leader,
+      acceptedEpoch: this.#host.epochs.accepted,
       hasLeader: reports.hasLeader,
       lacksPromises,
       dataDir,

@@ -3,7 +3,6 @@ import type { Zxid } from "../base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
 import type { Notification, Standing } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
-import { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 
 /** A voter's data, ranked as a vote is. */
@@ -47,10 +46,9 @@ export class VoterReports {
     return this.present.some(([, { state }]) => state !== PeerState.looking);
   }
 
-  get leadersConfig(): QuorumConfig | undefined {
-    const text = this.present.find(([, { state }]) => state === PeerState.leading)?.[1].config;
-    const config = text ? QuorumConfig.parse(text) : undefined;
-    return config === undefined || "error" in config ? undefined : config;
+  /** What a voter that leads says of itself. */
+  get leader(): Notification | undefined {
+    return this.present.find(([, { state }]) => state === PeerState.leading)?.[1];
   }
 
   /** `hasJoined`: such a voter has lost its data if it reports no epoch, although it may not know yet. */

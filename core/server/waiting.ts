@@ -1,7 +1,8 @@
 /** Why a member has no leader, and what ends that. The log, `vivarium status` and the status page show it. */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
-import type { QuorumConfig } from "../quorum/config.ts";
+import type { Notification } from "../protocol/election-messages.ts";
+import { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import type { Copy } from "./voter-reports.ts";
 
@@ -22,7 +23,8 @@ export interface WaitFacts {
   /** Of the voters that are present, this server included if it is one. */
   readonly copies: readonly Copy[];
   readonly hasLeader: boolean;
-  readonly leadersConfig: QuorumConfig | undefined;
+  readonly leader: Notification | undefined;
+  readonly acceptedEpoch: number;
   /** This server has lost its epochs, and has yet to hear those of the others. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
@@ -32,16 +34,12 @@ const START = "vivarium serve zoo.cfg";
 
 /** Undefined: nothing that is known stands in the way of an election. */
 export function describeWait(facts: WaitFacts): Waiting | undefined {
-  const { view, copies, hasLeader, leadersConfig, lacksPromises, dataDir } = facts;
+  const { view, copies, hasLeader, lacksPromises, dataDir } = facts;
   const present = copies.map(({ id }) => id);
   const absent = view.voters().filter((id) => !present.includes(id));
   const unreachable = `no answer from ${servers(absent)}`;
-  if (leadersConfig !== undefined && leadersConfig.version < view.current.version) {
-    const reason =
-      "the leader refuses this server, whose configuration has a higher version than its own. If that lasts, the ensemble " +
-      "was started anew: stop this server, put the leader's server.N lines in place of dynamicConfigFile, and start it with the command";
-    return { kind: "repair", reason, command: START };
-  }
+  const refusal = whyRefused(facts);
+  if (refusal !== undefined) return { kind: "repair", reason: refusal, command: START };
   if (hasLeader) {
     if (!lacksPromises || absent.length === 0) return undefined;
     const reason = `this server has lost its epochs, and has ${unreachable}. Start each with the command, or wait for twice initLimit`;
@@ -69,6 +67,22 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
       : `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}. The command goes on from it, and gives up any later write`,
   ].join(". ");
   return { kind: "data", reason, command };
+}
+
+function whyRefused({ view, leader, acceptedEpoch }: WaitFacts): string | undefined {
+  const config = leader?.config ? QuorumConfig.parse(leader.config) : undefined;
+  if (config !== undefined && !("error" in config) && config.version < view.current.version) {
+    return (
+      "the leader refuses this server, whose configuration has a higher version than its own. If that lasts, the ensemble " +
+      "was started anew: stop this server, put the leader's server.N lines in place of dynamicConfigFile, and start it with the command"
+    );
+  }
+  // Vivarium's leader steps down for a later epoch.
+  if (leader === undefined || leader.report !== undefined || leader.peerEpoch >= acceptedEpoch) return undefined;
+  return (
+    `the leader's epoch ${leader.peerEpoch} is below the epoch ${acceptedEpoch} that this server has accepted. It joins at the next ` +
+    "election, which its data may win. To join with the leader's data, stop it, move version-2 out of its directories, and start it with the command"
+  );
 }
 
 /** An intact copy wins a tie, because it needs no salvage. */

@@ -71,18 +71,24 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
 
 /**
  * Like {@link resetHistory}, but the other files are set aside. `snapshot` is complete under its temporary name, because
- * the old history may have a snapshot of the same zxid.
+ * the old history may have a snapshot of the same zxid. With `isRepair`, the note of a repair takes the place of this one.
  */
-export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName): DiskJob {
+export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName, isRepair: boolean): DiskJob {
   const when = `${io.cx.wall}`;
   // A note without the temporary file means that the snapshot has its name.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
-  yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}`);
-  yield* finishReplacing(io, config, snapshot, when);
+  yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}${isRepair ? " repair" : ""}`);
+  yield* finishReplacing(io, config, snapshot, when, isRepair);
 }
 
 /** The snapshot gets its name before the other files move, so that the directory always holds a history. */
-function* finishReplacing(io: DiskIo, config: ServerConfig, snapshot: FileName, when: string): DiskJob {
+function* finishReplacing(
+  io: DiskIo,
+  config: ServerConfig,
+  snapshot: FileName,
+  when: string,
+  isRepair: boolean,
+): DiskJob {
   // After a kill, the note and the last rename may not be durable yet.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
@@ -95,7 +101,7 @@ function* finishReplacing(io: DiskIo, config: ServerConfig, snapshot: FileName, 
   }
   yield* removeMarks(io);
   yield* setAsideAllBut(io, config, snapshot, when);
-  yield* removeNote(io);
+  yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
 }
 
 /** From here on a start makes `snapshot` the whole history, if it exists. */
@@ -127,14 +133,15 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof text === "object") throw new StorageError(text.error, "io");
   if (text === REPAIR_REQUESTED || text === REPAIR_RECEIVING) throw new UnfinishedRepair();
-  const [, kind, subject = "", when = ""] =
-    /^(keep|restore|truncate|aside) ([^ ]*)(?: (-?\d+))?$/.exec(text ?? "") ?? [];
+  const [, kind, subject = "", when = "", repair] =
+    /^(keep|restore|truncate|aside) ([^ ]*)(?: (-?\d+)( repair)?)?$/.exec(text ?? "") ?? [];
   const zxid = kind === "truncate" ? parseZxidHex(subject) : undefined;
   if (kind === undefined || (kind === "truncate" && zxid === undefined) || (kind === "aside") !== (when !== ""))
     throw new StorageError("it cannot be understood");
   io.cx.facts.log("warn", "finishing a change to the history that was interrupted", { change: text });
   if (kind === "restore") return yield* keepRestored(io, fileIn(SNAPSHOT_DIRECTORY, subject));
-  if (kind === "aside") return yield* finishReplacing(io, config, fileIn(SNAPSHOT_DIRECTORY, subject), when);
+  if (kind === "aside")
+    return yield* finishReplacing(io, config, fileIn(SNAPSHOT_DIRECTORY, subject), when, repair !== undefined);
   const planning =
     zxid === undefined
       ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject))

@@ -62,7 +62,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   const { mutants, stats } = host.state;
   const { tree, sessions, fuzzyEnd, spans, keepsFiles = false } = received;
   const zxid = tree.lastProcessedZxid;
-  const isDamaged = repair.isNeeded && !(keepsFiles && lineage.isOther);
+  const isDamaged = repair.isNeeded && !keepsFiles;
   const writer = new SnapshotWriter(tree, sessions, zxid, config, mutants);
   if (!mutants.has("snap-fuzziness-unrecorded")) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
@@ -78,13 +78,13 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   }
   function* replaceAndKeep(io: DiskIo): DiskJob {
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
-    yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file));
+    yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file, repair.isNeeded));
     stats.count("histories_set_aside");
     lineage.reset([]);
     yield* adoptLineage(io, host, spans);
   }
   const job = run(cx, host, done, function* (io) {
-    yield* keepsFiles && !isDamaged ? replaceAndKeep(io) : replace(io);
+    yield* keepsFiles ? replaceAndKeep(io) : replace(io);
     host.replaceDatabase(io.cx, { ...databaseOf(tree, sessions), snapshot: writer.file, fuzzyUntil });
     return { how: "snap", zxid };
   });
