@@ -27,6 +27,11 @@ export class JoinedMembers {
   readonly #ids = new Set<number>();
   /** Members whose last election message had no report: Apache's servers, and earlier releases. */
   readonly #withoutReport = new Set<number>();
+  /**
+   * The list of a directory that has moved to other addresses. It counts once there is a leader, which can repair those
+   * members. Before that it would keep the empty members of a clone from voting.
+   */
+  #ofSource: readonly number[] = [];
   #stored = "";
   #isWriting = false;
   #retryAt: Millis = Infinity;
@@ -49,14 +54,13 @@ export class JoinedMembers {
     return this.#withoutReport.has(id);
   }
 
-  /**
-   * `presumed` stands in for a file that is missing, as in Apache's directories, or unusable, or of another ensemble.
-   * Returns whether there was a file.
-   */
-  *load(io: DiskIo, presumed: readonly number[], isOfOtherEnsemble: boolean): DiskJob<boolean> {
+  /** `presumed` stands in for a file that is missing, as in Apache's directories, or unusable. Returns whether there was one. */
+  *load(io: DiskIo, presumed: readonly number[], mayBeClone: boolean): DiskJob<boolean> {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
-    const isUsable = !isOfOtherEnsemble && typeof text === "string" && /^[\d\s]*$/.test(text);
-    for (const id of isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed) this.#add(id);
+    const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
+    const listed = isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed;
+    if (mayBeClone) this.#ofSource = listed.filter((id) => this.#view.has(id));
+    else for (const id of listed) this.#add(id);
     const loaded = this.#text;
     const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
     if (error instanceof StorageError) this.#onFailure(io.cx, error);
@@ -75,8 +79,9 @@ export class JoinedMembers {
   onServing(cx: Context, leader: number): void {
     this.add(
       cx,
-      [this.#view.myId, leader, ...this.#withoutReport].filter((id) => this.#view.isVoter(id)),
+      [this.#view.myId, leader, ...this.#withoutReport, ...this.#ofSource].filter((id) => this.#view.isVoter(id)),
     );
+    this.#ofSource = [];
   }
 
   add(cx: Context, ids: readonly number[]): void {
@@ -103,7 +108,7 @@ export class JoinedMembers {
   }
 
   get #text(): string {
-    return `${this.ids.join(" ")}\n`;
+    return `${[...new Set([...this.ids, ...this.#ofSource])].sort((a, b) => a - b).join(" ")}\n`;
   }
 
   #store(cx: Context): void {

@@ -123,11 +123,7 @@ export class PeerLifecycle {
     const logged = configIn(recovered.tree);
     const isClone = logged !== undefined && logged.voters.length > 0 && !sharesAddress(logged, view.current);
     const last = repair.isNeeded ? view.current : logged;
-    const wasMember = yield* this.rejoin.joined.load(
-      io,
-      (this.rejoin.hasAdopted && !isClone && last?.voters) || [],
-      isClone,
-    );
+    const wasMember = yield* this.rejoin.joined.load(io, (this.rejoin.hasAdopted && last?.voters) || [], isClone);
     const isEmpty = recovered.lastZxid <= 0 && epochs.current === 0;
     yield* this.#membership.load(io, { isEmpty, logged, wasMember: wasMember && this.rejoin.hasAdopted });
     return recovered;
