@@ -16,7 +16,6 @@ import { LOCAL_OWNER } from "../../pipeline/request.ts";
 import type { Request } from "../../pipeline/request.ts";
 import type { AckSet } from "../../quorum/ack-set.ts";
 import type { RunningJob } from "../../storage/disk-runner.ts";
-import { StorageError } from "../../storage/disk-runner.ts";
 import { Broadcast } from "./broadcast.ts";
 import type { Ending } from "./broadcast.ts";
 import type { Install } from "../install.ts";
@@ -68,7 +67,7 @@ export class Leader implements Role, LearnerEvents {
   #began: Millis = 0;
   #epoch = 0;
   #newLeaderAcks: AckSet | undefined;
-  /** currentEpoch is durable here: this server's own acknowledgement of its history. */
+  /** currentEpoch and the lineage are durable here: this server's own acknowledgement of its history. */
   #adopted = false;
 
   #broadcast: Broadcast | undefined;
@@ -291,7 +290,7 @@ export class Leader implements Role, LearnerEvents {
   // Synchronization
 
   #synchronize(cx: Context): void {
-    const { config, view, state, lineage, disk, prng } = this.#host;
+    const { config, view, myId, state, epochs, lineage, disk, prng } = this.#host;
     this.#beginPhase(cx, "synchronizing");
     const { current, lastSeen } = view;
     // The first configuration of all has to become one that others can be newer than.
@@ -303,21 +302,20 @@ export class Leader implements Role, LearnerEvents {
     const last = state.tree.lastProcessedZxid;
     // Nothing precedes a restored tree, which has a zxid of this epoch.
     lineage.begin(last < first ? last : ZXID_ZERO, first, prng.fork("lineage"));
-    this.#recording = disk.run(cx, lineage.write.bind(lineage), (then, error) => {
-      if (error instanceof StorageError) this.#end(error.message);
-      else this.#adoptEpoch(then);
-    });
-    this.#learners.catchUpAll(cx);
-  }
-
-  #adoptEpoch(cx: Context): void {
-    this.#host.epochs.setCurrent(cx, this.#epoch, (then, ok) => {
+    let writes = 2;
+    const onStored = (then: Context, failure: string | undefined): void => {
       if (this.#phase !== "synchronizing") return;
-      if (!ok) return this.#end("the new epoch cannot be written to disk");
+      if (failure !== undefined) return this.#end(failure);
+      if (--writes > 0) return;
       this.#adopted = true;
-      this.#newLeaderAcks!.add(this.#host.myId);
+      this.#newLeaderAcks!.add(myId);
       this.#considerEstablished(then);
-    });
+    };
+    epochs.setCurrent(cx, this.#epoch, (then, ok) =>
+      onStored(then, ok ? undefined : "the new epoch cannot be written to disk"),
+    );
+    this.#recording = disk.run(cx, lineage.write.bind(lineage), (then, error) => onStored(then, error?.message));
+    this.#learners.catchUpAll(cx);
   }
 
   /** initLimit bounds the time without progress, not the size of a tree. */
