@@ -10,6 +10,7 @@ import { OpCode } from "../../protocol/op-codes.ts";
 import type { Spans } from "../../storage/lineage.ts";
 import { spanOf } from "../../storage/lineage.ts";
 import type { RoleHost } from "../role.ts";
+import { trustsZxids } from "./own-history.ts";
 
 interface Synchronization {
   readonly how: SyncMode;
@@ -79,7 +80,7 @@ export class Continuity {
     const isFirst = counterOf(zxid) === 1 || (initialCounter > 0 && counterOf(zxid) === initialCounter + 1);
     if (!isFirst || (epochOf(zxid) === epochOf(last) && counterOf(last) > 0)) return false;
     const after = spanOf(this.#sync!.spans ?? [], zxid)?.after ?? last;
-    return after === last || counterOf(after) === 0 || counterOf(last) === 0;
+    return after === last || counterOf(after) === 0 || counterOf(last) === 0 || trustsZxids(this.#host.state.mutants);
   }
 
   /** The same leader would send the same DIFF again. */

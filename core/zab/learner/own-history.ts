@@ -4,6 +4,7 @@
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
+import type { Mutants } from "../../mutants.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { TreeSample } from "../../tree/ancestry.ts";
@@ -11,6 +12,11 @@ import type { DataTree } from "../../tree/data-tree.ts";
 import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "lineage" | "state">;
+
+/** Planted bugs of a leader that this learner would correct. Like Apache's, where they were found, it then checks nothing. */
+export function trustsZxids(mutants: Mutants): boolean {
+  return mutants.has("other-history-mixed") || mutants.has("diff-when-absent") || mutants.has("disk-log-trusted");
+}
 
 /** Ask it before the history changes. */
 export class OwnHistory {
@@ -30,7 +36,7 @@ export class OwnHistory {
       this.#wasCutRefused = true;
       return `the leader lacks ${formatZxid(lineage.committed)}, which was committed`;
     }
-    if (last <= 0 || state.mutants.has("other-history-mixed")) return undefined;
+    if (last <= 0 || trustsZxids(state.mutants)) return undefined;
     const relation = this.#relate(theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
     // Every standalone server uses the zxids of epoch 0.
@@ -49,7 +55,7 @@ export class OwnHistory {
   isProven(theirs: Spans | undefined): boolean {
     const { lineage, state } = this.#host;
     const last = lastTxnAt(lineage.spans, state.tree.lastProcessedZxid);
-    if (last <= 0 || state.mutants.has("other-history-mixed")) return true;
+    if (last <= 0 || trustsZxids(state.mutants)) return true;
     const relation = this.#relate(theirs, last);
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }

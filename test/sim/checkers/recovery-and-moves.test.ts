@@ -30,7 +30,7 @@ test("a session that keeps its former server as its owner is noticed", () => {
     this.checkOwner(id, owner);
     return true;
   });
-  expect(whatFails(MOVE)).toMatch(/as moved, but the request came from its latest connection, at server3$/);
+  expect(whatFails(MOVE)).toMatch(/as moved, but the request came from its latest connection, at server[13]$/);
 });
 
 test("a reply to a request of a moved session is noticed", () => {
