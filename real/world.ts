@@ -45,7 +45,7 @@ export function whyNotReal(scheduled: ScheduledFault): string | undefined {
 /** What is left out of a scenario, or is milder, a line each. */
 export function differencesOf(
   scenario: Pick<Scenario, "config" | "clocks" | "faults" | "trouble" | (typeof FEATURES)[number]> &
-    Partial<Pick<Scenario, "clients">>,
+    Partial<Pick<Scenario, "clients" | "procedure">>,
 ): string[] {
   const { config, clocks, faults, trouble } = scenario;
   const differences: string[] = [];
@@ -60,6 +60,7 @@ export function differencesOf(
   }
   const features = FEATURES.filter((name) => scenario[name] !== undefined && scenario[name] !== false);
   if (features.length > 0) differences.push(`left out: ${features.join(", ")} (simulator only)`);
+  if (scenario.procedure !== undefined) differences.push("left out: procedure (simulator only)");
   if (scenario.clients?.some(({ library }) => library === true))
     differences.push("left out: library (these clients speak the protocol themselves)");
   const ofFaults = faults.flatMap((scheduled) => {

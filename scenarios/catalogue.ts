@@ -16,6 +16,7 @@ import { DISKS } from "./disks.ts";
 import { ELECTIONS } from "./elections.ts";
 import { EPOCHS } from "./epochs.ts";
 import { HISTORIES } from "./histories.ts";
+import { PROCEDURES } from "./procedures.ts";
 import { READS } from "./reads.ts";
 import { RECONFIGURATION } from "./reconfiguration.ts";
 import { RESTORES } from "./restores.ts";
@@ -49,6 +50,7 @@ export const THEMES: readonly Theme[] = [
   { title: "Disks", stories: DISKS },
   { title: "Restores", stories: RESTORES },
   { title: "Sessions", stories: [...SESSIONS, ...DEAD_SESSIONS] },
+  { title: "Operators' procedures", stories: PROCEDURES },
   { title: "Reads, watches and ordering", stories: READS },
   { title: "Observers, clocks and networks", stories: SURROUNDINGS },
 ];

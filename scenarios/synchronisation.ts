@@ -1,6 +1,7 @@
 /** A learner and its leader have different histories, and the leader's is the one that counts. */
 import { FAST_NETWORK } from "../sim/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
+import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
 
@@ -295,4 +296,57 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
     historic: "ZOOKEEPER-4394",
     mutant: "commits-dropped-in-sync-window",
   },
+  {
+    scenario: scenario({
+      name: "diff-from-disk-under-writes",
+      about:
+        "A DIFF from disk reads txns before they are committed, and memory moves on. The learner misses none of them.",
+      ensemble: { finalizeWait: 5, snapshotSizeFactor: 100 },
+      sizes: { bytes: 2000, nodes: 3, txns: 1 },
+      clients: [clientAt("server3", steadyWrites(40, 50, 1), { pipeline: 8 })],
+      faults: [
+        { when: { at: 60 }, fault: { kind: "crash", host: "server1", seed: 0, down: 90 } },
+        { when: { at: 150 }, fault: { kind: "slow", from: "server3", to: "server1", by: 1, lasts: 50 } },
+        { when: { at: 150 }, fault: { kind: "slow", from: "server2", to: "server3", by: 1, lasts: 50 } },
+      ],
+      calmAt: 400,
+      phases: [],
+    }),
+    shows: ["history from the log on disk"],
+    mutant: "disk-batch-dropped",
+  },
+  {
+    scenario: scenario({
+      name: "killed-after-a-fuzzy-snap",
+      about:
+        "A SNAP begins in one epoch and ends in the next. The learner is killed at once, and its files are intact.",
+      ensemble: { finalizeWait: 5, snapshotSizeFactor: -1 },
+      sizes: { bytes: 128, nodes: 3, txns: 1 },
+      clients: [clientAt("server3", steadyWrites(30, 75, 2), { pipeline: 8 })],
+      faults: [
+        { when: { at: 60 }, fault: { kind: "crash", host: "server1", seed: 0, down: 90 } },
+        // The next epoch is established only when server2 returns, in the middle of the SNAP.
+        { when: { at: 140 }, fault: { kind: "crash", host: "server2", seed: 0, down: 70 } },
+        { when: { at: 140 }, fault: { kind: "crash", host: "server3", seed: 0, down: 10 } },
+        { when: { at: 150 }, fault: { kind: "slow", from: "server3", to: "server1", by: 4, lasts: 150 } },
+        {
+          when: { host: "server1", disk: "sync", name: "/log.2", nth: 1 },
+          fault: { kind: "crash", host: "server1", seed: 0, down: 5 },
+        },
+      ],
+      calmAt: 1000,
+      phases: [],
+    }),
+    shows: ["SNAP"],
+    never: ["repaired from a leader"],
+    mutant: "snap-fuzziness-unrecorded",
+  },
 ];
+
+/** Creates `nodes` from 60 ms on. From 150 ms on, sets one of them in every `every` ms. */
+function steadyWrites(nodes: number, writes: number, every: number): Step[] {
+  return [
+    ...Array.from({ length: nodes }, (_, i): Step => ({ at: 60 + i, op: "create", path: `/n${i}`, data: 100 })),
+    ...Array.from({ length: writes }, (_, i): Step => ({ at: 150 + i * every, op: "setData", path: `/n${i % nodes}` })),
+  ];
+}

@@ -225,6 +225,7 @@ async function playWithProcesses(
   if (transcript) throw new UsageError("--transcript is for the simulator; with --real there are --packets and --keep");
   if (options.history !== undefined) throw new UsageError("--history is for the simulator");
   if (scenario.standalone === true) throw new UsageError("--real runs ensembles, and this scenario is standalone");
+  if (scenario.procedure !== undefined) throw new UsageError("--real does not run a scenario's procedure");
   if (scenario.faults.some(({ fault }) => namesRole(fault)))
     throw new UsageError(
       "--real needs faults that name hosts; roles such as leader work in the simulator and in chaos",

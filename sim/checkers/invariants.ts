@@ -53,6 +53,24 @@ const TABLE = {
     "restores take effect once",
     "A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended.",
   ],
+  H1: [
+    "no history is deleted",
+    "An acknowledged write that a server's disk held is served, or can be recovered from files on that disk.",
+  ],
+  H2: ["histories never mix", "Every tree, served or set aside, has the writes of exactly one history."],
+  H3: ["clones are isolated", "A clone never contacts its source, and the source keeps its leader."],
+  H4: [
+    "procedures keep writes",
+    "A procedure that loses no data keeps every acknowledged write, and a recovery serves the best surviving copy.",
+  ],
+  H5: [
+    "every wait has a way out",
+    "A procedure ends with a leader, or each server states why it waits and the stated command ends the wait.",
+  ],
+  H6: [
+    "one history is not set aside",
+    "Without a loss of data or a restore, a server sets its files aside only for a snapshot that was never committed.",
+  ],
   F1: ["needed files stay", "Autopurge keeps the newest snapshots and the logs that continue them."],
   F2: ["obsolete files are removed", "Autopurge removes all older snapshots and logs."],
   F3: ["snapshots are taken", "A server takes a snapshot at least every snapCount transactions."],

@@ -167,6 +167,13 @@ export class Disk implements Subject {
     for (const owed of this.#owed) owed.sync();
     this.#owed.clear();
   }
+  /** Makes everything durable that programs see now. */
+  flush(): void {
+    for (const directory of this.#directories.values()) {
+      directory.sync();
+      for (const file of directory.names.values()) file.sync();
+    }
+  }
   /** Ends faults that would go on for ever. */
   heal(): void {
     this.#faults.heal();

@@ -46,7 +46,7 @@ export function deriveScenario(
     ],
     calmAt,
   };
-  return withPhases(scenario, random, "few");
+  return scenario.procedure !== undefined ? scenario : withPhases(scenario, random, "few");
 }
 
 /** Repeats some of the client's requests just after each moment, and drops its steps after `calmAt`. */

@@ -4,17 +4,21 @@
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
+import { PROCEDURE_FAULTS } from "../procedures/steps.ts";
 import { findDivergence, formatDivergence } from "../run/determinism.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
+import { BUSY_FROM, drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
+import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
 import { drawSmall, OPERATION_FROM } from "./draw-small.ts";
 import { drawStandalone } from "./draw-standalone.ts";
+import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 
@@ -48,6 +52,9 @@ const TWICE_EVERY = 100;
 const STANDALONE_EVERY = 13;
 /** As often, and never in the same seed. */
 const DEAD_SESSION_AT = 4;
+/** Also a prime. `--shard 7/7` has these seeds. */
+const PROCEDURE_EVERY = 7;
+const BUSY_EVERY = 19;
 /** The other seeds have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** About four runs of a small scenario. */
@@ -58,7 +65,10 @@ export function scenarioOf(seed: number, choices: Choices): Scenario {
   return generate(seed, choices).scenario;
 }
 
-function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | "events"> & { scenario: Scenario } {
+function generate(
+  seed: number,
+  choices: Choices,
+): Pick<SearchOptions, "from" | "events" | "only"> & { scenario: Scenario } {
   const { servers, planner = true, ...rest } = choices;
   const random = new Prng(seed).fork("servers");
   const options = { ...rest, ...(servers && { servers: servers[0] + random.below(servers[1] - servers[0] + 1) }) };
@@ -71,6 +81,10 @@ function generate(seed: number, choices: Choices): Pick<SearchOptions, "from" | 
   const nth = Math.floor(seed / STANDALONE_EVERY);
   const dead = seed % STANDALONE_EVERY === DEAD_SESSION_AT ? drawDeadSession(seed, nth, options) : undefined;
   if (dead !== undefined) return { scenario: dead, from: OPERATION_FROM, events };
+  const isFree = isDefault && planner && choices.standalone === undefined;
+  if (isFree && seed % PROCEDURE_EVERY === 0)
+    return { scenario: drawProcedure(seed), from: PROCEDURE_FROM, events, only: PROCEDURE_FAULTS };
+  if (isFree && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed), from: BUSY_FROM, events };
   const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
   // A random schedule is long, so a derived run spends most of its time before its fault.
@@ -94,7 +108,7 @@ export function exploreSeed(
   let search: SeedSearch | undefined;
   try {
     const { scenario: first, ...limits } = generate(seed, choices);
-    search = new SeedSearch(first, { ...options, ...limits, only: choices.only });
+    search = new SeedSearch(first, { ...options, only: choices.only, ...limits });
     search.run();
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;

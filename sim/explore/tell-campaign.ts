@@ -1,8 +1,10 @@
 /** Campaigns and their failures in English, and as JUnit's XML for programs that know nothing else. */
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
+import { PROCEDURE_PREMISE } from "../procedures/steps.ts";
 import { MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
+import { clientsOf } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
 import { grouped, plural } from "../timeline/format.ts";
 import type { Choices } from "./explore-seed.ts";
@@ -19,6 +21,11 @@ export function tellCampaign(report: CampaignReport): string[] {
   const expected = report.choices.standalone === true ? STANDALONE_MARKS : MARKS;
   const missing = expected.filter((mark) => marks[mark] === undefined);
   const idle = Object.keys(premises).filter((name) => premises[name] === 0);
+  const procedures = Object.entries(premises)
+    .flatMap(([name, times]) =>
+      name.startsWith(PROCEDURE_PREMISE) ? [`${name.slice(PROCEDURE_PREMISE.length)} ${times}`] : [],
+    )
+    .sort();
   const { search } = report;
   const runs = search?.runs ?? done;
   const waivers = Object.entries(report.waivers ?? {})
@@ -35,6 +42,7 @@ export function tellCampaign(report: CampaignReport): string[] {
           ...(search === undefined || search.triggers === 0
             ? []
             : [`faults at protocol points: ${grouped(search.struck)} of ${grouped(search.triggers)} struck`]),
+          ...(procedures.length === 0 ? [] : [`runs of procedures: ${procedures.join(", ")}`]),
           ...(waivers.length === 0 ? [] : [`runs under a waiver: ${waivers.join(", ")}`]),
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
@@ -67,11 +75,12 @@ function tellTimes({ invariant, seed, times, also }: Failure): string {
 
 /** Lines. What was to happen is told in full: it is what there is to look at first. */
 export function tellFailure({ seed, invariant, what, at }: Failure, scenario: Scenario): string[] {
-  const { voters, observers, clients, faults, calmAt } = scenario;
+  const { voters, observers, faults, calmAt, procedure } = scenario;
   const who = [
+    ...(procedure === undefined ? [] : [`procedure ${procedure.kind}`]),
     plural(voters, "voter"),
     ...(observers > 0 ? [plural(observers, "observer")] : []),
-    plural(clients.length, "client"),
+    plural(clientsOf(scenario).length, "client"),
   ];
   const rule = invariantOf(invariant);
   return [

@@ -11,6 +11,7 @@ import { Files } from "../checkers/files.ts";
 import { Health } from "../checkers/health.ts";
 import { Terms } from "../checkers/history/expiry.ts";
 import { CommitTimes } from "../checkers/history/timeliness.ts";
+import { SetAside } from "../checkers/set-aside.ts";
 import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters, votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
@@ -51,6 +52,7 @@ export class EnsembleRun {
   readonly history: ClientHistory;
   readonly clients: ScenarioClient[];
   readonly marks: Marks = new Marks();
+  readonly setAside: SetAside = new SetAside();
   readonly epochs: Epochs = new Epochs();
   readonly commits: CommitTimes = new CommitTimes(() => this.ensemble.world.now);
   readonly terms: Terms = new Terms(() => this.ensemble.world.now);
@@ -119,6 +121,7 @@ export class EnsembleRun {
         epochQuorums(() => voters.current, truth, blame),
         voters,
         this.marks,
+        this.setAside,
         this.epochs,
         this.commits,
         this.terms,

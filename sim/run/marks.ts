@@ -9,6 +9,7 @@ import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { REPAIR_FINISHED } from "../../core/server/repair.ts";
+import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import { TORN_TAIL_CUT } from "../../core/storage/torn-tail.ts";
 import { RESTORE_FINISHED } from "../../core/zab/restore.ts";
 import type { FactListener, FactName } from "../kernel/facts.ts";
@@ -39,6 +40,8 @@ export const MARKS = [
   "repaired from a leader",
   "restored",
   "too many damaged to repair",
+  "history set aside",
+  "loss accepted",
   "interrupted change of history finished",
   "snapshot given up",
   "broken snapshot passed over",
@@ -75,6 +78,7 @@ export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
   ["ends in a partial entry", "torn tail recovered"],
   [TORN_TAIL_CUT, "torn sectors cut"],
   [REPAIR_FINISHED, "repaired from a leader"],
+  [HISTORY_SET_ASIDE, "history set aside"],
   [RESTORE_FINISHED, "restored"],
   ["without a complete entry", "log without a txn removed"],
   ["could not write a snapshot", "snapshot given up"],

@@ -127,7 +127,7 @@ export class Operator implements FactListener {
   }
 }
 
-function describeExit(exit: Exit): string {
+export function describeExit(exit: Exit): string {
   if (exit.kind === "halted") return `halted with ${exit.code}, ${exit.reason}`;
   if (exit.kind === "crashed") return "crashed";
   return exit.error instanceof Error ? `${exit.error.name}: ${exit.error.message}` : String(exit.error);

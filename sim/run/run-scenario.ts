@@ -1,6 +1,7 @@
 import { hasGivenUp, isOwed } from "../faults/budget.ts";
 import { checkSpins } from "../checkers/spins.ts";
 import { withTripwires } from "../kernel/tripwires.ts";
+import { runProcedure } from "../procedures/run-procedure.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT } from "../scenario/scenario.ts";
 import { EnsembleRun } from "./ensemble-run.ts";
@@ -23,6 +24,7 @@ export function runScenario(given: Scenario, options: RunOptions = {}): Report {
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
   // Once for the whole run, not for each of its many waits.
   return withTripwires(() => {
+    if (scenario.procedure !== undefined) return runProcedure(given, options);
     if (scenario.standalone === true) return runStandalone(scenario, options);
     const run = new EnsembleRun(scenario, options);
     runPhases(run);

@@ -38,6 +38,8 @@ import type { RecipePlan } from "../workload/recipes.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import type { Step } from "../workload/steps.ts";
 import { stepSchema } from "../workload/steps.ts";
+import type { Procedure } from "../procedures/steps.ts";
+import { complaintsAboutSteps, PROCEDURE_FAULTS, procedureSchema } from "../procedures/steps.ts";
 import type { ProbeName } from "../probes/run-probes.ts";
 import { allowsProbes, PROBE_NAMES } from "../probes/run-probes.ts";
 
@@ -111,6 +113,8 @@ export interface Scenario {
   readonly probes?: readonly ProbeName[];
   /** Faults waive no invariant: what they lose is a violation. */
   readonly strict?: boolean;
+  /** An operator's steps, which start the servers and the clients. `voters` is then the number of machines. */
+  readonly procedure?: Procedure;
 }
 
 /** Optional fields that only the simulator honours. */
@@ -151,7 +155,8 @@ export function scenario(
 export function serversOf({ voters, observers }: Pick<Scenario, "voters" | "observers">): string[] {
   return Array.from({ length: voters + observers }, (_, i) => nameOf(i + 1));
 }
-export function clientsOf({ clients }: Pick<Scenario, "clients">): string[] {
+export function clientsOf({ clients, procedure }: Pick<Scenario, "clients" | "procedure">): string[] {
+  if (procedure !== undefined) return procedure.clones === undefined ? ["client1"] : ["client1", "client2"];
   return clients.map((_, i) => `client${i + 1}`);
 }
 
@@ -335,6 +340,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   connectionTokens: v.exactOptional(count),
   probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
   strict: v.exactOptional(flag),
+  procedure: v.exactOptional(procedureSchema),
   version: v.optional(
     v.pipe(
       count,
@@ -378,6 +384,7 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
   const { clients, faults, calmAt } = scenario;
   const servers = serversOf(scenario);
   if (scenario.standalone === true && servers.length > 1) yield 'standalone: expected "voters": 1 and no observers';
+  if (scenario.procedure !== undefined) yield* complaintsAboutProcedure(scenario, scenario.procedure);
   if (scenario.weights !== undefined && scenario.config.reconfigEnabled === true)
     yield "weights: cannot be combined with reconfigEnabled";
   if (scenario.probes !== undefined && !allowsProbes(scenario))
@@ -424,6 +431,20 @@ export function* complaintsAbout(scenario: Scenario): Iterable<string> {
   }
 }
 
+function* complaintsAboutProcedure(scenario: Scenario, procedure: Procedure): Iterable<string> {
+  const keys = ["standalone", "phases", "trouble", "probes", "weights", "quorumSasl", "observers"] as const;
+  const other = scenario.clients.length > 0 ? "clients" : keys.find((key) => Boolean(scenario[key]));
+  if (other !== undefined) yield `procedure: cannot be combined with "${other}"`;
+  const { reconfigEnabled = false, skipAcl = false } = scenario.config;
+  if (procedure.steps.some(({ op }) => op === "reconfig") && !(reconfigEnabled && skipAcl))
+    yield 'procedure: "reconfig" needs the settings reconfigEnabled and skipAcl';
+  for (const [i, { fault }] of scenario.faults.entries()) {
+    if (!PROCEDURE_FAULTS.includes(fault.kind) || ("host" in fault && fault.host.startsWith("client")))
+      yield `faults.${i}: a procedure takes only these faults, of servers: ${PROCEDURE_FAULTS.join(", ")}`;
+  }
+  yield* complaintsAboutSteps(procedure, serversOf(scenario));
+}
+
 /** Serializes a scenario for {@link readScenario}, without defaults, and with one line per step and fault. */
 export function writeScenario(scenario: Scenario): string {
   const lines: string[] = [];
@@ -434,7 +455,12 @@ export function writeScenario(scenario: Scenario): string {
     clocks: scenario.clocks.map((clock) => withoutDefaults(clock, STEADY_CLOCK)),
   };
   for (const [key, value] of Object.entries(withoutDefaults(short, { ...DEFAULT_SCENARIO, network: {}, disk: {} }))) {
-    if (key !== "clients" && key !== "faults") lines.push(`  ${JSON.stringify(key)}: ${line(value)}`);
+    if (key !== "clients" && key !== "faults" && key !== "procedure")
+      lines.push(`  ${JSON.stringify(key)}: ${line(value)}`);
+  }
+  if (scenario.procedure !== undefined) {
+    const { steps, ...head } = scenario.procedure;
+    lines.push(`  "procedure": ${line(head).slice(0, -2)}, "steps": ${list(steps, "    ")} }`);
   }
   if (scenario.clients.length > 0) {
     const clients = scenario.clients.map(({ steps, ...plan }) => {

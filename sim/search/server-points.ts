@@ -41,7 +41,17 @@ export interface FaultNames {
 }
 
 /** Parts of file names, by which triggers tell files apart. */
-const FILES = ["/log.", "snapshot.", "acceptedEpoch", "currentEpoch", "rewriting", "joinedMembers", "zoo.cfg"];
+const FILES = [
+  "/log.",
+  "snapshot.",
+  "acceptedEpoch",
+  "currentEpoch",
+  "rewriting",
+  "joinedMembers",
+  "lineage",
+  "set-aside.",
+  "zoo.cfg",
+];
 const ROLES = new Map<number, string>([
   [ROLE_CODES.following, "follower"],
   [ROLE_CODES.leading, "leader"],

@@ -121,6 +121,7 @@ export class Search {
   try(candidate: Scenario, luck = 0): boolean {
     const size = sizeOf(candidate);
     if (!isSmaller(size, this.#best.size)) return false;
+    if (procedureSettings(candidate) !== procedureSettings(this.#best.scenario)) return false;
     // What is found is written to a file, which has to be one that can be read.
     const [complaint] = complaintsAbout(candidate);
     return complaint === undefined && this.#take(candidate, size, luck);
@@ -211,6 +212,11 @@ export class Search {
     }
     return -1;
   }
+}
+
+/** What a procedure expects depends on these, so without them it would fail for another reason. */
+function procedureSettings({ procedure, ensemble }: Scenario): string {
+  return procedure === undefined ? "" : `${ensemble.standaloneEnabled} ${ensemble.recoverFromBestCopy}`;
 }
 
 function fail(

@@ -1,5 +1,6 @@
 /** The events of a run in order of time: the raw material of timelines and run pages. */
 import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
+import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Micros } from "../kernel/events.ts";
 import type { FactListener, FactName } from "../kernel/facts.ts";
@@ -36,6 +37,9 @@ export interface ReusedZxid {
   readonly payload: Uint8Array;
   readonly since: Micros;
 }
+
+/** The host name under which a procedure logs its steps. */
+export const OPERATOR = "operator";
 
 /** Every server reports these for every txn; a timeline shows the commit instead. */
 const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOpened", "sessionClosed"]);
@@ -106,6 +110,9 @@ export class EventLog implements FactListener {
     this.#servers.push({ at: this.#now, kind: "ended", host, exit });
   }
   log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+    if (host === OPERATOR) return this.said(host, message);
+    if (message === HISTORY_SET_ASIDE)
+      this.#servers.push({ at: this.#now, kind: "repair", host, text: "sets its history aside" });
     if (message === REPAIR_STARTED || message === REPAIR_FINISHED) {
       const text =
         message === REPAIR_FINISHED ? "is repaired" : `is damaged and needs repair: ${String(fields?.["damage"])}`;

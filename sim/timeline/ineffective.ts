@@ -16,7 +16,7 @@ export function tellIneffective(scenario: Scenario): string[] {
 function changedTimeouts(scenario: Scenario): string[] {
   const { minSessionTimeout: least, maxSessionTimeout: most } = { ...FAST_ENSEMBLE, ...scenario.config };
   const asking = (isChanged: (timeout: number) => boolean): string[] =>
-    clientsOf(scenario).flatMap((name, i) => {
+    clientsOf({ clients: scenario.clients }).flatMap((name, i) => {
       const { sessionTimeout } = scenario.clients[i]!;
       return isChanged(sessionTimeout) ? [`${name} (${sessionTimeout} ms)`] : [];
     });

@@ -10,6 +10,7 @@ import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { Exit } from "../host/types.ts";
 import type { RunEvent } from "./event-log.ts";
+import { OPERATOR } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval } from "./interval.ts";
@@ -94,6 +95,7 @@ export class Narrator {
       case "repair":
         return interval.say(at, `${event.host} ${event.text}`, "key");
       case "said":
+        if (event.host === OPERATOR) return this.#turn(at, `the operator ${event.text}`, "key");
         return interval.say(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
       case "connected": {
         const { connection } = event;

@@ -4,7 +4,7 @@ import { MICROS_PER_MILLI } from "../kernel/events.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { formatFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { serversOf } from "../scenario/scenario.ts";
+import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
 import { runScenario } from "../run/run-scenario.ts";
 import { abridge } from "./abridge.ts";
@@ -151,10 +151,10 @@ export function formatLine({ at, text }: Line, width: number = WIDTH, names?: re
 }
 
 function tellOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<MutantName> | undefined): string[] {
-  const { name, about, voters, observers, clients } = scenario;
+  const { name, about, voters, observers } = scenario;
   const who = [plural(voters, "server"), ...(observers > 0 ? [plural(observers, "observer")] : [])].join(" and ");
   const bugs = mutants === undefined || mutants.size === 0 ? "" : `, planted bug ${[...mutants].join(", ")}`;
-  const counts = `${who}, ${plural(Math.max(1, clients.length), "client")}, ${plural(faults, "fault")}${bugs}`;
+  const counts = `${who}, ${plural(Math.max(1, clientsOf(scenario).length), "client")}, ${plural(faults, "fault")}${bugs}`;
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 

@@ -41,6 +41,9 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const { calls } = run.history;
   const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), blame);
   run.premises.set("B1", run.admin.restores.length);
+  // A restore or a loss of data may begin another history.
+  if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
+    run.setAside.check(chain, blame);
   const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, blame });
   for (const [name, times] of premises) run.premises.set(name, times);
   const restoredAt = restored[0]?.zxid ?? Infinity;

@@ -1,0 +1,112 @@
+/** What operators do with data directories and configurations (docs/procedures.md). */
+import type { ProcedureStep } from "../sim/procedures/steps.ts";
+import type { Scenario } from "../sim/scenario/scenario.ts";
+import { scenario } from "../sim/scenario/scenario.ts";
+import type { NamedScenario } from "./story.ts";
+
+const THREE = ["server1", "server2", "server3"];
+const [OLD, OTHERS] = [THREE.slice(0, 1), THREE.slice(1)];
+const CLONES = ["server4", "server5", "server6"];
+const RECONFIG: Scenario["config"] = { reconfigEnabled: true, skipAcl: true };
+
+/** Starts `servers`, and creates `count` nodes on all of them. */
+function serve(servers: readonly string[], count: number): ProcedureStep[] {
+  return [
+    { op: "start", servers },
+    { op: "awaitLeader", servers },
+    { op: "write", servers, count },
+    { op: "awaitLeader", servers },
+  ];
+}
+
+const FIRST_HISTORY: readonly ProcedureStep[] = [
+  { op: "configure", servers: THREE, members: THREE },
+  ...serve(THREE, 4),
+];
+
+export const PROCEDURES: readonly NamedScenario[] = [
+  {
+    scenario: scenario({
+      name: "new-members-start-first",
+      about: "One server becomes three, and the empty two form an ensemble first. The old one sets its data aside.",
+      procedure: {
+        kind: "resize-static",
+        steps: [
+          { op: "configure", servers: OLD, members: OLD },
+          ...serve(OLD, 4),
+          { op: "stop", servers: OLD },
+          { op: "configure", servers: THREE, members: THREE },
+          { op: "start", servers: OTHERS },
+          { op: "awaitLeader", servers: OTHERS },
+          { op: "start", servers: OLD },
+          { op: "awaitLeader", servers: THREE },
+        ],
+      },
+    }),
+    shows: ["history set aside"],
+    mutant: "other-history-deleted",
+  },
+  {
+    scenario: scenario({
+      name: "old-member-meets-new-ensemble",
+      about: "Two emptied members form a new ensemble, which reuses the zxids of the third. The histories do not mix.",
+      config: { digestEnabled: false },
+      procedure: {
+        kind: "old-member",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "stop", servers: THREE },
+          { op: "empty", servers: OTHERS },
+          ...serve(OTHERS, 6),
+          { op: "start", servers: OLD },
+          { op: "awaitLeader", servers: THREE },
+        ],
+      },
+    }),
+    shows: ["history set aside"],
+    mutant: "other-history-mixed",
+  },
+  {
+    scenario: scenario({
+      name: "clone-of-a-reconfigured-ensemble",
+      about: "A clone starts from a snapshot that holds its source's configuration. It keeps to its own zoo.cfg.",
+      voters: 6,
+      config: RECONFIG,
+      procedure: {
+        kind: "clone",
+        clones: CLONES,
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "backup", servers: OLD },
+          { op: "configure", servers: CLONES, members: CLONES },
+          { op: "restore", servers: CLONES, part: "snapshot", from: "server1" },
+          { op: "start", servers: CLONES },
+          { op: "awaitLeader", servers: CLONES, keeps: "best" },
+        ],
+      },
+    }),
+    shows: [],
+    never: ["history set aside"],
+    mutant: "copied-config-counts",
+  },
+  {
+    scenario: scenario({
+      name: "lost-quorum-accepted",
+      about:
+        "Two of three members lose their volumes. All wait until the operator accepts the loss, then serve the copy.",
+      procedure: {
+        kind: "lost-quorum",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "kill", servers: OTHERS },
+          { op: "empty", servers: OTHERS },
+          { op: "start", servers: ["server2"] },
+          { op: "awaitReason", servers: ["server1", "server2"] },
+          { op: "start", servers: ["server3"] },
+          { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "best" },
+        ],
+      },
+    }),
+    shows: ["loss accepted"],
+  },
+];

@@ -1,0 +1,37 @@
+/** H6: while there is one history, a server has nothing to set aside, unless its snapshot has txns that were never committed. */
+import type { Zxid } from "../../core/base/zxid.ts";
+import { counterOf, epochOf } from "../../core/base/zxid.ts";
+import type { DiskRequest } from "../disk/disk.ts";
+import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Blame } from "./checker.ts";
+import { showZxid } from "./checker.ts";
+
+const MOVED_SNAPSHOT = /\/(set-aside\.[^/]+)\/version-2\/snapshot\.([0-9a-f]+)/;
+
+export class SetAside implements FactListener {
+  readonly hears: readonly FactName[] = ["established"];
+  /** The newest snapshot of each history that a server has moved. */
+  readonly #snapshots = new Map<string, { readonly host: string; readonly zxid: number }>();
+  readonly #established = new Set<number>([0]);
+
+  fact(_host: string, _name: FactName, epoch: number | bigint): void {
+    this.#established.add(Number(epoch));
+  }
+
+  did(host: string, { verb, otherName }: DiskRequest): void {
+    const moved = verb === "rename" ? MOVED_SNAPSHOT.exec(otherName) : null;
+    if (moved === null) return;
+    const key = `${host} ${moved[1]}`;
+    const zxid = Math.max(Number.parseInt(moved[2]!, 16), this.#snapshots.get(key)?.zxid ?? 0);
+    this.#snapshots.set(key, { host, zxid });
+  }
+
+  /** `chain`: the zxids of the committed history. */
+  check(chain: readonly number[], blame: Blame): void {
+    for (const { host, zxid } of this.#snapshots.values()) {
+      const isCommitted =
+        counterOf(zxid as Zxid) === 0 ? this.#established.has(epochOf(zxid as Zxid)) : chain.includes(zxid);
+      if (isCommitted) blame("H6", `${host} set its history aside, with the committed snapshot ${showZxid(zxid)}`);
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/** Generates a scenario in which a lagging server catches up under steady writes, and may be killed right afterwards. */
+import type { Millis } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { ScheduledFault } from "../faults/table.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { scenario } from "../scenario/scenario.ts";
+import type { Step } from "../workload/steps.ts";
+
+const [LEARNER, OTHER, LEADER] = ["server1", "server2", "server3"];
+const LEAVES_AT: Millis = 60;
+/** When the learner returns. The planner places faults from here on. */
+export const BUSY_FROM: Millis = 150;
+
+export function drawBusy(seed: number): Scenario {
+  const random = new Prng(seed).fork("busy");
+  const isSnap = random.chance(1, 2);
+  const nodes = (isSnap ? 25 : 40) + random.below(30);
+  const [writes, every] = isSnap ? [75, 2] : [50, 1];
+  const lasts = writes * every;
+  const away = (host: string, at: Millis, until: Millis = BUSY_FROM): ScheduledFault => ({
+    when: { at },
+    fault: { kind: "crash", host, seed: 0, down: until - at },
+  });
+  const slow = (from: string, to: string, by: Millis): ScheduledFault => ({
+    when: { at: BUSY_FROM },
+    fault: { kind: "slow", from, to, by, lasts },
+  });
+  const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + random.below(isSnap ? 10 : 3))];
+  // The other follower's return establishes the next epoch in the middle of the SNAP.
+  if (isSnap && random.chance(1, 2))
+    faults.push(away(LEADER, BUSY_FROM - 10), away(OTHER, BUSY_FROM - 10, BUSY_FROM + 40 + random.below(40)));
+  // With slow ACKs the leader's log is ahead of its commits.
+  else faults.push(slow(OTHER, LEADER, 1 + random.below(3)));
+  if (isSnap || random.chance(1, 3)) {
+    const when = { host: LEARNER, disk: "sync", name: "/log.", nth: 2 + random.below(4) } as const;
+    faults.push({ when, fault: { kind: "crash", host: LEARNER, seed: 0, down: 1 + random.below(20) } });
+  }
+  const steps: Step[] = [{ at: 0, op: "reconnect", to: LEADER }];
+  for (let i = 0; i < nodes; i++) steps.push({ at: LEAVES_AT + i, op: "create", path: `/n${i}`, data: 100 });
+  for (let i = 0; i < writes; i++)
+    steps.push({ at: BUSY_FROM + i * every, op: "setData", path: `/n${random.below(nodes)}` });
+  return scenario({
+    name: `seed-${seed}`,
+    about: `A ${isSnap ? "SNAP" : "DIFF from disk"} under steady writes.`,
+    seed,
+    ensemble: { finalizeWait: 5, snapshotSizeFactor: isSnap ? -1 : 100 },
+    oneVolume: random.chance(1, 2),
+    sizes: { bytes: pick(random, isSnap ? [128, 200] : [1000, 2000]), nodes: 3, txns: 1 },
+    clients: [{ pipeline: 8, steps }],
+    faults,
+    calmAt: BUSY_FROM + lasts + 200,
+    phases: ["quorum"],
+  });
+}

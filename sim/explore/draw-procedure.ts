@@ -1,0 +1,49 @@
+/** Generates an operator's procedure, with its start order and settings. The planner adds the faults. */
+import type { Millis } from "../../core/actor.ts";
+import { Prng } from "../../core/base/prng.ts";
+import { pick } from "../faults/fault-kind.ts";
+import { FAST_NETWORK } from "../network/network.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { scenario } from "../scenario/scenario.ts";
+import { drawDisk } from "./draw-scenario.ts";
+import { ProcedureDraft } from "./procedure-draft.ts";
+import { PROCEDURES } from "./procedures.ts";
+
+/** Faults heal when a step has waited too long, so a procedure without faults needs no earlier time. */
+const CALM_AT: Millis = 60_000;
+
+export function drawProcedure(seed: number): Scenario {
+  const random = new Prng(seed).fork("procedure");
+  const rarely = (of: number): boolean => random.chance(1, of);
+  const kind = pick(random, Object.keys(PROCEDURES));
+  const draft = new ProcedureDraft(random);
+  const { servers, clones } = PROCEDURES[kind]!(draft);
+  draft.finish(servers);
+  const { steps } = draft;
+  const isSlow = rarely(4);
+  return scenario({
+    name: `seed-${seed}`,
+    about: `The procedure "${kind}".`,
+    seed,
+    voters: Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0])))),
+    config: {
+      snapCount: rarely(2) ? 2 + random.below(10) : 1000,
+      ...(rarely(3) && { digestEnabled: false }),
+      ...(rarely(4) && { serializeLastProcessedZxid: false }),
+      ...(rarely(5) && { purgeInterval: 50 + random.below(500) }),
+      ...((draft.needsReconfig || rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
+    },
+    ensemble: {
+      initLimit: 5,
+      syncLimit: 2,
+      ...(rarely(3) && { snapshotSizeFactor: pick(random, [-1, 100]) }),
+      ...draft.ensemble,
+    },
+    oneVolume: rarely(2),
+    network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
+    disk: drawDisk(random),
+    ...(rarely(3) && { sizes: { bytes: 4000, nodes: 1000, txns: pick(random, [1, 4]) } }),
+    calmAt: CALM_AT,
+    procedure: { kind, ...(clones && { clones }), steps },
+  });
+}

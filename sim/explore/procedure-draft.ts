@@ -1,0 +1,123 @@
+/** Collects the steps of a generated procedure. Its methods are the sequences that several procedures share. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import type { EnsembleConfig } from "../../core/config.ts";
+import { pick } from "../faults/fault-kind.ts";
+import type { ProcedureStep } from "../procedures/steps.ts";
+
+type Servers = readonly string[];
+export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acceptLoss">;
+
+/** The steps that give the servers their first history are over by then. The planner places faults from here on. */
+export const PROCEDURE_FROM: Millis = 400;
+/** Between two starts: from none to more than an election takes. */
+const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
+
+export class ProcedureDraft {
+  readonly random: Prng;
+  readonly steps: ProcedureStep[] = [];
+  ensemble: Partial<EnsembleConfig> = {};
+  needsReconfig = false;
+  #at: Millis | undefined;
+
+  constructor(random: Prng) {
+    this.random = random;
+  }
+
+  rarely(of: number): boolean {
+    return this.random.chance(1, of);
+  }
+  shuffled(servers: Servers): string[] {
+    const left = [...servers];
+    return servers.map(() => left.splice(this.random.below(left.length), 1)[0]!);
+  }
+
+  add(step: ProcedureStep): void {
+    if (step.servers.length === 0) return;
+    this.steps.push(this.#at === undefined ? step : { ...step, at: this.#at });
+    this.#at = undefined;
+  }
+  /** The next step is the first of the procedure itself. */
+  begin(): void {
+    this.#at = PROCEDURE_FROM;
+  }
+
+  configure(servers: Servers, members: Servers = servers): void {
+    this.add({ op: "configure", servers, members });
+  }
+  stop(servers: Servers): void {
+    this.add({ op: this.rarely(3) ? "kill" : "stop", servers });
+  }
+  empty(servers: Servers): void {
+    this.stop(servers);
+    this.add({ op: "empty", servers });
+  }
+  awaitLeader(servers: Servers, outcome: Outcome = {}): void {
+    this.add({ op: "awaitLeader", servers, ...outcome });
+  }
+  /** Starts `servers` together, and waits until `all` serve. */
+  start(servers: Servers, all: Servers = servers, outcome: Outcome = {}): void {
+    this.add({ op: "start", servers });
+    this.awaitLeader(all, outcome);
+  }
+  startInAnyOrder(servers: Servers): void {
+    for (const [i, server] of this.shuffled(servers).entries()) {
+      const after = i === 0 ? 0 : pick(this.random, START_GAPS);
+      this.add({ op: "start", servers: [server], ...(after > 0 && { after }) });
+    }
+  }
+  /** Starts `first` with as few others as a quorum needs, so that no quorum is without one of `first`. Then the rest. */
+  startQuorumFirst(first: Servers, all: Servers, outcome: Outcome): void {
+    const order = [...first, ...this.shuffled(all.filter((server) => !first.includes(server)))];
+    const quorum = order.splice(0, Math.max(first.length, (all.length >> 1) + 1));
+    this.startInAnyOrder(quorum);
+    this.awaitLeader(quorum, outcome);
+    if (order.length === 0) return;
+    this.startInAnyOrder(order);
+    this.awaitLeader(all, outcome);
+  }
+
+  /** Ends when all of `servers` have the writes. */
+  write(servers: Servers, count: number = 1 + this.random.below(8)): void {
+    this.add({ op: "write", servers, count });
+    this.awaitLeader(servers);
+  }
+  /** In half of the procedures, a client writes during the next steps. */
+  keepWriting(servers: Servers): void {
+    if (this.rarely(2)) this.add({ op: "write", servers, count: 20, every: pick(this.random, [3, 10, 40]) });
+  }
+  /** A new ensemble with some writes, and as many epochs. */
+  create(
+    servers: Servers,
+    epochs: number = pick(this.random, [1, 1, 2]),
+    writes?: number,
+    members: Servers = servers,
+  ): void {
+    this.configure(servers, members);
+    for (let epoch = 1; epoch <= epochs; epoch++) {
+      if (epoch > 1) this.stop(servers);
+      this.start(servers);
+      this.write(servers, writes);
+    }
+  }
+  reconfig(servers: Servers): void {
+    this.needsReconfig = true;
+    this.add({ op: "reconfig", servers });
+    this.awaitLeader(servers, { keeps: "all" });
+  }
+  /** Each new server's zoo.cfg lists the current members and itself. */
+  growByReconfig(members: Servers, added: Servers): void {
+    for (const server of added) this.configure([server], [...members, server]);
+    this.startInAnyOrder(added);
+    this.awaitLeader([...members, ...added]);
+    this.reconfig([...members, ...added]);
+  }
+
+  /** The result must take writes, and half of the time survive a restart of all servers. */
+  finish(servers: Servers): void {
+    this.write(servers, 2);
+    if (this.rarely(2)) return;
+    this.stop(servers);
+    this.start(servers, servers, { keeps: "best" });
+  }
+}

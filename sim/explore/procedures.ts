@@ -1,0 +1,264 @@
+/** The procedures that `explore` draws. Each gives its servers a history, calls `begin`, and does what an operator would. */
+import { pick } from "../faults/fault-kind.ts";
+import { BACKUP_PARTS } from "../procedures/steps.ts";
+import { nameOf } from "../run/ensemble.ts";
+import type { ProcedureDraft } from "./procedure-draft.ts";
+
+interface Result {
+  /** The ensemble that serves in the end. */
+  readonly servers: readonly string[];
+  readonly clones?: readonly string[];
+}
+
+export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Result>> = {
+  seed,
+  "seed-running": seedRunning,
+  "restore-files": restoreFiles,
+  clone,
+  replace,
+  "resize-static": resizeStatic,
+  "resize-reconfig": resizeByReconfig,
+  "lost-quorum": lostQuorum,
+  "old-member": oldMember,
+};
+
+/** One member of a new ensemble, or all, start from a backup of the ensemble that had their addresses. */
+function seed(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const from = pick(draft.random, servers);
+  const part = pick(draft.random, BACKUP_PARTS);
+  const seeded = draft.rarely(3) ? servers : [pick(draft.random, servers)];
+  draft.create(servers);
+  draft.add({ op: "backup", servers: [from] });
+  draft.empty(servers);
+  draft.begin();
+  draft.add({ op: "restore", servers: seeded, part, from });
+  // A whole directory lists the empty members as joined, so they count as a lost quorum.
+  startSeeded(draft, servers, seeded, part === "directory" && seeded.length === 1);
+  return { servers };
+}
+
+function startSeeded(
+  draft: ProcedureDraft,
+  servers: readonly string[],
+  seeded: readonly string[],
+  waits: boolean,
+): void {
+  if (!waits && (seeded === servers || draft.rarely(2)))
+    return draft.startQuorumFirst(seeded, servers, { keeps: "best" });
+  // The empty members may form a quorum first.
+  draft.startInAnyOrder(servers);
+  draft.awaitLeader(servers, waits ? { acceptLoss: true } : {});
+}
+
+/** One member of a running ensemble is given a backup without epochs. */
+function seedRunning(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const [from, member] = [pick(draft.random, servers), [pick(draft.random, servers)]];
+  draft.create(servers);
+  draft.add({ op: "backup", servers: [from] });
+  if (draft.rarely(2)) draft.write(servers);
+  draft.begin();
+  draft.keepWriting(servers);
+  draft.stop(member);
+  draft.add({ op: "restore", servers: member, part: pick(draft.random, ["snapshot", "history"] as const), from });
+  draft.start(member, servers, { keeps: "all" });
+  return { servers };
+}
+
+/** All members, or all but one that has later writes, go back to a backup. */
+function restoreFiles(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const survivors = draft.rarely(3) ? [] : [pick(draft.random, servers)];
+  const restored = without(servers, survivors);
+  draft.create(servers);
+  draft.add({ op: "backup", servers });
+  if (draft.rarely(3)) {
+    draft.stop(servers);
+    draft.start(servers);
+  }
+  draft.write(servers);
+  draft.begin();
+  draft.stop(servers);
+  const part = pick(draft.random, BACKUP_PARTS);
+  draft.add({ op: "restore", servers: restored, part, ...(draft.rarely(2) && { from: restored[0]! }) });
+  if (survivors.length === 0 || draft.rarely(2)) {
+    draft.startInAnyOrder(restored);
+    draft.awaitLeader(restored, { keeps: "best" });
+    if (draft.rarely(2)) draft.write(restored);
+    if (survivors.length > 0) draft.start(survivors, servers, { acceptLoss: true });
+  } else {
+    draft.startInAnyOrder(servers);
+    draft.awaitLeader(servers, { acceptLoss: true });
+  }
+  return { servers };
+}
+
+/** A second ensemble with the same ids starts from a backup, while the source goes on. */
+function clone(draft: ProcedureDraft): Result {
+  const source = hosts(1, 3);
+  const clones = hosts(4, draft.rarely(6) ? 1 : 3);
+  createMaybeByReconfig(draft, source);
+  draft.add({ op: "backup", servers: source });
+  draft.begin();
+  draft.keepWriting(source);
+  draft.configure(clones);
+  const part = pick(draft.random, BACKUP_PARTS);
+  const seeded = draft.rarely(2) ? clones : [pick(draft.random, clones)];
+  for (const server of seeded)
+    draft.add({ op: "restore", servers: [server], part, from: source[clones.indexOf(server)]! });
+  startSeeded(draft, clones, seeded, false);
+  draft.write(source);
+  draft.awaitLeader(source, { keeps: "all" });
+  return { servers: clones, clones };
+}
+
+/** One member, or each in turn, gets empty volumes, and perhaps the zoo.cfg that it had before a reconfiguration. */
+function replace(draft: ProcedureDraft): Result {
+  let servers = drawServers(draft);
+  const first = servers;
+  draft.create(servers);
+  if (draft.rarely(2)) {
+    const added = hosts(servers.length + 1, 1);
+    draft.growByReconfig(servers, added);
+    const removed = [pick(draft.random, servers)];
+    servers = without([...servers, ...added], removed);
+    draft.reconfig(servers);
+    draft.stop(removed);
+  }
+  draft.begin();
+  draft.keepWriting(servers);
+  for (const server of draft.shuffled(servers).slice(0, draft.rarely(2) ? 1 : undefined)) {
+    draft.empty([server]);
+    if (first.includes(server) && draft.rarely(2)) draft.configure([server], first);
+    draft.start([server], servers, { keeps: "all" });
+  }
+  return { servers };
+}
+
+/** All servers stop, and start with new files. */
+function resizeStatic(draft: ProcedureDraft): Result {
+  const [before, servers] = drawSizes(draft);
+  if (draft.rarely(2)) draft.ensemble = { standaloneEnabled: false };
+  draft.create(before);
+  draft.begin();
+  draft.stop(before);
+  draft.configure(servers);
+  const kept = before.filter((server) => servers.includes(server));
+  // In any other order the new members may form an ensemble of their own.
+  if (kept.length === 1 && servers.length > 1 && draft.rarely(2)) {
+    draft.startInAnyOrder(servers);
+    draft.awaitLeader(servers);
+  } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
+  return { servers };
+}
+
+function resizeByReconfig(draft: ProcedureDraft): Result {
+  const [before, servers] = drawSizes(draft);
+  draft.ensemble = { standaloneEnabled: false };
+  draft.create(before);
+  draft.begin();
+  draft.keepWriting(before);
+  if (servers.length > before.length) draft.growByReconfig(before, without(servers, before));
+  else draft.reconfig(servers);
+  draft.stop(without(before, servers));
+  draft.awaitLeader(servers, { keeps: "all" });
+  return { servers };
+}
+
+/** A majority, or all, lose their data. The command or the setting ends the wait. */
+function lostQuorum(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const order = draft.shuffled(servers);
+  const lost = order.splice(0, (servers.length >> 1) + 1);
+  const isUnattended = draft.rarely(3);
+  const outcome = isUnattended ? {} : { acceptLoss: true };
+  if (isUnattended) draft.ensemble = { recoverFromBestCopy: true };
+  draft.create(servers);
+  // One survivor lags.
+  const lagging = order.length > 1 ? order.slice(-1) : [];
+  if (lagging.length > 0) {
+    draft.stop(lagging);
+    draft.write(without(servers, lagging));
+  }
+  draft.begin();
+  draft.stop(lost);
+  for (const server of lost) draft.add({ op: draft.rarely(3) ? "damage" : "empty", servers: [server] });
+  if (draft.rarely(3)) {
+    draft.startInAnyOrder([...lost, ...lagging]);
+    draft.awaitLeader(servers, outcome);
+    return { servers };
+  }
+  draft.add({ op: "start", servers: lagging });
+  const running = [...order];
+  for (const server of lost) {
+    draft.add({ op: "start", servers: [server] });
+    running.push(server);
+    if (!isUnattended || running.length < servers.length) draft.add({ op: "awaitReason", servers: [...running] });
+  }
+  if (!isUnattended && draft.rarely(3)) {
+    draft.empty(order);
+    draft.startInAnyOrder(order);
+  }
+  draft.awaitLeader(servers, { ...outcome, keeps: "best" });
+  return { servers };
+}
+
+/** The other members are emptied and form a new ensemble, with fewer, as many or more txns and epochs than the old one. */
+function oldMember(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const old = [pick(draft.random, servers)];
+  const others = without(servers, old);
+  const [epochs, writes] = [1 + draft.random.below(2), 3 + draft.random.below(6)];
+  draft.create(servers, epochs, writes);
+  draft.stop(old);
+  draft.empty(others);
+  if (draft.rarely(6)) {
+    draft.start(others);
+  } else
+    draft.create(
+      others,
+      pick(draft.random, [epochs, epochs, 1, 3]),
+      writes + pick(draft.random, [-2, 0, 0, 3]),
+      servers,
+    );
+  draft.begin();
+  if (draft.rarely(3)) {
+    draft.stop(others);
+    draft.startInAnyOrder(servers);
+    draft.awaitLeader(servers);
+  } else draft.start(old, servers);
+  return { servers };
+}
+
+/** Half of the time the last server joins by a reconfiguration, so that the data holds a configuration. */
+function createMaybeByReconfig(draft: ProcedureDraft, servers: readonly string[]): void {
+  if (draft.rarely(2)) return draft.create(servers);
+  draft.create(servers.slice(0, -1));
+  draft.growByReconfig(servers.slice(0, -1), servers.slice(-1));
+}
+
+function drawServers(draft: ProcedureDraft): string[] {
+  return hosts(1, draft.rarely(5) ? 5 : 3);
+}
+
+/** The members before and after. The smaller ensemble is any part of the larger one. */
+function drawSizes(draft: ProcedureDraft): [string[], string[]] {
+  const [few, many] = pick(draft.random, [
+    [1, 3],
+    [1, 3],
+    [3, 5],
+    [1, 5],
+  ] as const);
+  const large = hosts(1, many);
+  const small = without(large, draft.shuffled(large).slice(few));
+  return draft.rarely(3) ? [large, small] : [small, large];
+}
+
+function hosts(first: number, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => nameOf(first + i));
+}
+
+function without(servers: readonly string[], others: readonly string[]): string[] {
+  return servers.filter((server) => !others.includes(server));
+}
