@@ -46,7 +46,6 @@ async function startMembers(...lines: readonly string[]): Promise<Members> {
     const common = [
       "tickTime=200",
       "initLimit=50",
-      "syncLimit=300",
       "maxSessionTimeout=60000",
       "forceSync=no",
       "admin.enableServer=false",
@@ -95,7 +94,7 @@ async function takeLock({ clientPort }: RunningServer): Promise<void> {
 }
 
 test("a server that loses its role disconnects a client that is behind with its events", async () => {
-  const members = await startMembers();
+  const members = await startMembers("syncLimit=25");
   const { id, own, others } = await splitOff(members);
   const { proxy } = members;
   const port = await proxy.open({ from: "holder", to: "own", port: "client", target: own.clientPort });
@@ -108,8 +107,7 @@ test("a server that loses its role disconnects a client that is behind with its 
   // The events are 12 MB, and a minute of reading.
   proxy.impair("own", "holder", { bytesPerMilli: 200 });
   const writer = await client(own.clientPort);
-  // One at a time, so that the leader's pings do not wait behind them.
-  for (let i = 0; i < EVENTS; i++) await writer.setData(busy, "");
+  await Promise.all(Array.from({ length: EVENTS }, () => writer.setData(busy, "")));
   await writer.close();
   expect(holder.state).toBe("connected");
 
@@ -120,7 +118,7 @@ test("a server that loses its role disconnects a client that is behind with its 
 });
 
 test("a partitioned follower disconnects a client whose timeout is shorter than syncLimit", async () => {
-  const members = await startMembers();
+  const members = await startMembers("syncLimit=300");
   const { id, own, others } = await splitOff(members);
   const holder = await client(own.clientPort, { sessionTimeout: 3000 });
   await holder.create("/lock", "holder", { mode: "ephemeral" });
@@ -131,7 +129,7 @@ test("a partitioned follower disconnects a client whose timeout is shorter than 
 });
 
 test("a read-only member does not resume a global session, and serves a new one", async () => {
-  const members = await startMembers("readonlymode.enabled=true");
+  const members = await startMembers("syncLimit=25", "readonlymode.enabled=true");
   const { id, own, others } = await splitOff(members);
   const holder = await client(own.clientPort, { sessionTimeout: 4000, readOnly: true });
   await holder.create("/lock", "holder", { mode: "ephemeral" });

@@ -12,7 +12,7 @@ import { DEFAULTS, LOG4J, repositoryPath, serverClassPath, type ServerKind } fro
 /** What the proxy calls every client; servers go by their names. */
 export const CLIENTS = "clients";
 
-type Settings = Readonly<Record<string, string | number | boolean>>;
+export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 export interface EnsembleOptions {
   /** One for each member, whose ids count from 1. */
@@ -164,6 +164,11 @@ export class Member {
     return fourLetterWord(this.clientPort, word, WORD_TIMEOUT);
   }
 
+  /** Whether its election port is open. */
+  listens(): Promise<boolean> {
+    return listens(this.electionPort);
+  }
+
   /** leader, follower, observer or read-only; undefined while it does not serve. */
   async mode(): Promise<string | undefined> {
     return /^Mode: (.*)$/m.exec((await this.word("srvr")) ?? "")?.[1];
@@ -242,7 +247,7 @@ export class Ensemble {
       const first = present.find(({ id }) => id === options.first);
       if (first !== undefined) {
         first.launch();
-        await eventually("the first member listens", timeout, () => listens(first.electionPort));
+        await eventually("the first member listens", timeout, () => first.listens());
       }
       for (const member of present) if (member !== first) member.launch();
       await ensemble.awaitServing(timeout, present);

@@ -1,0 +1,456 @@
+/**
+ * The procedures of docs/procedures.md on real processes, with the page's own commands. With INTEROP_SERVER=apache the members
+ * are Apache's, and the tests assert what those do where it differs.
+ */
+import { once } from "node:events";
+import fs from "node:fs";
+import { createServer } from "node:net";
+import path from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { connect } from "../../net/client.ts";
+import { blocksOf } from "../docs/blocks.ts";
+import { until } from "../support/until.ts";
+import type { Backup } from "./support/deployment.ts";
+import {
+  awaitReason,
+  Deployment,
+  filesOf,
+  logsOf,
+  onlyDirectory,
+  PAGE,
+  RECONFIG,
+  scriptOf,
+  STEPS,
+  stop,
+  stored,
+  TIMEOUT,
+  withClient,
+  write,
+} from "./support/deployment.ts";
+import { Ensemble, type Member, type Settings } from "./support/ensemble.ts";
+import { freePort, run, temporaryDirectory } from "./support/processes.ts";
+import { serverUnderTest } from "./support/servers.ts";
+
+const KIND = serverUnderTest();
+const IS_OURS = KIND === "vivarium";
+const ACCEPT_LOSS = /vivarium data accept-loss/;
+
+function prepare(size: number, settings?: Settings): Promise<Deployment> {
+  return Deployment.prepare(
+    Array.from({ length: size }, () => KIND),
+    settings,
+  );
+}
+
+/** Three members that serve 20 nodes with the label `kept`. */
+async function running(settings?: Settings): Promise<Deployment> {
+  const site = await prepare(3, settings);
+  await site.serve(...site.members);
+  await write(site.members[0], "kept", 20);
+  await site.expectServed(site.members, { kept: 20 });
+  return site;
+}
+
+function copyFiles(from: Backup, to: Backup): Backup {
+  fs.cpSync(from.FROM_DATA, to.FROM_DATA, { recursive: true });
+  fs.cpSync(from.FROM_LOGS, to.FROM_LOGS, { recursive: true });
+  return to;
+}
+
+const BACKUPS = {
+  /** Needs a low snapCount. Of three new snapshots, the second began after all earlier writes and is finished. */
+  async snapshot(_site: Deployment, member: Member): Promise<Backup> {
+    const { FROM_DATA } = filesOf(member);
+    const list = (): string[] => fs.readdirSync(FROM_DATA).filter((name) => /^snapshot\.[0-9a-f]+$/.test(name));
+    const before = list();
+    const added = (): string[] =>
+      list()
+        .filter((name) => !before.includes(name))
+        .toSorted();
+    await withClient(member, (zk) => until("snapshots", () => zk.setData("/", null).then(() => added().length >= 3)));
+    const [directory, name] = [temporaryDirectory("backup"), added()[1]!];
+    fs.copyFileSync(path.join(FROM_DATA, name), path.join(directory, name));
+    return { FROM_DATA: directory, FROM_LOGS: directory };
+  },
+  /** With the epoch files and all others. */
+  async directory(site: Deployment, member: Member): Promise<Backup> {
+    await member.stop();
+    const backup = copyFiles(filesOf(member), {
+      FROM_DATA: temporaryDirectory("backup"),
+      FROM_LOGS: temporaryDirectory("backup"),
+    });
+    await site.serve(...site.members);
+    return backup;
+  },
+};
+
+function expectNothingSetAside(members: readonly Member[]): void {
+  for (const member of members) expect(Object.keys(stored(member)), `member ${member.id}`).not.toContain("set-aside");
+}
+
+/** Adds or removes `member` as the page says. `after` are the members that result. */
+async function reconfig(
+  site: Deployment,
+  step: "add" | "remove",
+  member: Member,
+  after: readonly Member[],
+): Promise<void> {
+  const SERVERS = after.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join();
+  if (step === "add") {
+    site.configure(member, after);
+    await site.serve(member);
+  }
+  const lines = after.map((each) => Ensemble.lineOf(each)).join();
+  const isListed = async (): Promise<boolean> => {
+    await site.attempt(step, member, { SERVERS });
+    const { output } = await site.attempt("list", member, { SERVERS });
+    return (
+      output
+        .match(/^server\..*$/gm)
+        ?.toSorted()
+        .join() === lines
+    );
+  };
+  await until(`the members are ${lines}`, isListed, TIMEOUT);
+  if (step === "remove") await site.empty(member);
+  await site.serve(...after);
+}
+
+test("every block of the page is a step that these tests run", () => {
+  expect(blocksOf(PAGE).map(({ text }) => text)).toEqual(STEPS.map(scriptOf));
+});
+
+describe("seed", () => {
+  test.each([
+    ["snapshot", 1],
+    ["snapshot", 3],
+    ["directory", 1],
+    ["directory", 3],
+  ] as const)("a %s on %i of 3 members is served, and the replaced files are kept", async (from, seeded) => {
+    const site = await running({ snapCount: 10 });
+    const { members } = site;
+    const backup = await BACKUPS[from](site, members[1]);
+    await write(members[0], "later", 5);
+    await site.empty(...members);
+    await site.seed(backup, members.slice(0, seeded), members.slice(seeded));
+    await site.expectServed(members, { kept: 20 });
+    expect(members.map((member) => stored(member)["old"])).toContainEqual({ kept: 20, later: 5 });
+    expectNothingSetAside(members);
+  });
+
+  test("a downloaded snapshot is served under the name of its last_zxid", async () => {
+    const port = await freePort();
+    const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
+    const source = await Deployment.prepare(["vivarium"], admin);
+    await source.serve(...source.members);
+    await write(source.members[0], "kept", 20);
+    const headers = { authorization: "digest super:adm" };
+    const response = await fetch(`http://127.0.0.1:${port}/commands/snapshot`, { headers });
+    const directory = temporaryDirectory("backup");
+    const name = (await run("printf", ["snapshot.%x", response.headers.get("last_zxid")!])).output;
+    fs.writeFileSync(path.join(directory, name), Buffer.from(await response.arrayBuffer()));
+
+    const site = await prepare(3);
+    const [one, two, three] = site.members;
+    await site.seed({ FROM_DATA: directory, FROM_LOGS: directory }, [one], [two, three]);
+    await site.expectServed(site.members, { kept: 20 });
+  });
+
+  test("the copy step refuses a member that is not empty", async () => {
+    const site = await prepare(1);
+    const [only] = site.members;
+    await site.serve(only);
+    const backup = await BACKUPS.directory(site, only);
+    await write(only, "later", 5);
+    await only.stop();
+    expect((await site.attempt("copy", only, backup)).code).not.toBe(0);
+    await site.serve(only);
+    await site.expectServed([only], { later: 5 });
+  });
+
+  test("a backup's files on one member of a running ensemble restore nothing", async () => {
+    const site = await running();
+    const [one, two] = site.members;
+    const backup = await BACKUPS.directory(site, one);
+    await write(two, "later", 5);
+    await site.empty(one);
+    await site.run("copy", one, backup);
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { kept: 20, later: 5 });
+  });
+
+  test("a whole directory on one member, beside empty ones, is a lost quorum", async () => {
+    const site = await running();
+    const [one, two, three] = site.members;
+    const backup = await BACKUPS.directory(site, one);
+    await site.replaceVolumes(one, two, three);
+    copyFiles(backup, filesOf(one));
+    await site.start(one);
+    await site.start(two);
+    if (IS_OURS) {
+      await awaitReason(one, ACCEPT_LOSS);
+      await site.run("acceptLoss", one);
+    }
+    await site.serve(one, two);
+    await site.serve(three);
+    await site.expectServed(site.members, { kept: 20 });
+  });
+});
+
+describe("clone", () => {
+  test.each(["snapshot", "directory"] as const)(
+    "a clone from a %s serves, and never contacts its source",
+    async (from) => {
+      const source = await running({ ...RECONFIG, snapCount: 10 });
+      const backup = await BACKUPS[from](source, source.members[0]);
+      await write(source.members[0], "later", 5);
+      const epochs = (): string[] =>
+        source.members.map((member) => fs.readFileSync(path.join(filesOf(member).FROM_DATA, "acceptedEpoch"), "utf8"));
+      const before = epochs();
+
+      const clone = await prepare(3, RECONFIG);
+      const [one, two, three] = clone.members;
+      if (from === "snapshot") await clone.seed(backup, clone.members, []);
+      else {
+        // The page copies less. Whole directories are what a copy of a volume gives.
+        copyFiles(backup, filesOf(one));
+        await clone.start(one);
+        await clone.serve(one, two);
+        await clone.serve(three);
+      }
+      await write(one, "cloned", 3);
+      await clone.expectServed(clone.members, { kept: 20, cloned: 3 });
+      await source.expectServed(source.members, { kept: 20, later: 5 });
+      expect(epochs()).toEqual(before);
+
+      // After a restart too, with listeners in the place of the source.
+      await stop(...source.members, ...clone.members);
+      const dialled: number[] = [];
+      for (const port of source.members.flatMap(({ quorumPort, electionPort }) => [quorumPort, electionPort])) {
+        const listener = createServer((socket) => {
+          dialled.push(port);
+          socket.destroy();
+        });
+        onTestFinished(() => void listener.close());
+        await once(listener.listen(port, "127.0.0.1"), "listening");
+      }
+      await clone.serve(...clone.members);
+      await clone.expectServed(clone.members, { kept: 20, cloned: 3 });
+      expect(dialled).toEqual([]);
+    },
+  );
+});
+
+describe("replace", () => {
+  test("every member in turn gets empty volumes", async () => {
+    const site = await running();
+    for (const member of site.members) {
+      await site.replaceVolumes(member);
+      await site.serve(...site.members);
+      await site.expectServed(site.members, { kept: 20 });
+    }
+    expectNothingSetAside(site.members);
+  });
+
+  test("an emptied member waits for a voter that is down, and serves when that returns", async () => {
+    const site = await prepare(5, { initLimit: 200 });
+    const [one, two, , , five] = site.members;
+    await site.serve(...site.members);
+    await write(one, "kept", 20);
+    await five.stop();
+    await site.replaceVolumes(two);
+    await site.serve(...site.members.filter((member) => member.running));
+    await site.start(two);
+    await (IS_OURS ? awaitReason(two, /lost its epochs, and has no answer from server 5/) : site.serve(two));
+    await site.serve(...site.members);
+    await site.expectServed(site.members, { kept: 20 });
+  });
+
+  test("every member in turn gets empty volumes and a zoo.cfg older than the last reconfig", async () => {
+    const site = await prepare(4, RECONFIG);
+    const [one, two, three, four] = site.members;
+    for (const member of [one, two, three]) site.configure(member, [one, two, three]);
+    await site.serve(one, two, three);
+    await write(one, "kept", 20);
+    const current = [one, two, four];
+    await reconfig(site, "add", four, site.members);
+    await reconfig(site, "remove", three, current);
+    for (const member of current) {
+      await site.replaceVolumes(member);
+      site.configure(member, member === four ? site.members : [one, two, three]);
+      await site.serve(...current);
+      await site.expectServed(current, { kept: 20 });
+    }
+    // Two of the current three are a quorum, which they are not of either old list.
+    await one.stop();
+    await site.serve(two, four);
+    await until(
+      "a write is committed",
+      () =>
+        write(four, "later", 1).then(
+          () => true,
+          () => false,
+        ),
+      TIMEOUT,
+    );
+    expectNothingSetAside(current);
+  });
+});
+
+describe("grow and shrink", () => {
+  /** The last step brings back a member that was removed. */
+  const SIZES = [2, 3, 4, 5, 4, 3, 2, 1, 2];
+
+  async function resize(
+    site: Deployment,
+    change: (step: "add" | "remove", member: Member, after: Member[]) => Promise<void>,
+  ): Promise<void> {
+    const { members } = site;
+    await site.serve(members[0]);
+    await write(members[0], "a", 20);
+    const counts: Record<string, number> = { a: 20 };
+    for (const [index, size] of SIZES.entries()) {
+      const after = members.slice(0, size);
+      if (size > (SIZES[index - 1] ?? 1)) await change("add", members[size - 1]!, after);
+      else await change("remove", members[size]!, after);
+      await site.serve(...after);
+      const label = "bcdefghij"[index]!;
+      await write(after.at(-1)!, label, 2);
+      counts[label] = 2;
+      await site.expectServed(after, counts);
+    }
+    expectNothingSetAside(members);
+  }
+
+  test("1, 3, 5, 3 and 1 members by static files keep every write", { timeout: 480_000 }, async () => {
+    const site = await prepare(5);
+    site.configure(site.members[0], []);
+    await resize(site, async (step, member, after) => {
+      if (step === "remove") await site.empty(member);
+      else {
+        site.configure(member, after);
+        await (after.length === 2 ? site.start(member) : site.serve(member));
+      }
+      const others = after.filter((each) => each !== member);
+      // One of two has no quorum.
+      if (others.length > 1) await site.serve(...others);
+      const leader = await site.ensemble.leader();
+      for (const other of others.toSorted((a, b) => Number(a === leader) - Number(b === leader))) {
+        await other.stop();
+        site.configure(other, after);
+        await site.serve(other);
+      }
+    });
+  });
+
+  test("1, 3, 5, 3 and 1 members by reconfig keep every write", { timeout: 480_000 }, async () => {
+    const site = await prepare(5, RECONFIG);
+    site.configure(site.members[0], [site.members[0]]);
+    await resize(site, (step, member, after) => reconfig(site, step, member, after));
+  });
+});
+
+describe("lost quorum", () => {
+  /** Member 1 has the only copy, and runs. */
+  async function withOneSurvivor(settings?: Settings): Promise<Deployment> {
+    const site = await running(settings);
+    const [one, two, three] = site.members;
+    await one.stop();
+    await site.replaceVolumes(two, three);
+    await site.start(one);
+    return site;
+  }
+
+  test("the survivor's data is served once the loss is accepted", async () => {
+    const site = await withOneSurvivor();
+    const [one, two, three] = site.members;
+    if (IS_OURS) {
+      await awaitReason(one, /^Waiting: no answer from servers 2, 3.*\nCommand: vivarium serve/m);
+      await site.start(two);
+      for (const member of [one, two]) await awaitReason(member, ACCEPT_LOSS);
+      await site.run("acceptLoss", two);
+    }
+    await site.serve(one, two);
+    await site.serve(one, two, three);
+    await site.expectServed(site.members, { kept: 20 });
+    expectNothingSetAside(site.members);
+  });
+
+  test("with recoverFromBestCopy, the survivor's data is served once every voter runs", async () => {
+    const site = await withOneSurvivor({ recoverFromBestCopy: true });
+    const [one, two, three] = site.members;
+    await site.start(two);
+    await (IS_OURS ? awaitReason(two, ACCEPT_LOSS) : site.serve(one, two));
+    await site.serve(one, two, three);
+    await site.expectServed(site.members, { kept: 20 });
+  });
+
+  test("the survivor seeds an ensemble with new members at other addresses", async () => {
+    const site = await prepare(5, RECONFIG);
+    const [one, two, three, four, five] = site.members;
+    for (const member of [one, two, three]) site.configure(member, [one, two, three]);
+    await site.serve(one, two, three);
+    await write(one, "kept", 20);
+    await site.empty(one);
+    await stop(two, three);
+    for (const member of [one, four, five]) site.configure(member, [one, four, five]);
+    await site.seed(filesOf(one, onlyDirectory(one, "old")), [one], [four, five]);
+    await site.expectServed([one, four, five], { kept: 20 });
+  });
+
+  test("the survivor serves alone when its files list no other member", async () => {
+    const site = await running(RECONFIG);
+    const [one] = site.members;
+    await stop(...site.members);
+    site.configure(one, [one]);
+    await site.serve(one);
+    await site.expectServed([one], { kept: 20 });
+  });
+
+  test("members that were all emptied while they waited serve an empty tree once the loss is accepted", async () => {
+    const site = await withOneSurvivor();
+    const [one, two, three] = site.members;
+    for (const member of [two, three, one]) {
+      if (member === one) await site.replaceVolumes(one);
+      await site.start(member);
+      await (IS_OURS ? awaitReason(member, ACCEPT_LOSS) : site.serve(member));
+    }
+    if (IS_OURS) await site.run("acceptLoss", two);
+    // Apache's members did not wait, and so had the data before its only copy was emptied.
+    await site.expectServed(site.members, IS_OURS ? {} : { kept: 20 });
+  });
+
+  test("a reconfig that its new voter never acknowledged is a wait that ends", async () => {
+    const site = await prepare(2, { ...RECONFIG, syncLimit: 100 });
+    const [one, two] = site.members;
+    site.configure(one, [one]);
+    await site.serve(one);
+    await write(one, "kept", 20);
+    await site.serve(two);
+    const admin = await connect(`127.0.0.1:${one.clientPort}`, { auth: [{ scheme: "digest", auth: "super:adm" }] });
+    two.pause();
+    const reply = admin.reconfig({ joining: [Ensemble.lineOf(two)] }).then(
+      () => "committed",
+      () => "lost",
+    );
+    const logs = path.join(logsOf(one), "version-2");
+    const isLogged = (): boolean =>
+      fs.readdirSync(logs).some((name) => fs.readFileSync(path.join(logs, name)).includes(Ensemble.lineOf(two)));
+    await until("the reconfig is logged", isLogged);
+    await one.kill();
+    await two.kill();
+    expect(await reply).toBe("lost");
+    await admin.close().catch(() => {});
+
+    await site.start(one);
+    if (IS_OURS) {
+      await awaitReason(one, ACCEPT_LOSS);
+      await site.run("acceptLoss", one);
+    } else {
+      // Its rewritten files no longer list it.
+      site.configure(two, site.members);
+      await site.serve(two);
+    }
+    await site.expectServed([one], { kept: 20 });
+  });
+});
