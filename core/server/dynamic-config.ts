@@ -49,6 +49,11 @@ export class DynamicConfigFiles {
     this.#proposed = "error" in left ? ZXID_ZERO : left.version;
   }
 
+  /** At a start: the last process may have ended between a rename and its sync. */
+  *makeDurable(io: DiskIo): DiskJob {
+    if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
+  }
+
   /** Nothing is on its way to the disk. */
   get idle(): boolean {
     return this.#job === undefined;

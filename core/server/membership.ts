@@ -61,7 +61,9 @@ export class Membership {
   }
 
   *load(io: DiskIo, found: FoundData): DiskJob {
-    if (this.#enabled) yield* this.#own.load(io, this.view.current, found);
+    if (!this.#enabled) return;
+    yield* this.#files.makeDurable(io);
+    yield* this.#own.load(io, this.view.current, found);
   }
 
   isOwn(version: Zxid): boolean {
