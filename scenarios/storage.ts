@@ -139,7 +139,7 @@ export const STORAGE: readonly NamedScenario[] = [
       faults: [
         {
           when: { host: "server1", disk: "append", name: "/log.", nth: 2 },
-          fault: { kind: "crash", host: "server1", power: "prefix", seed: 3, down: 300 },
+          fault: { kind: "crash", host: "server1", power: "prefix", seed: 1, down: 300 },
         },
       ],
     }),

@@ -142,7 +142,7 @@ export const SURROUNDINGS: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 6000 } },
-        { when: { at: 400 }, fault: { kind: "twin", host: "server2", id: 1, lasts: 1500 } },
+        { when: { at: 400 }, fault: { kind: "twin", host: "server2", id: 1, lasts: 1520 } },
         { when: { at: 1650 }, fault: { kind: "slowDisk", host: "server3", by: 250, lasts: 1000 } },
       ],
     }),
