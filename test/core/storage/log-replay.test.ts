@@ -1,8 +1,10 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import { NO_NODE } from "../../../core/tree/data-tree.ts";
 import { writeSnapshot } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
-import { HistoryWriter, recovered } from "../../support/storage-history.ts";
+import { configWith, HistoryWriter, recover, recovered } from "../../support/storage-history.ts";
 
 /** As SNAP leaves it: the snapshot is named after txn 2, has the effects of txns 3 to 6, and does not say so. */
 function afterSnap() {
@@ -28,4 +30,74 @@ test("a digest that differs after the first match is a mismatch, even if later o
   history.tree.treeDigest.subtract(1);
   history.write();
   expect(recovered(new SimStorage(history.files())).digestMismatches).toBe(1);
+});
+
+/** Txns 1 and 2 of one epoch, then four of the next, which a snapshot that is named after txn 2 holds as well. */
+function fuzzyOverAnEpoch(fuzzyEnd: "recorded" | "unknown" | "unrecorded") {
+  const history = new HistoryWriter();
+  history.writeMany(2);
+  history.roll();
+  history.nextEpoch();
+  history.writeMany(4);
+  history.commit();
+  const { tree } = history;
+  const writer = new SnapshotWriter(tree, [], 2, history.config);
+  const end = { zxid: history.last, high: tree.treeDigest.high, low: tree.treeDigest.low };
+  writer.fuzzyEnd = { recorded: end, unknown: "unknown" as const, unrecorded: undefined }[fuzzyEnd];
+  tree.lastProcessedZxid = 2;
+  expect(writeSnapshot(history.disk, writer, 1000)).toBeFalsy();
+  return history;
+}
+
+describe.each(["recorded", "unknown", "unrecorded"] as const)("a received snapshot whose end is %s", (fuzzyEnd) => {
+  test("recovers without damage or a mismatch", () => {
+    const history = fuzzyOverAnEpoch(fuzzyEnd);
+    history.write();
+    const found = recovered(new SimStorage(history.files()));
+    expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0 });
+  });
+
+  test("does not hide a missing log between two later epochs", () => {
+    const history = fuzzyOverAnEpoch(fuzzyEnd);
+    history.roll();
+    const lost = history.write();
+    history.roll();
+    history.nextEpoch();
+    history.write();
+    const files = history.files();
+    expect(files.delete(`log/version-2/log.${lost.toString(16)}`)).toBe(true);
+    expect(recover(new SimStorage(files))).toEqual({ fatal: expect.stringContaining("transactions are missing") });
+  });
+});
+
+test("a digest that differs right after an exact snapshot is a mismatch, even if later ones match", () => {
+  const history = new HistoryWriter();
+  history.writeMany(2);
+  history.snapshot();
+  history.tree.treeDigest.add(1);
+  history.write();
+  history.tree.treeDigest.subtract(1);
+  history.write();
+  expect(recovered(new SimStorage(history.files())).digestMismatches).toBe(1);
+});
+
+test.each([
+  ["a standalone server", undefined],
+  ["a member with autoRepair=false", { ...DEFAULT_ENSEMBLE_CONFIG, autoRepair: false }],
+])("without digests, %s does not skip a truncated snapshot that alone ends an epoch", (_, ensemble) => {
+  const history = new HistoryWriter(configWith({ digestEnabled: false, ensemble }));
+  history.writeMany(2);
+  history.roll();
+  const unlogged = history.write();
+  history.snapshot();
+  history.nextEpoch();
+  history.write();
+  const files = history.files();
+  expect(files.delete(`log/version-2/log.${unlogged}`)).toBe(true);
+  expect(recovered(new SimStorage(files), history.config).tree.find("/z3")).not.toBe(NO_NODE);
+  const snapshot = `data/version-2/snapshot.${unlogged}`;
+  files.set(snapshot, files.get(snapshot)!.subarray(0, 200));
+  expect(recover(new SimStorage(files), history.config)).toEqual({
+    fatal: expect.stringMatching(/transactions are missing: .* 0x100000001 comes after 0x2/),
+  });
 });

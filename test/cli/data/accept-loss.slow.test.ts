@@ -1,0 +1,52 @@
+/** `vivarium data accept-loss` and `vivarium status` as they are built, beside members in this process. */
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { ADMIN, eventually, leaderFirst, Site, startThree, threeSites } from "../../net/site.ts";
+import { COMMAND } from "../../support/project.ts";
+
+/** `line` is what an operator would paste into a shell. */
+function run(line: string): Promise<{ code: unknown; output: string }> {
+  const script = `vivarium() { "$NODE" "$COMMAND" "$@"; }; ${line}`;
+  return new Promise((resolve) =>
+    execFile("sh", ["-c", script], { env: { NODE: process.execPath, COMMAND } }, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, output: out + err }),
+    ),
+  );
+}
+
+const waitOf = (site: Site) =>
+  eventually(async () => {
+    const { waiting } = await (await site.http("status")).json();
+    expect(waiting?.kind).toBe("data");
+    return waiting;
+  });
+
+test("three empty members wait with a reason, ignore an old request, and start after the command", async () => {
+  const sites = await threeSites([...ADMIN, "db.autocreate=false", "recoverFromBestCopy=true"]);
+  sites[0]!.write("data/accept-loss", `${Date.now() - 3_600_000}`);
+  await Promise.all(sites.map((site) => site.start()));
+  await eventually(() => expect(sites[0]!.log).toContain("ignoring an old request"));
+  const { reason, command } = await waitOf(sites[0]!);
+  expect(reason).toContain("No voter that is present has any data");
+  expect(sites[0]!.log).toContain(JSON.stringify({ reason, command }));
+  expect(await sites[0]!.word("srvr")).toBe("This ZooKeeper instance is not currently serving requests\n");
+  expect(await sites[0]!.word("srvr why")).toBe(`Waiting: ${reason}\nCommand: ${command}\n`);
+
+  expect(await run(command)).toEqual({ code: 0, output: expect.stringContaining("has taken the request") });
+  await leaderFirst(sites);
+  expect(await (await sites[1]!.connect()).create("/first")).toBe("/first");
+});
+
+test("beside a member that serves, the command changes nothing and leaves no request", async () => {
+  const [leader] = await startThree();
+  const { code, output } = await run(`cd ${JSON.stringify(leader!.root)} && vivarium data accept-loss zoo.cfg`);
+  expect([code, output]).toEqual([1, expect.stringContaining("Nothing was changed")]);
+  expect(fs.readdirSync(leader!.path("data")).filter((name) => name.startsWith("accept"))).toEqual([]);
+});
+
+test("for a standalone server, the command names the one that applies", async () => {
+  const site = await new Site().start();
+  const result = await run(`vivarium data accept-loss ${JSON.stringify(site.path("data"))}`);
+  expect(result).toEqual({ code: 2, output: expect.stringContaining('use "vivarium data repair"') });
+});

@@ -1,0 +1,59 @@
+import { expect, test } from "vitest";
+import { packZxid as z } from "../../../core/base/zxid.ts";
+import { QuorumConfig } from "../../../core/quorum/config.ts";
+import { OwnMembers } from "../../../core/server/own-members.ts";
+import { DiskRunner } from "../../../core/storage/disk-runner.ts";
+import { runJob } from "../../support/disk-jobs.ts";
+import { MemoryDisk } from "../../support/memory-disk.ts";
+
+const members = (hosts: string, version = 0) =>
+  QuorumConfig.parse(
+    [...hosts.split(" ").map((host, i) => `server.${i + 1}=${host}:2888:3888`), `version=${version.toString(16)}`].join(
+      "\n",
+    ),
+  ) as QuorumConfig;
+const LOGGED = members("a b c d e", z(1, 9));
+
+/** Starts a server on `disk`. `counts`: it takes {@link LOGGED} for proposed. */
+function start(disk: MemoryDisk, own: QuorumConfig, found = {}) {
+  const runner = new DiskRunner();
+  const record = new OwnMembers(runner);
+  runJob(disk, (io) => record.load(io, own, { isEmpty: false, logged: LOGGED, wasMember: false, ...found }));
+  const serve = (epoch: number) => (disk.event((cx) => record.onServing(cx, z(epoch, 0))), disk.settle(runner));
+  return { record, serve, counts: record.counts(LOGGED.version) };
+}
+
+function founded(): MemoryDisk {
+  const disk = new MemoryDisk();
+  start(disk, members("a b c"), { isEmpty: true, logged: undefined });
+  return disk;
+}
+
+test.each([
+  ["its first zoo.cfg", members("a b c"), true],
+  ["a dynamic file that the record lags behind", members("a b c d", z(1, 4)), true],
+  ["static files with other members", members("a b"), false],
+  ["static files at other addresses", members("x y z"), false],
+  ["an older dynamic file at other addresses", members("x y z", z(1, 0)), false],
+])("whether the logged configuration counts in a member's directory with %s", (_, own, counts) => {
+  expect(start(founded(), own).counts).toBe(counts);
+});
+
+test("a configuration in a copy never counts, but those of the copy's own epochs do", () => {
+  const disk = new MemoryDisk();
+  expect(start(disk, members("x y z")).counts).toBe(false);
+  const second = start(disk, members("x y z"));
+  expect(second.counts).toBe(false);
+  second.serve(2);
+  const third = start(disk, members("x y z"));
+  expect([third.counts, third.record.counts(z(2, 7))]).toEqual([false, true]);
+});
+
+test.each([
+  ["a b c", true],
+  ["x y z", false],
+  ["0.0.0.0 y z", false],
+])("without a record, a former member with the hosts %s keeps its configuration: %s", (hosts, counts) => {
+  const logged = members("0.0.0.0 b c d e", LOGGED.version);
+  expect(start(new MemoryDisk(), members(hosts), { wasMember: true, logged }).counts).toBe(counts);
+});
