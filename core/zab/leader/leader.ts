@@ -114,7 +114,10 @@ export class Leader implements Role, LearnerEvents {
   /** No epoch is agreed on without this server: by now it has on its disk what it will vouch for. */
   #propose(cx: Context): void {
     if (this.#host.state.mutants.has("restore-without-promise") && this.#restoresUnpromised(cx)) return;
-    this.#discovery.propose(this.#host.myId, Math.max(this.#host.epochs.accepted, this.#host.restore.epochFloor));
+    const { myId, config, epochs, restore, view } = this.#host;
+    // The configuration files may have outlived the data. A reconfig's zxid has to exceed their version.
+    const configEpoch = config.reconfigEnabled ? epochOf(view.lastSeen.version) : 0;
+    this.#discovery.propose(myId, Math.max(epochs.accepted, restore.epochFloor, configEpoch));
     this.#considerEpoch(cx);
   }
 

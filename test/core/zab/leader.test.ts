@@ -219,6 +219,13 @@ describe("becoming established", () => {
     ]);
   });
 
+  test("the epoch exceeds that of a configuration which has outlived the data, so that a reconfig is newer", () => {
+    const bench = new LeaderBench({ config: { reconfigEnabled: true } });
+    bench.view.current = bench.view.lastSeen = bench.view.current.withVersion(z("3:2"));
+    bench.lead().join(1, { until: "promised" });
+    expect(bench.journal[0]).toBe("promised 4");
+  });
+
   test("late and lagging learners are served while the leader works", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     bench.join(1, { last: z("1:3") });
