@@ -74,12 +74,13 @@ const BACKUPS = {
   },
   /** With the epoch files and all others. */
   async directory(site: Deployment, member: Member): Promise<Backup> {
+    const serving = site.members.filter((each) => each.running);
     await member.stop();
     const backup = copyFiles(filesOf(member), {
       FROM_DATA: temporaryDirectory("backup"),
       FROM_LOGS: temporaryDirectory("backup"),
     });
-    await site.serve(...site.members);
+    await site.serve(...serving);
     return backup;
   },
 };
@@ -154,6 +155,24 @@ describe("seed", () => {
     const [one, two, three] = site.members;
     await site.seed({ FROM_DATA: directory, FROM_LOGS: directory }, [one], [two, three]);
     await site.expectServed(site.members, { kept: 20 });
+  });
+
+  test("a backup older than the last reconfig is served by the current members, and takes a reconfig", async () => {
+    const site = await prepare(3, RECONFIG);
+    const [one, two, three] = site.members;
+    for (const member of [one, two]) site.configure(member, [one, two]);
+    await site.serve(one, two);
+    await write(one, "kept", 20);
+    const backup = await BACKUPS.directory(site, one);
+    // The reconfig gets a later epoch than the first one that follows the backup.
+    await site.ensemble.restart(one);
+    await reconfig(site, "add", three, site.members);
+    await site.empty(one, two, three);
+    await site.seed(backup, [one], [two, three]);
+    await site.expectServed(site.members, { kept: 20 });
+    await reconfig(site, "remove", two, [one, three]);
+    await site.ensemble.restart(one);
+    await site.expectServed([one, three], { kept: 20 });
   });
 
   test("the copy step refuses a member that is not empty", async () => {
