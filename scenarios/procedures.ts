@@ -68,6 +68,33 @@ export const PROCEDURES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
+      name: "volume-returns-after-a-recovery",
+      about: "Two killed members start without their volumes, and the loss is accepted. A volume that returns is kept.",
+      ensemble: { recoverFromBestCopy: true },
+      procedure: {
+        kind: "lost-quorum",
+        steps: [
+          ...FIRST_HISTORY,
+          { op: "write", servers: ["server3"], count: 8, every: 50 },
+          { op: "stop", servers: OLD, after: 150 },
+          { op: "kill", servers: OTHERS, after: 400 },
+          { op: "backup", servers: ["server2"] },
+          { op: "empty", servers: OTHERS },
+          { op: "start", servers: [...OLD, "server2"] },
+          { op: "awaitReason", servers: [...OLD, "server2"] },
+          { op: "start", servers: ["server3"] },
+          { op: "awaitLeader", servers: THREE, keeps: "best" },
+          { op: "stop", servers: ["server2"] },
+          { op: "restore", servers: ["server2"], part: "directory" },
+          { op: "start", servers: ["server2"] },
+          { op: "awaitLeader", servers: THREE },
+        ],
+      },
+    }),
+    shows: ["history set aside"],
+  },
+  {
+    scenario: scenario({
       name: "clone-of-a-reconfigured-ensemble",
       about: "A clone starts from a snapshot that holds its source's configuration. It keeps to its own zoo.cfg.",
       voters: 6,

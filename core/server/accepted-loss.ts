@@ -10,7 +10,7 @@ import type { Context, Millis } from "../actor.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Election, ElectionHost } from "../election/election.ts";
 import type { LossConsent } from "../protocol/election-messages.ts";
-import { LOST_EPOCHS_MAX } from "../storage/epochs.ts";
+import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../storage/epochs.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { RoleHost } from "../zab/role.ts";
 import { LOSS_REQUEST_LIFETIME, takeLossRequest } from "./loss-request.ts";
@@ -149,13 +149,19 @@ export class AcceptedLoss {
     });
   }
 
-  /** A member that is absent may have later epochs. The next leader must neither reuse their zxids nor be outvoted. */
+  /**
+   * An absent member may have later epochs, and so may the volume of one that is present without it. The next leader must
+   * neither reuse their zxids nor be outvoted. The smaller jump leaves epochs for a thousand unattended recoveries.
+   */
   get #epochToAccept(): number {
     const { view, epochs } = this.#host;
     const heard = this.#life.rejoin.reports.present.map(([, n]) => n);
     const accepted = Math.max(1, epochs.accepted, ...heard.map((n) => n.report?.acceptedEpoch ?? n.peerEpoch));
     const current = Math.max(epochs.current, ...heard.map((n) => n.report?.currentEpoch ?? n.peerEpoch));
-    return Math.max(accepted, this.#copies.length < view.members().length ? current + LOST_EPOCHS_MAX : 0);
+    return Math.max(
+      accepted,
+      this.#copies.length < view.members().length ? current + LOST_EPOCHS_MAX : current + LOSS_EPOCH_JUMP,
+    );
   }
 
   #poll(cx: Context): void {

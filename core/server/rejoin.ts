@@ -122,8 +122,10 @@ export class Rejoin {
     const mayHaveJoined = epochs.current === 0 && n.peerEpoch > 0 && view.isVoter(view.myId);
     const hasJoined = n.report?.joined.includes(view.myId) ?? mayHaveJoined;
     if (!hasJoined) return false;
-    repair.beginEmpty(cx, from, n.report !== undefined);
-    this.#phase = "unnoted";
+    const isSeeded = this.#host.lineage.seededEpoch !== undefined && !this.#isEmpty;
+    repair.beginEmpty(cx, from, n.report !== undefined, isSeeded);
+    // The note would make the next start take intact files for damaged. That start finds the directory seeded again.
+    this.#phase = isSeeded ? "asking" : "unnoted";
     return true;
   }
 

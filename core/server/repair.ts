@@ -38,7 +38,10 @@ export const REPAIR_WAITING =
 export const REPAIR_OF_EMPTY =
   "this server has no history, but may have had one: it does not vote until a leader has repaired it";
 
-export const REPAIR_OF_OTHER =
+const REPAIR_OF_SEEDED =
+  "this server was given data, but the others have a history of their own: it does not vote until it has theirs";
+
+const REPAIR_OF_OTHER =
   "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 export class Repair implements RoleRepair {
@@ -91,12 +94,12 @@ export class Repair implements RoleRepair {
   }
 
   /** The server `witness` lists this one as joined, or else keeps no such list and has a history. */
-  beginEmpty(cx: Context, witness: number, isListed: boolean): void {
+  beginEmpty(cx: Context, witness: number, isListed: boolean, isSeeded: boolean): void {
     const damage = isListed
-      ? `server ${witness} knows this server as a member, so its data is lost`
+      ? `server ${witness} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`
       : `server ${witness} has a history, and does not record which members have joined`;
     this.#begin(cx, damage);
-    cx.facts.log(isListed ? "error" : "warn", REPAIR_OF_EMPTY, { damage });
+    cx.facts.log(isListed ? "error" : "warn", isSeeded ? REPAIR_OF_SEEDED : REPAIR_OF_EMPTY, { damage });
   }
 
   beginOther(cx: Context, evidence: string): void {

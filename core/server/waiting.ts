@@ -46,7 +46,7 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
     return { kind: "repair", reason, command: START };
   }
   if (!view.current.containsQuorum(present)) {
-    const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, one at a time; if its data is gone, with an empty directory`;
+    const reason = `${unreachable}, and the other voters are no quorum. Start each with the command, first all that have their data. Then start those whose data is gone, one at a time, with empty directories`;
     return { kind: "quorum", reason, command: START };
   }
   // An observer has no part in the decision.
@@ -60,7 +60,7 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
   if (view.containsQuorum(copies.filter(({ isIntact }) => isIntact).map(({ id }) => id))) return undefined;
   const best = bestCopy(view, copies);
   const reason = [
-    `data is damaged or missing on ${servers(copies.filter(({ isIntact }) => !isIntact).map(({ id }) => id))}, and the other voters are no quorum`,
+    `data is damaged, missing or replaced on ${servers(copies.filter(({ isIntact }) => !isIntact).map(({ id }) => id))}, and the other voters are no quorum`,
     ...(absent.length === 0 ? [] : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
     best === undefined || best.zxid === 0
       ? "No voter that is present has any data. The command starts an empty ensemble"

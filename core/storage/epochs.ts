@@ -3,7 +3,7 @@
  * `acceptedEpoch`, below which it follows no leader any more, and `currentEpoch`, whose leader's history it has.
  * Decimal text without a newline in the snapshots' directory, as Java writes it.
  *
- * What holds on disk: accepted >= current >= epoch of the last txn, and neither of the two ever goes back. A value is
+ * What holds on disk: accepted >= current >= epoch of the last txn, and neither goes back within one history. A value is
  * in memory only once it is durable (ZOOKEEPER-2307). When to raise them is the roles' decision.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
@@ -30,6 +30,8 @@ export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
 /** More elections than an ensemble holds while one of its members lags. */
 export const LOST_EPOCHS_MAX = 10_000;
+/** Epochs jump by at least this when a loss is accepted, so that a volume which returns can tell. */
+export const LOSS_EPOCH_JUMP = 1000;
 
 /** What a file holds: an epoch, nothing because it is not there, or why it is unusable. */
 type Found = number | undefined | { readonly error: string };
@@ -117,6 +119,14 @@ export class Epochs {
       yield* explain(`${this.#name(file)} cannot be written`, writeSmallFile(io, file, `${current}`));
       this.#publish(io.cx, file, current);
     }
+  }
+
+  /** The history that these epochs belong to has been set aside for one that ends with `last`, under the leader of `epoch`. */
+  *restart(io: DiskIo, last: Zxid, epoch: number): DiskJob {
+    yield* explain(`${this.#name(CURRENT)} cannot be written`, writeSmallFile(io, CURRENT, `${epochOf(last)}`));
+    this.current = epochOf(last);
+    yield* explain(`${this.#name(ACCEPTED)} cannot be written`, writeSmallFile(io, ACCEPTED, `${epoch}`));
+    this.accepted = epoch;
   }
 
   #enqueue(cx: Context, write: EpochWrite): void {

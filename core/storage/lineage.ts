@@ -5,7 +5,7 @@
  */
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, parseZxidHex, zxidHex } from "../base/zxid.ts";
-import { LOST_EPOCHS_MAX } from "./epochs.ts";
+import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 
 /** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
 export interface Span {
@@ -63,7 +63,7 @@ export function relate(mine: Spans, theirs: Spans, last: Zxid): Relation {
   const next = theirs.find(({ from }) => from > zxid);
   if (next !== undefined && zxid > next.after && counterOf(zxid) > 0) {
     // Epochs jump when a loss of data is accepted. A leader that knows nothing of the span started from a backup.
-    const followsLoss = epochOf(next.from) - epochOf(zxid) >= LOST_EPOCHS_MAX / 2;
+    const followsLoss = epochOf(next.from) - epochOf(zxid) >= LOSS_EPOCH_JUMP / 2;
     // What a standalone server logs is committed.
     const isStandalone = own !== undefined && counterOf(own.from) > 0;
     if (followsLoss || isStandalone || counterOf(next.from) > 0 || (own !== undefined && their === undefined))

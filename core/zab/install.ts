@@ -55,12 +55,14 @@ export interface ReceivedSnapshot {
   readonly spans?: Spans | undefined;
   /** The present snapshots and logs are set aside instead of deleted. A repair keeps them in any case. */
   readonly keepsFiles?: boolean;
+  /** The leader's. */
+  readonly epoch?: number;
 }
 
 export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
   const { config, lineage, repair } = host;
   const { mutants, stats } = host.state;
-  const { tree, sessions, fuzzyEnd, spans, keepsFiles = false } = received;
+  const { tree, sessions, fuzzyEnd, spans, keepsFiles = false, epoch = Infinity } = received;
   const zxid = tree.lastProcessedZxid;
   const isDamaged = repair.isNeeded && !keepsFiles;
   const writer = new SnapshotWriter(tree, sessions, zxid, config, mutants);
@@ -80,6 +82,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file, repair.isNeeded));
     stats.count("histories_set_aside");
+    // No leader steps down for an observer's epoch. Given a vote later, it would win elections with any data.
+    if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
     lineage.reset([]);
     yield* adoptLineage(io, host, spans);
   }

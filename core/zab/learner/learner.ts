@@ -295,7 +295,7 @@ export class Learner implements Role {
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
       const keepsFiles = this.#ownHistory.keepsFiles(spans, zxid);
-      return this.#leave(cx, this.#receiver.beginSnapshot(cx, { zxid, spans, keepsFiles }));
+      return this.#leave(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, spans, keepsFiles }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);

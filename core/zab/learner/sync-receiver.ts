@@ -35,6 +35,7 @@ import type { RoleHost } from "../role.ts";
 const NODE_BYTES = 128;
 
 interface SnapshotOffer {
+  readonly epoch: number;
   readonly zxid: Zxid;
   /** A leader that sends its lineage also sends SNAPEND. */
   readonly spans: Spans | undefined;
@@ -105,12 +106,16 @@ export class SyncReceiver {
   }
 
   #installSnapshot(cx: Context, snapshot: IncomingSnapshot, fuzzyEnd: FuzzyEnd | undefined): void {
-    const { tree } = snapshot.reader;
+    const {
+      epoch,
+      spans,
+      reader: { tree },
+    } = snapshot;
     const { mutants } = this.#host.state;
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
     const sessions = mutants.has("sessions-not-synced") ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
-    const received = { tree, sessions, fuzzyEnd, spans: snapshot.spans, keepsFiles: snapshot.keepsFiles(tree) };
+    const received = { tree, sessions, fuzzyEnd, epoch, spans, keepsFiles: snapshot.keepsFiles(tree) };
     if (mutants.has("tree-kept-after-half-snap")) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }

@@ -50,3 +50,19 @@ test("for a standalone server, the command names the one that applies", async ()
   const result = await run(`vivarium data accept-loss ${JSON.stringify(site.path("data"))}`);
   expect(result).toEqual({ code: 2, output: expect.stringContaining('use "vivarium data repair"') });
 });
+
+test("a seeded member that restarts while it waits still sets its files aside, and does not call them damaged", async () => {
+  const source = await new Site().start();
+  await (await source.connect()).create("/only-copy");
+  await source.server.stop();
+  const [first, second, seeded] = await startThree();
+  for (const site of [seeded!, second!, first!]) await site.server.stop();
+  fs.rmSync(seeded!.path("data/version-2"), { recursive: true });
+  fs.cpSync(source.path("data/version-2"), seeded!.path("data/version-2"), { recursive: true });
+  await Promise.all([first!.start(), seeded!.start()]);
+  await eventually(() => expect(seeded!.log).toContain("still waiting"));
+  await seeded!.server.stop();
+  await leaderFirst([first!, await seeded!.start(), await second!.start()]);
+  const names = fs.readdirSync(seeded!.path("data"), { recursive: true, encoding: "utf8" });
+  expect(names.filter((name) => /damaged|log\.1$/.test(name))).toEqual([expect.stringMatching(/^set-aside.*log\.1$/)]);
+});

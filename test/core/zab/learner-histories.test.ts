@@ -166,3 +166,16 @@ test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a d
   bench.restart(false);
   expect(recovered()).toMatchObject({ lastZxid: theirs.last, digestMismatches: 0 });
 });
+
+test("other history: an observer that sets it aside gives up its later epoch", () => {
+  const bench = new LearnerBench({ observer: true });
+  asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
+  bench.run();
+  bench.cut();
+  bench.settleRole();
+  bench.lineage.isOther = true;
+  asked(bench, 2).say(new History(1).fill(3, "/theirs").snap(), newLeader(2));
+  bench.run();
+  bench.restart(true);
+  expect([bench.epochs.accepted, bench.epochs.current, setAside(bench)]).toEqual([2, 2, ["snapshot.600000002"]]);
+});
