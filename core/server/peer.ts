@@ -356,7 +356,9 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     const standing = {
       lacksHistory: repair.isNeeded || last < 0,
       lastZxid: last < 0 ? repair.surviving : last,
-      consent: loss.consent,
+      isOther: lineage.isOther,
+      recoversUnattended: this.ensemble.recoverFromBestCopy === true,
+      acceptsLossAfter: loss.acceptedAfter,
       servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
     };
     // The others do not count the vote of a member that has joined and reports 0.
