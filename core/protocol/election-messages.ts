@@ -89,16 +89,17 @@ export interface MemberReport {
   readonly standing?: Standing;
 }
 
-const CONSENTS = ["no", "all-present", "now"] as const;
-/** When the sender's operator accepts a loss of data: see server/accepted-loss.ts. */
-export type LossConsent = (typeof CONSENTS)[number];
-
 /** The sender's own data. Its vote may be for another server's. */
 export interface Standing {
   /** Its data is damaged or missing. Then `lastZxid` is what would be left of it. */
   readonly lacksHistory: boolean;
   readonly lastZxid: Zxid;
-  readonly consent: LossConsent;
+  /** It has found that its files are intact, and of another history than a leader's. */
+  readonly isOther: boolean;
+  /** It has `recoverFromBestCopy`. */
+  readonly recoversUnattended: boolean;
+  /** Its operator accepts a loss if the best copy goes at least this far; -1 if not. See server/accepted-loss.ts. */
+  readonly acceptsLossAfter: Zxid;
   /** The lineage's id of the epoch in which it serves. 0 if it does not serve, or has no txn to lose. */
   readonly servedSpanId: number;
 }
@@ -106,7 +107,7 @@ export interface Standing {
 /** `VIVA` */
 const REPORT_MARK = 0x56495641;
 const REPORT_BYTES_MIN = 16;
-const STANDING_BYTES = 17;
+const STANDING_BYTES = 23;
 
 /** Copies `message`, a notification with its frame's length and a configuration, and adds `report`. */
 export function writeWithReport(w: Writer, message: Uint8Array, report: MemberReport): void {
@@ -118,10 +119,10 @@ export function writeWithReport(w: Writer, message: Uint8Array, report: MemberRe
   w.int(report.joined.length);
   for (const id of report.joined) w.long(id);
   if (report.standing !== undefined) {
-    const { lacksHistory, lastZxid, consent, servedSpanId } = report.standing;
-    w.boolean(lacksHistory);
+    const { lacksHistory, isOther, recoversUnattended, lastZxid, acceptsLossAfter, servedSpanId } = report.standing;
+    for (const flag of [lacksHistory, isOther, recoversUnattended]) w.boolean(flag);
     w.long(lastZxid);
-    w.int(CONSENTS.indexOf(consent));
+    w.long(acceptsLossAfter);
     w.int(servedSpanId);
   }
   w.patchInt(start, w.length - start - 4);
@@ -133,9 +134,9 @@ function readReport(r: Reader): MemberReport | undefined {
   if (acceptedEpoch < 0 || currentEpoch < 0 || count < 0 || count * 8 > r.remaining) return undefined;
   const report = { acceptedEpoch, currentEpoch, joined: Array.from({ length: count }, () => r.long()) };
   if (r.remaining < STANDING_BYTES) return report;
-  const [lacksHistory, lastZxid, consent] = [r.boolean(), r.zxid(), CONSENTS[r.int()]];
-  if (consent === undefined || lastZxid < 0 || !Number.isSafeInteger(lastZxid)) return report;
-  return { ...report, standing: { lacksHistory, lastZxid, consent, servedSpanId: r.int() >>> 0 } };
+  const flags = { lacksHistory: r.boolean(), isOther: r.boolean(), recoversUnattended: r.boolean() };
+  const standing = { ...flags, lastZxid: r.zxid(), acceptsLossAfter: r.zxid(), servedSpanId: r.int() >>> 0 };
+  return standing.lastZxid >= 0 && Number.isSafeInteger(standing.lastZxid) ? { ...report, standing } : report;
 }
 
 const V0_BYTES = 28;

@@ -7,9 +7,11 @@
  *    them as empty servers, and repairs them. It needs no part in this, so it may be Apache's.
  */
 import type { Context, Millis } from "../actor.ts";
+import type { Zxid } from "../base/zxid.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Election, ElectionHost } from "../election/election.ts";
-import type { LossConsent } from "../protocol/election-messages.ts";
+import type { Standing } from "../protocol/election-messages.ts";
+import { ZXID_NONE } from "../protocol/quorum-packets.ts";
 import { LOSS_EPOCH_JUMP, LOST_EPOCHS_MAX } from "../storage/epochs.ts";
 import type { Recovered } from "../storage/recovery.ts";
 import type { RoleHost } from "../zab/role.ts";
@@ -22,7 +24,7 @@ import { copyOf } from "./voter-reports.ts";
 import type { Waiting } from "./waiting.ts";
 import { bestCopy, describeWait } from "./waiting.ts";
 
-export const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
+const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 
 /** Voters that start together are heard by then. */
 const GRACE_MAX: Millis = 3000;
@@ -46,8 +48,10 @@ export class AcceptedLoss {
   checkAt: Millis = Infinity;
   readonly #host: Host;
   readonly #life: Lifecycle;
-  /** While the operator's command holds. */
-  #commandedUntil: Millis | undefined;
+  /**
+   * The operator's command is for the best copy of that moment. If its member fails, the others must not go on from less.
+   */
+  #command: { readonly best: Zxid; readonly until: Millis } | undefined;
   #isPolling = false;
   #logged = { reason: "", at: -Infinity };
 
@@ -56,10 +60,9 @@ export class AcceptedLoss {
     this.#life = lifecycle;
   }
 
-  /** What this server tells the other voters. */
-  get consent(): LossConsent {
-    if (this.#commandedUntil !== undefined) return "now";
-    return this.#host.ensemble.recoverFromBestCopy === true ? "all-present" : "no";
+  /** For {@link Standing.acceptsLossAfter}. */
+  get acceptedAfter(): Zxid {
+    return this.#command?.best ?? ZXID_NONE;
   }
 
   get waiting(): Waiting | undefined {
@@ -73,6 +76,7 @@ export class AcceptedLoss {
       leader: reports.leader,
       acceptedEpoch: this.#host.epochs.accepted,
       hasLeader: reports.hasLeader,
+      followed: reports.followed,
       lacksPromises,
       dataDir,
     });
@@ -85,14 +89,14 @@ export class AcceptedLoss {
 
   onServing(): void {
     this.checkAt = Infinity;
-    this.#commandedUntil = undefined;
+    this.#command = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }
 
   onDeadline(cx: Context): void {
     if (cx.now < this.checkAt) return;
     this.checkAt = cx.now + Math.min(CHECK_INTERVAL_MAX, this.#host.config.tickTime);
-    if (cx.now >= (this.#commandedUntil ?? Infinity)) this.#setCommand(cx, undefined);
+    if (cx.now >= (this.#command?.until ?? Infinity)) this.#setCommand(cx, undefined);
     if (!this.#life.isElecting || this.#life.rejoin.isWriting) return;
     const { waiting } = this;
     if (waiting !== undefined) this.#log(cx, waiting);
@@ -100,8 +104,8 @@ export class AcceptedLoss {
     if (isVoter && (waiting?.kind === "data" || waiting?.kind === "config")) this.#poll(cx);
     // A prospective leader may still need this server.
     if (this.#life.rejoin.reports.hasLeader) return;
-    if (waiting?.kind === "config" && this.#consents.includes("now")) this.#life.dropProposedConfig(cx);
-    else this.#goOn(cx, waiting?.kind === "data" ? this.#acceptedCopy : undefined);
+    if (waiting?.kind === "config" && this.#isCommanded) this.#life.dropProposedConfig(cx);
+    else this.#goOn(cx, waiting?.kind === "data" && (this.#isCommanded || this.#isUnattended) ? this.#best : undefined);
   }
 
   get #copies(): Copy[] {
@@ -112,17 +116,27 @@ export class AcceptedLoss {
     return view.isVoter(myId) ? [...others, copyOf(myId, currentEpoch, standing!)] : others;
   }
 
-  get #consents(): (LossConsent | undefined)[] {
-    return [this.consent, ...this.#life.rejoin.reports.present.map(([, n]) => n.report?.standing?.consent)];
+  get #standings(): Standing[] {
+    const reports = [this.#host.report(), ...this.#life.rejoin.reports.present.map(([, { report }]) => report)];
+    return reports.flatMap((report) => report?.standing ?? []);
   }
 
-  get #acceptedCopy(): Copy | undefined {
+  get #best(): Copy | undefined {
+    return bestCopy(this.#host.view, this.#copies);
+  }
+
+  get #isCommanded(): boolean {
+    const reached = this.#best?.zxid ?? ZXID_NONE;
+    return this.#standings.some(({ acceptsLossAfter }) => acceptsLossAfter >= 0 && acceptsLossAfter <= reached);
+  }
+
+  /** Only an operator can choose between two histories. */
+  get #isUnattended(): boolean {
     const { view, config } = this.#host;
-    const copies = this.#copies;
-    const best = bestCopy(view, copies);
-    if (this.#consents.includes("now")) return best;
-    const mayBeUnattended = copies.length === view.voters().length && (best?.zxid !== 0 || config.dbAutocreate);
-    return mayBeUnattended && this.#consents.includes("all-present") ? best : undefined;
+    const standings = this.#standings;
+    if (!standings.some(({ recoversUnattended }) => recoversUnattended) || standings.some(({ isOther }) => isOther))
+      return false;
+    return this.#copies.length === view.voters().length && (this.#best?.zxid !== 0 || config.dbAutocreate);
   }
 
   #goOn(cx: Context, best: Copy | undefined): void {
@@ -171,12 +185,12 @@ export class AcceptedLoss {
       this.#isPolling = false;
       if (isRequested !== true || this.checkAt === Infinity) return;
       then.facts.log("warn", "the operator accepts a loss of data", {});
-      this.#setCommand(then, then.now + LOSS_REQUEST_LIFETIME);
+      this.#setCommand(then, this.#best?.zxid);
     });
   }
 
-  #setCommand(cx: Context, until: Millis | undefined): void {
-    this.#commandedUntil = until;
+  #setCommand(cx: Context, best: Zxid | undefined): void {
+    this.#command = best === undefined ? undefined : { best, until: cx.now + LOSS_REQUEST_LIFETIME };
     this.#life.election.announceReport(cx);
   }
 

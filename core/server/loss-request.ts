@@ -4,6 +4,7 @@
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
+import { DATA_ROOT } from "../storage/listing.ts";
 import { readSmallFile, smallFileText } from "../storage/small-file.ts";
 
 export const ACCEPT_LOSS_REQUEST: FileName = "data/accept-loss" as FileName;
@@ -16,6 +17,7 @@ export function* takeLossRequest(io: DiskIo): DiskJob<boolean> {
   const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPT_LOSS_REQUEST)));
   if (typeof text !== "string") return false;
   yield* io.must(io.cx.remove(ACCEPT_LOSS_REQUEST));
+  yield* io.must(io.cx.syncDirectory(DATA_ROOT));
   if (Math.abs(io.cx.wall - Number(text)) <= LOSS_REQUEST_LIFETIME) return true;
   io.cx.facts.log("warn", "ignoring an old request to accept a loss of data", {});
   return false;

@@ -333,6 +333,13 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       this.#life.recovered.tree,
     );
     this.#life.election.viewChanged(cx);
+    // A new voter has adopted the history before it got its vote, and begins no other role.
+    const synced = this.role?.describe().learners.flatMap(({ id, synced: isSynced }) => (isSynced ? [id] : [])) ?? [];
+    if (this.#life.active?.kind === "serving")
+      this.#life.rejoin.joined.add(
+        cx,
+        [this.myId, ...synced].filter((id) => config.isVoter(id)),
+      );
     return changes;
   }
 

@@ -10,13 +10,14 @@ export interface Copy {
   readonly id: number;
   /** It has all that it ever acknowledged, and votes. Otherwise `zxid` is what would be left of its files. */
   readonly isIntact: boolean;
+  readonly isOther?: boolean;
   readonly epoch: number;
   readonly zxid: Zxid;
 }
 
-export function copyOf(id: number, currentEpoch: number, { lastZxid, lacksHistory }: Standing): Copy {
+export function copyOf(id: number, currentEpoch: number, { lastZxid, lacksHistory, isOther }: Standing): Copy {
   const epoch = Math.max(epochOf(lastZxid), lacksHistory ? 0 : currentEpoch);
-  return { id, isIntact: !lacksHistory, epoch, zxid: lastZxid };
+  return { id, isIntact: !lacksHistory, isOther, epoch, zxid: lastZxid };
 }
 
 export class VoterReports {
@@ -44,6 +45,11 @@ export class VoterReports {
 
   get hasLeader(): boolean {
     return this.present.some(([, { state }]) => state !== PeerState.looking);
+  }
+
+  /** The server that some voter follows. */
+  get followed(): number | undefined {
+    return this.present.find(([, { state }]) => state === PeerState.following)?.[1].leader;
   }
 
   /** What a voter that leads says of itself. */

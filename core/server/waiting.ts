@@ -24,6 +24,7 @@ export interface WaitFacts {
   readonly copies: readonly Copy[];
   readonly hasLeader: boolean;
   readonly leader: Notification | undefined;
+  readonly followed: number | undefined;
   readonly acceptedEpoch: number;
   /** This server has lost its epochs, and has yet to hear those of the others. */
   readonly lacksPromises: boolean;
@@ -59,8 +60,16 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
   }
   if (view.containsQuorum(copies.filter(({ isIntact }) => isIntact).map(({ id }) => id))) return undefined;
   const best = bestCopy(view, copies);
+  const [others, lacking] = [true, false].map((isOther) =>
+    copies.flatMap((copy) => (!copy.isIntact && (copy.isOther ?? false) === isOther ? [copy.id] : [])),
+  ) as [number[], number[]];
+  const causes = [
+    ...(lacking.length === 0 ? [] : [`data is damaged, missing or replaced on ${servers(lacking)}`]),
+    ...(others.length === 0 ? [] : [`the data of ${servers(others)} is intact, but differs from the last leader's`]),
+  ];
   const reason = [
-    `data is damaged, missing or replaced on ${servers(copies.filter(({ isIntact }) => !isIntact).map(({ id }) => id))}, and the other voters are no quorum`,
+    `${causes.join("; ")}, and the other voters are no quorum`,
+    ...(others.length === 0 ? [] : ["To go on from one member's data, first stop those whose data differs from it"]),
     ...(absent.length === 0 ? [] : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
     best === undefined || best.zxid === 0
       ? "No voter that is present has any data. The command starts an empty ensemble"
@@ -69,7 +78,9 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
   return { kind: "data", reason, command };
 }
 
-function whyRefused({ view, leader, acceptedEpoch }: WaitFacts): string | undefined {
+function whyRefused({ view, leader, followed, acceptedEpoch }: WaitFacts): string | undefined {
+  if (followed !== undefined && !view.isVoter(followed))
+    return `the leader is server ${followed}, which is no voter in this server's zoo.cfg. Stop this server, give it the leader's server.N lines, and start it with the command`;
   const config = leader?.config ? QuorumConfig.parse(leader.config) : undefined;
   if (config !== undefined && !("error" in config) && config.version < view.current.version) {
     return (
