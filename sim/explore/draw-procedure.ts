@@ -42,7 +42,9 @@ export function drawProcedure(seed: number): Scenario {
     oneVolume: rarely(2),
     network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
     disk: drawDisk(random),
-    ...(rarely(3) && { sizes: { bytes: 4000, nodes: 1000, txns: pick(random, [1, 4]) } }),
+    ...(rarely(3) && {
+      sizes: { bytes: pick(random, [200, 4000]), nodes: pick(random, [2, 1000]), txns: pick(random, [1, 4]) },
+    }),
     calmAt: CALM_AT,
     procedure: { kind, ...(clones && { clones }), steps },
   });

@@ -19,6 +19,7 @@ export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Resu
   "resize-static": resizeStatic,
   "resize-reconfig": resizeByReconfig,
   "lost-quorum": lostQuorum,
+  "lost-quorum-early": lostQuorumEarly,
   "old-member": oldMember,
 };
 
@@ -85,7 +86,7 @@ function restoreFiles(draft: ProcedureDraft): Result {
   if (survivors.length === 0 || draft.rarely(2)) {
     draft.startInAnyOrder(restored);
     draft.awaitLeader(restored, { keeps: "best" });
-    if (draft.rarely(2)) draft.write(restored);
+    if (draft.rarely(2)) draft.write(restored, 1 + draft.random.below(12));
     if (survivors.length > 0) draft.start(survivors, servers, { acceptLoss: true });
   } else {
     draft.startInAnyOrder(servers);
@@ -142,6 +143,7 @@ function resizeStatic(draft: ProcedureDraft): Result {
   if (draft.rarely(2)) draft.ensemble = { standaloneEnabled: false };
   draft.create(before);
   draft.begin();
+  if (Math.min(before.length, servers.length) === 3 && draft.rarely(2)) return resizeRolling(draft, before, servers);
   draft.stop(before);
   draft.configure(servers);
   const kept = before.filter((server) => servers.includes(server));
@@ -150,6 +152,29 @@ function resizeStatic(draft: ProcedureDraft): Result {
     draft.startInAnyOrder(servers);
     draft.awaitLeader(servers);
   } else draft.startQuorumFirst(kept, servers, { keeps: "all" });
+  return { servers };
+}
+
+/** One member at a time joins or leaves, and the others restart in turn with the new list. */
+function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers: readonly string[]): Result {
+  let running = before;
+  draft.keepWriting(before);
+  for (const changed of [...without(servers, before), ...without(before, servers)]) {
+    const isJoining = servers.includes(changed);
+    const members = isJoining ? [...running, changed] : without(running, [changed]);
+    const staying = without(members, [changed]);
+    if (!isJoining) draft.stop([changed]);
+    for (const server of draft.shuffled(staying)) {
+      draft.stop([server]);
+      draft.configure([server], members);
+      draft.start([server], staying, { keeps: "all" });
+    }
+    if (isJoining) {
+      draft.configure([changed], members);
+      draft.start([changed], members, { keeps: "all" });
+    }
+    running = members;
+  }
   return { servers };
 }
 
@@ -189,6 +214,8 @@ function lostQuorum(draft: ProcedureDraft): Result {
     draft.awaitLeader(servers, outcome);
     return { servers };
   }
+  // A leader that has not yet noticed its loss of a quorum could repair the others.
+  draft.add({ op: "awaitReason", servers: without(order, lagging) });
   draft.add({ op: "start", servers: lagging });
   const running = [...order];
   for (const server of lost) {
@@ -204,10 +231,35 @@ function lostQuorum(draft: ProcedureDraft): Result {
   return { servers };
 }
 
+/** The loss is accepted while the members with the latest writes are down. They return later. */
+function lostQuorumEarly(draft: ProcedureDraft): Result {
+  const servers = drawServers(draft);
+  const absent = draft.shuffled(servers).slice(0, servers.length >> 1);
+  const [lagging, ...lost] = draft.shuffled(without(servers, absent)) as [string, ...string[]];
+  draft.create(servers);
+  draft.stop([lagging]);
+  draft.write(without(servers, [lagging]));
+  draft.begin();
+  draft.stop([...absent, ...lost]);
+  draft.add({ op: "start", servers: [lagging] });
+  const running = [lagging];
+  for (const server of lost) {
+    draft.add({ op: draft.rarely(3) ? "damage" : "empty", servers: [server] });
+    draft.add({ op: "start", servers: [server] });
+    running.push(server);
+    draft.add({ op: "awaitReason", servers: [...running] });
+  }
+  draft.awaitLeader(running, { acceptLoss: true, keeps: "best" });
+  if (draft.rarely(2)) draft.write(running);
+  draft.startInAnyOrder(absent);
+  draft.awaitLeader(servers);
+  return { servers };
+}
+
 /** The other members are emptied and form a new ensemble, with fewer, as many or more txns and epochs than the old one. */
 function oldMember(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
-  const old = [pick(draft.random, servers)];
+  const old = draft.shuffled(servers).slice(0, servers.length > 3 && draft.rarely(2) ? 2 : 1);
   const others = without(servers, old);
   const [epochs, writes] = [1 + draft.random.below(2), 3 + draft.random.below(6)];
   draft.create(servers, epochs, writes);
