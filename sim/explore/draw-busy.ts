@@ -15,7 +15,7 @@ export const BUSY_FROM: Millis = 150;
 export function drawBusy(seed: number): Scenario {
   const random = new Prng(seed).fork("busy");
   const isSnap = random.chance(1, 2);
-  const nodes = (isSnap ? 25 : 40) + random.below(30);
+  const nodes = isSnap ? 25 + random.below(30) : 38 + random.below(5);
   const [writes, every] = isSnap ? [75, 2] : [50, 1];
   const lasts = writes * every;
   const away = (host: string, at: Millis, until: Millis = BUSY_FROM): ScheduledFault => ({
@@ -26,7 +26,7 @@ export function drawBusy(seed: number): Scenario {
     when: { at: BUSY_FROM },
     fault: { kind: "slow", from, to, by, lasts },
   });
-  const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + random.below(isSnap ? 10 : 3))];
+  const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + random.below(isSnap ? 10 : 2))];
   // The other follower's return establishes the next epoch in the middle of the SNAP.
   if (isSnap && random.chance(1, 2))
     faults.push(away(LEADER, BUSY_FROM - 10), away(OTHER, BUSY_FROM - 10, BUSY_FROM + 40 + random.below(40)));

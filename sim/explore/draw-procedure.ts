@@ -31,7 +31,7 @@ export function drawProcedure(seed: number): Scenario {
       ...(rarely(3) && { digestEnabled: false }),
       ...(rarely(4) && { serializeLastProcessedZxid: false }),
       ...(rarely(5) && { purgeInterval: 50 + random.below(500) }),
-      ...((draft.needsReconfig || rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
+      ...((draft.reconfigEnabled ?? rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
     },
     ensemble: {
       initLimit: 5,

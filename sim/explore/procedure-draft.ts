@@ -17,7 +17,8 @@ export class ProcedureDraft {
   readonly random: Prng;
   readonly steps: ProcedureStep[] = [];
   ensemble: Partial<EnsembleConfig> = {};
-  needsReconfig = false;
+  /** Undefined: the procedure works either way. */
+  reconfigEnabled: boolean | undefined;
   #at: Millis | undefined;
 
   constructor(random: Prng) {
@@ -101,7 +102,7 @@ export class ProcedureDraft {
     }
   }
   reconfig(servers: Servers): void {
-    this.needsReconfig = true;
+    this.reconfigEnabled = true;
     this.add({ op: "reconfig", servers });
     this.awaitLeader(servers, { keeps: "all" });
   }

@@ -25,14 +25,16 @@ export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Resu
 
 /** One member of a new ensemble, or all, start from a backup of the ensemble that had their addresses. */
 function seed(draft: ProcedureDraft): Result {
-  const servers = drawServers(draft);
+  const source = drawServers(draft);
+  const servers = source.length > 3 && draft.rarely(2) ? draft.shuffled(source).slice(0, 3) : source;
   const from = pick(draft.random, servers);
   const part = pick(draft.random, BACKUP_PARTS);
   const seeded = draft.rarely(3) ? servers : [pick(draft.random, servers)];
-  draft.create(servers);
+  createMaybeByReconfig(draft, source);
   draft.add({ op: "backup", servers: [from] });
-  draft.empty(servers);
+  draft.empty(source);
   draft.begin();
+  if (servers !== source || draft.rarely(2)) draft.configure(servers);
   draft.add({ op: "restore", servers: seeded, part, from });
   // A whole directory lists the empty members as joined, so they count as a lost quorum.
   startSeeded(draft, servers, seeded, part === "directory" && seeded.length === 1);
@@ -72,7 +74,7 @@ function restoreFiles(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
   const survivors = draft.rarely(3) ? [] : [pick(draft.random, servers)];
   const restored = without(servers, survivors);
-  draft.create(servers);
+  createMaybeByReconfig(draft, servers);
   draft.add({ op: "backup", servers });
   if (draft.rarely(3)) {
     draft.stop(servers);
@@ -137,13 +139,13 @@ function replace(draft: ProcedureDraft): Result {
   return { servers };
 }
 
-/** All servers stop, and start with new files. */
+/** Either rolling, or all servers stop and start with new files. */
 function resizeStatic(draft: ProcedureDraft): Result {
   const [before, servers] = drawSizes(draft);
   if (draft.rarely(2)) draft.ensemble = { standaloneEnabled: false };
   draft.create(before);
   draft.begin();
-  if (Math.min(before.length, servers.length) === 3 && draft.rarely(2)) return resizeRolling(draft, before, servers);
+  if (Math.abs(before.length - servers.length) === 2 && draft.rarely(2)) return resizeRolling(draft, before, servers);
   draft.stop(before);
   draft.configure(servers);
   const kept = before.filter((server) => servers.includes(server));
@@ -157,23 +159,24 @@ function resizeStatic(draft: ProcedureDraft): Result {
 
 /** One member at a time joins or leaves, and the others restart in turn with the new list. */
 function resizeRolling(draft: ProcedureDraft, before: readonly string[], servers: readonly string[]): Result {
-  let running = before;
+  let members = before;
+  draft.reconfigEnabled = false;
   draft.keepWriting(before);
   for (const changed of [...without(servers, before), ...without(before, servers)]) {
-    const isJoining = servers.includes(changed);
-    const members = isJoining ? [...running, changed] : without(running, [changed]);
     const staying = without(members, [changed]);
-    if (!isJoining) draft.stop([changed]);
+    members = servers.includes(changed) ? [...staying, changed] : staying;
+    if (members === staying) draft.empty([changed]);
+    else {
+      draft.configure([changed], members);
+      draft.add({ op: "start", servers: [changed] });
+      if (staying.length > 1) draft.awaitLeader(members);
+    }
     for (const server of draft.shuffled(staying)) {
       draft.stop([server]);
       draft.configure([server], members);
-      draft.start([server], staying, { keeps: "all" });
+      draft.start([server]);
     }
-    if (isJoining) {
-      draft.configure([changed], members);
-      draft.start([changed], members, { keeps: "all" });
-    }
-    running = members;
+    draft.awaitLeader(members, { keeps: "all" });
   }
   return { servers };
 }
@@ -199,7 +202,7 @@ function lostQuorum(draft: ProcedureDraft): Result {
   const isUnattended = draft.rarely(3);
   const outcome = isUnattended ? {} : { acceptLoss: true };
   if (isUnattended) draft.ensemble = { recoverFromBestCopy: true };
-  draft.create(servers);
+  createMaybeByReconfig(draft, servers);
   // One survivor lags.
   const lagging = order.length > 1 ? order.slice(-1) : [];
   if (lagging.length > 0) {

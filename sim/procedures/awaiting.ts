@@ -10,7 +10,8 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
   const { deployment, histories } = run;
   const { servers, acceptLoss = false, keeps } = step;
   let best = keeps === "best" ? histories.bestCopy(servers) : [];
-  const isSettled = (): boolean => deployment.settledTrees(servers) !== undefined;
+  const withLeader = servers.length > 1 || keeps !== undefined;
+  const isSettled = (): boolean => deployment.settledTrees(servers, withLeader) !== undefined;
   // A fault may undo the command, so the operator repeats it once when all faults have healed.
   let acceptedAt: "never" | "during faults" | "after faults" = "never";
   const mayAccept = (): boolean => acceptedAt === "never" || (acceptedAt === "during faults" && run.isHealed);
@@ -28,7 +29,7 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
     run.marks.mark("loss accepted");
     host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(`${Math.floor(host.clock.wall(run.world.now))}`));
   }
-  const trees = deployment.settledTrees(servers);
+  const trees = deployment.settledTrees(servers, withLeader);
   if (trees === undefined) {
     const when = acceptedAt === "never" ? "" : " after the command";
     return run.blame("H5", `no leader results${when}: ${formatStates(run, servers)}`);

@@ -76,8 +76,8 @@ export class Deployment {
     return (this.ensemble.host(server).actor as Peer | StandaloneServer | undefined)?.monitor.status();
   }
 
-  /** The servers' trees, if one of them leads the others or is standalone, and all have the same txns on disk. */
-  settledTrees(servers: readonly string[]): Map<string, DataTree> | undefined {
+  /** The servers' trees, if all serve in one epoch and have the same txns on disk. `withLeader`: one of them must lead. */
+  settledTrees(servers: readonly string[], withLeader: boolean): Map<string, DataTree> | undefined {
     const trees = new Map<string, DataTree>();
     const positions = new Set<string>();
     let leaders = 0;
@@ -90,7 +90,7 @@ export class Deployment {
       positions.add(`${this.ensemble.roles.of(server).epoch} ${state.tree.shownZxid}`);
       trees.set(server, state.tree);
     }
-    return leaders === 1 && positions.size === 1 ? trees : undefined;
+    return (leaders === 1 || !withLeader) && positions.size === 1 ? trees : undefined;
   }
 
   #boot(common: ServerConfig, seed: number, host: string, mutants: Mutants | undefined): Actor {

@@ -1,5 +1,6 @@
 /** Takes the steps of a scenario's procedure, one after the other. */
 import { checkSpins } from "../checkers/spins.ts";
+import type { SimHost } from "../host/host.ts";
 import type { Report, RunOptions } from "../run/report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
@@ -73,13 +74,18 @@ function start(run: ProcedureRun, servers: readonly string[]): void {
 
 function stop(run: ProcedureRun, servers: readonly string[], isGraceful: boolean): void {
   const hosts = servers.map((server) => run.world.host(server));
-  for (const host of hosts) {
-    run.deployment.started.delete(host.name);
-    if (isGraceful && host.running) host.requestStop();
-    // It also cancels the restart after a fault.
-    else host.crash(undefined, run.world.fork("kill"));
-  }
-  if (!run.waitFor(() => hosts.every((host) => !host.running))) run.blame("L1", "a server does not stop when asked to");
+  for (const server of servers) run.deployment.started.delete(server);
+  // A fault may restart a server that was asked to stop.
+  const asked = new Map<SimHost, number>();
+  const haveStopped = (): boolean => {
+    for (const host of hosts.filter((one) => one.running && asked.get(one) !== one.runs)) {
+      asked.set(host, host.runs);
+      host.requestStop();
+    }
+    return hosts.every((host) => !host.running);
+  };
+  if (isGraceful && !run.waitFor(haveStopped)) run.blame("L1", "a server does not stop when asked to");
+  // This also cancels the restart after a fault.
   for (const host of hosts) host.crash(undefined, run.world.fork("kill"));
 }
 

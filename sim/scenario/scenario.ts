@@ -287,7 +287,10 @@ function settings<T extends object>(defaults: T, more: Partial<T>): SettingsKind
 }
 
 export const SERVER_SETTINGS: SettingsKind<ServerConfig> = settings(DEFAULT_SERVER_CONFIG, FAST_ENSEMBLE);
-export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(DEFAULT_ENSEMBLE_CONFIG, FAST_ELECTION);
+export const ENSEMBLE_SETTINGS: SettingsKind<EnsembleConfig> = settings(DEFAULT_ENSEMBLE_CONFIG, {
+  ...FAST_ELECTION,
+  recoverFromBestCopy: false,
+});
 
 /** Half an hour: a run that has more events than fit into that counts as one without end. */
 const CALM_MAX: Millis = 1_800_000;
