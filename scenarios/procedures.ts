@@ -24,6 +24,15 @@ const FIRST_HISTORY: readonly ProcedureStep[] = [
   ...serve(THREE, 4),
 ];
 
+const LOST_QUORUM: readonly ProcedureStep[] = [
+  { op: "kill", servers: OTHERS },
+  { op: "empty", servers: OTHERS },
+  { op: "start", servers: ["server2"] },
+  { op: "awaitReason", servers: ["server1", "server2"] },
+  { op: "start", servers: ["server3"] },
+  { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "best" },
+];
+
 export const PROCEDURES: readonly NamedScenario[] = [
   {
     scenario: scenario({
@@ -123,14 +132,43 @@ export const PROCEDURES: readonly NamedScenario[] = [
         "Two of three members lose their volumes. All wait until the operator accepts the loss, then serve the copy.",
       procedure: {
         kind: "lost-quorum",
+        steps: [...FIRST_HISTORY, ...LOST_QUORUM],
+      },
+    }),
+    shows: ["loss accepted"],
+  },
+  {
+    scenario: scenario({
+      name: "best-copy-killed-after-the-command",
+      about: "The member with the best copy is killed as it is elected. The emptied members wait for it to return.",
+      procedure: { kind: "lost-quorum", steps: [...FIRST_HISTORY, ...LOST_QUORUM] },
+      faults: [
+        {
+          when: { host: "server1", fact: "elected", nth: 2 },
+          fault: { kind: "crash", host: "server1", seed: 0, down: 2500 },
+        },
+      ],
+      calmAt: 10_000,
+    }),
+    shows: ["loss accepted"],
+    never: ["history set aside"],
+  },
+  {
+    scenario: scenario({
+      name: "voter-added-by-reconfig-is-emptied",
+      about:
+        "A voter that a reconfig added loses its volumes. The others know that it had joined, so it does not vote.",
+      config: RECONFIG,
+      procedure: {
+        kind: "lost-quorum",
         steps: [
-          ...FIRST_HISTORY,
-          { op: "kill", servers: OTHERS },
-          { op: "empty", servers: OTHERS },
-          { op: "start", servers: ["server2"] },
-          { op: "awaitReason", servers: ["server1", "server2"] },
-          { op: "start", servers: ["server3"] },
-          { op: "awaitLeader", servers: THREE, acceptLoss: true, keeps: "best" },
+          { op: "configure", servers: ["server1", "server3"], members: ["server1", "server3"] },
+          ...serve(["server1", "server3"], 4),
+          { op: "configure", servers: ["server2"], members: THREE },
+          ...serve(["server2"], 1),
+          { op: "reconfig", servers: THREE },
+          { op: "awaitLeader", servers: THREE, after: 100 },
+          ...LOST_QUORUM,
         ],
       },
     }),
