@@ -176,7 +176,7 @@ export class Election {
     if (sent === undefined) return;
     // First the configuration: a server that has an old one would wait for voters that are gone.
     if (this.looking || (this.mutants.has("gossip-adopted-while-serving") && this.#phase.kind !== "abstaining")) {
-      const config = this.messenger.newerConfig(cx, from, sent);
+      const config = sent.report?.standing?.isOther ? undefined : this.messenger.newerConfig(cx, from, sent);
       if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);
     }
     const screened = this.host.screen?.(cx, from, sent);

@@ -53,6 +53,7 @@ export class AcceptedLoss {
    */
   #command: { readonly best: Zxid; readonly until: Millis } | undefined;
   #isPolling = false;
+  #refusal: Waiting | undefined;
   #logged = { reason: "", at: -Infinity };
 
   constructor(host: Host, lifecycle: Lifecycle) {
@@ -66,7 +67,8 @@ export class AcceptedLoss {
   }
 
   get waiting(): Waiting | undefined {
-    if (!this.#life.isElecting) return undefined;
+    // A member that its leader refuses spends part of its time on attempts to follow.
+    if (!this.#life.isElecting) return this.#refusal;
     const { view, config } = this.#host;
     const { reports, lacksPromises } = this.#life.rejoin;
     const { dataDir } = config.description;
@@ -89,7 +91,7 @@ export class AcceptedLoss {
 
   onServing(): void {
     this.checkAt = Infinity;
-    this.#command = undefined;
+    this.#command = this.#refusal = undefined;
     this.#logged = { reason: "", at: -Infinity };
   }
 
@@ -99,7 +101,8 @@ export class AcceptedLoss {
     if (cx.now >= (this.#command?.until ?? Infinity)) this.#setCommand(cx, undefined);
     if (!this.#life.isElecting || this.#life.rejoin.isWriting) return;
     const { waiting } = this;
-    if (waiting !== undefined) this.#log(cx, waiting);
+    this.#refusal = waiting?.kind === "repair" ? waiting : undefined;
+    if (waiting !== undefined && !this.#isCommanded) this.#log(cx, waiting);
     const isVoter = this.#host.view.isVoter(this.#host.myId);
     if (isVoter && (waiting?.kind === "data" || waiting?.kind === "config")) this.#poll(cx);
     // A prospective leader may still need this server.

@@ -19,6 +19,7 @@ import type { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { MemberReport, Notification } from "../protocol/election-messages.ts";
+import { ZXID_NONE } from "../protocol/quorum-packets.ts";
 import type { Word } from "../protocol/words.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -347,7 +348,8 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   lastZxid(): Zxid {
     if (this.#mutants.has("vote-ignores-history")) return 0 as Zxid;
-    return this.repair.reportedZxid ?? this.#life.recovered.tree.lastProcessedZxid;
+    const { rejoin, recovered } = this.#life;
+    return this.repair.reportedZxid ?? (rejoin.awaitsVoters ? ZXID_NONE : recovered.tree.lastProcessedZxid);
   }
   currentEpoch(): number {
     return this.#mutants.has("vote-ignores-history") ? 0 : this.epochs.current;
@@ -361,7 +363,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     const last = recovered.tree.lastProcessedZxid;
     const servesTxns = active?.kind === "serving" && lastTxnAt(lineage.spans, last) > 0;
     const standing = {
-      lacksHistory: repair.isNeeded || last < 0,
+      lacksHistory: repair.isNeeded || last < 0 || rejoin.awaitsVoters,
       lastZxid: last < 0 ? repair.surviving : last,
       isOther: lineage.isOther,
       recoversUnattended: this.ensemble.recoverFromBestCopy === true,

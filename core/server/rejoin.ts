@@ -45,6 +45,7 @@ export class Rejoin {
   readonly #lifecycle: Lifecycle;
   readonly #promises: LostPromises;
   #isEmpty = false;
+  #awaitsVoters = false;
   #phase: Phase = "ready";
 
   constructor(host: RejoinHost, mutants: Mutants, lifecycle: Lifecycle) {
@@ -61,6 +62,13 @@ export class Rejoin {
     const { epochs, lineage } = this.#host;
     return epochs.current > 0 && epochs.current !== lineage.seededEpoch;
   }
+  /**
+   * With `recoverFromBestCopy`, an empty member does not vote before it has heard every voter, or one with a history. No
+   * operator keeps the order of the starts, and the member that has data to load comes last.
+   */
+  get awaitsVoters(): boolean {
+    return this.#awaitsVoters && !this.hasAdopted;
+  }
   get lacksPromises(): boolean {
     return this.#phase === "asking";
   }
@@ -74,6 +82,7 @@ export class Rejoin {
     this.#isEmpty = isEmpty;
     // A leader takes at most initLimit to choose an epoch, and as long again to collect promises.
     this.#promises.settledAt = cx.now + 2 * ensemble.initLimit * config.tickTime;
+    this.#awaitsVoters = ensemble.recoverFromBestCopy === true && isEmpty && !view.isAlone && view.isVoter(view.myId);
     if (view.isAlone) lineage.isOther = false;
     if (lineage.isOther && !repair.isNeeded) repair.beginOther(cx, "an earlier run found that");
     if (repair.isNeeded && !this.hasAdopted && !lineage.isOther) this.#phase = "asking";
@@ -106,10 +115,19 @@ export class Rejoin {
     this.reports.onHeard(from, n);
     if (this.#mutants.has("wiped-member-votes")) return "counts";
     if (this.#revealsLoss(cx, from, n) || this.#revealsOtherHistory(cx)) this.#lifecycle.onDataLost(cx);
+    if (this.awaitsVoters && this.#hasHeardEnough(n)) {
+      this.#awaitsVoters = false;
+      if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
+    }
     const mayFollow = this.#phase === "ready";
     if (this.#lifecycle.isElecting) this.#advance(cx);
     if (n.state !== PeerState.looking) return mayFollow ? "counts" : "ignored";
     return n.report?.currentEpoch === 0 && this.joined.has(from) ? "no-history" : "counts";
+  }
+
+  #hasHeardEnough({ zxid, peerEpoch, report }: Notification): boolean {
+    const hasHistory = Math.max(zxid, peerEpoch, report?.standing?.lastZxid ?? 0, report?.joined.length ?? 0) > 0;
+    return hasHistory || this.reports.present.length === this.#host.view.voters().length - 1;
   }
 
   /** True for the first notification that shows that this server has lost its data. */

@@ -85,7 +85,8 @@ function whyRefused({ view, leader, followed, acceptedEpoch }: WaitFacts): strin
   if (config !== undefined && !("error" in config) && config.version < view.current.version) {
     return (
       "the leader refuses this server, whose configuration has a higher version than its own. If that lasts, the ensemble " +
-      "was started anew: stop this server, put the leader's server.N lines in place of dynamicConfigFile, and start it with the command"
+      "was started anew: stop this server before its configuration and data can win an election. Then put the leader's " +
+      "server.N lines in place of dynamicConfigFile, and start it with the command"
     );
   }
   // Vivarium's leader steps down for a later epoch.

@@ -341,7 +341,7 @@ export class LogReplay {
     const times = this.#holes;
     if (times > 0) cx.facts.log("warn", "the log skips zxids", { times });
     const needed = this.#input.fuzzyUntil;
-    if (needed <= this.#lastZxid || needed === FUZZY_END_UNKNOWN) return;
+    if (needed <= this.#lastZxid || needed === FUZZY_END_UNKNOWN || counterOf(needed) === 0) return;
     cx.facts.log("warn", "the logs end before the snapshot does: what changed while it was written may be missing", {
       last: formatZxid(this.#lastZxid),
       needed: formatZxid(needed),

@@ -38,6 +38,19 @@ test("three empty members wait with a reason, ignore an old request, and start a
   expect(await (await sites[1]!.connect()).create("/first")).toBe("/first");
 });
 
+test("with recoverFromBestCopy, two empty members that start first wait for the third, and serve its data", async () => {
+  const sites = await startThree(...ADMIN, "recoverFromBestCopy=true");
+  const [survivor, ...emptied] = sites;
+  await (await survivor!.connect()).create("/kept");
+  for (const site of sites) await site.server.stop();
+  for (const site of emptied) fs.rmSync(site.path("data/version-2"), { recursive: true });
+  await Promise.all(emptied.map((site) => site.start()));
+  expect((await waitOf(emptied[0]!)).reason).toContain("start it first");
+  await survivor!.start();
+  await leaderFirst(sites);
+  expect(await (await emptied[0]!.connect()).exists("/kept")).toBeTruthy();
+});
+
 test("beside a member that serves, the command changes nothing and leaves no request", async () => {
   const [leader] = await startThree();
   const { code, output } = await run(`cd ${JSON.stringify(leader!.root)} && vivarium data accept-loss zoo.cfg`);
