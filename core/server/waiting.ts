@@ -70,7 +70,9 @@ export function describeWait(facts: WaitFacts): Waiting | undefined {
   const reason = [
     `${causes.join("; ")}, and the other voters are no quorum`,
     ...(others.length === 0 ? [] : ["To go on from one member's data, first stop those whose data differs from it"]),
-    ...(absent.length === 0 ? [] : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
+    ...(absent.length === 0 || others.length > 0
+      ? []
+      : [`There is ${unreachable}, which may have later writes: start it first if you can`]),
     best === undefined || best.zxid === 0
       ? "No voter that is present has any data. The command starts an empty ensemble"
       : `The best copy is that of server ${best.id}, up to ${formatZxid(best.zxid)}. The command goes on from it, and gives up any later write`,

@@ -65,7 +65,7 @@ export class OwnHistory {
     const { lineage, state } = this.#host;
     const { committed } = lineage;
     const last = state.tree.lastProcessedZxid;
-    if (last <= 0 || state.mutants.has("other-history-deleted")) return () => false;
+    if ((last <= 0 && !lineage.isOther) || state.mutants.has("other-history-deleted")) return () => false;
     const lacksCommits = zxid < committed || ["dropped", "other"].includes(this.#relate(theirs, committed));
     if (lineage.isOther || this.#wasCutRefused || lacksCommits || this.#relate(theirs, last) === "other")
       return () => true;
