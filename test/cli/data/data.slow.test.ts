@@ -157,8 +157,9 @@ test("verify fails where a member's epoch file would stop its start", () => {
 });
 
 test("purge takes zkCleanup.sh's arguments, and works beside a running server", async () => {
-  const { dataDir, contents, serve } = directory();
-  const snapshots = () => Object.keys(contents()).filter((name) => /^snapshot\.\w+$/.test(name));
+  const { dataDir, serve } = directory();
+  const snapshots = () =>
+    fs.readdirSync(path.join(dataDir, "version-2")).filter((name) => /^snapshot\.\w+$/.test(name));
   const config = path.join(dataDir, "zoo.cfg");
   fs.writeFileSync(config, `dataDir=${dataDir}\nclientPort=0\nautopurge.snapRetainCount=4\n`);
   const server = await startServer({
