@@ -31,7 +31,9 @@ const demoted = (...ids: number[]): string[] => ids.map((id) => memberLine(id, f
 
 test("a leader that takes its own promise for a quorum of the new voters violates Q2", () => {
   // The two that stay up are a quorum of the new voters, but not of the first five.
-  const given = reconfigured({ voters: 5 }, demoted(1, 2), ["server1", "server2", "server5"].map(crash));
+  // The follower's promise must not reach its disk before the leader's epoch does by chance.
+  const slow: Fault = { kind: "slowDisk", host: "server3", by: 20, lasts: 1000 };
+  const given = reconfigured({ voters: 5 }, demoted(1, 2), [slow, ...["server1", "server2", "server5"].map(crash)]);
   expect(runScenario(given).violation).toBeUndefined();
   const propose = Reflect.get(Discovery.prototype, "propose");
   const promise = Reflect.get(Discovery.prototype, "promise");
