@@ -29,7 +29,7 @@ export function* setAsideAllBut(io: DiskIo, { description }: ServerConfig, kept:
   const [dataDir, dataLogDir] = [description.dataDir, description.dataLogDir].map(
     (root) => `${root}/set-aside.${when}`,
   );
-  io.cx.facts.log("error", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
+  io.cx.facts.log("warn", HISTORY_SET_ASIDE, { dataDir, dataLogDir });
 }
 
 /** Each file stays on its volume. The new names are durable before the old ones are gone for good. */

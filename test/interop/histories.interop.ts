@@ -51,7 +51,7 @@ async function expectSetAside(site: Deployment, member: Member, counts: Counts):
     .split("\n")
     .filter((line) => line.includes(JSON.stringify(HISTORY_SET_ASIDE)));
   expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
-    { level: 50, dataDir: path.join(member.dataDir, name), dataLogDir: path.join(logsOf(member), name) },
+    { level: 40, dataDir: path.join(member.dataDir, name), dataLogDir: path.join(logsOf(member), name) },
   ]);
   expect(await metric(member, "histories_set_aside")).toBe(1);
   expect(await site.servedAside(member)).toEqual(counts);
