@@ -51,7 +51,7 @@ test("node-zookeeper-client runs as it is, and is not told that its session is o
 
 test("what a client asked for is its own, also where it numbers requests from 0", async () => {
   await run([1], { client: OTHERS, timeline: true });
-  expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:5;/);
+  expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/);
 });
 
 test("what a client throws need not get from one thread to another", async () => {
