@@ -163,7 +163,9 @@ test("a lock held twice is explained from the recording of a user's test", async
   node([path.join(ROOT, "test/compat/fixtures/0.1.0/lock.mjs")]);
   const [file] = readdirSync(path.join(cwd, ".vivarium")).filter((name) => /^my-lock.*html$/.test(name));
   await open(`.vivarium/${file}`);
-  await text("li").toMatch(/ann holds the lock.*ann's session \S+ expires, deleting \/lock.*bob holds the lock/);
+  await text("li").toMatch(
+    /(ann|bob) holds the lock.*\1's session \S+ expires, deleting \/lock.*(?!\1)(ann|bob) holds the lock/,
+  );
   await text("[role=tab]").not.toMatch(/what if/i);
 });
 
