@@ -49,12 +49,13 @@ export const QUICK: Settings = { tickTime: 500, initLimit: 20, syncLimit: 4, max
 const ALARM = /invariant|\bcrashed\b|uncaught/i;
 const DIGEST_ALARM = /digests? (mismatch|(are|is) not matching|differs?)/i;
 /**
- * Outside its roles Java raises that alarm for nothing: when it loads its data, from the first txn behind a snapshot on
- * that a leader sent while it went on (a fuzzy one), and when it leaves a role, where ZooKeeperServer.shutdown and the
- * CommitProcessor apply txns at the same time. That the trees come out the same is seen by reading them.
+ * Outside its roles Java raises that alarm for nothing: when it applies txns to a snapshot that a leader sent while it
+ * went on (a fuzzy one), be it as it loads its data or as it synchronizes, also with Apache's leader; and when it leaves
+ * a role, where ZooKeeperServer.shutdown and the CommitProcessor apply txns at the same time. That the trees come out the
+ * same is seen by reading them.
  */
-const JAVA_LEAVES = /\[main:|ZooKeeperServer@\d+\] - shutting down/;
-const JAVA_BEGINS = /QuorumPeer@\d+\] - (FOLLOWING|LEADING|OBSERVING)\b/;
+const JAVA_LEAVES = /\[main:|ZooKeeperServer@\d+\] - shutting down|Peer state changed: .* synchronization - snap/;
+const JAVA_BEGINS = /QuorumPeer@\d+\] - ((FOLLOWING|LEADING|OBSERVING)\b|Peer state changed: \w+ - broadcast)/;
 const JAVA_ROLES = `log4j.logger.org.apache.zookeeper.server.ZooKeeperServer=INFO
 log4j.logger.org.apache.zookeeper.server.quorum.QuorumPeer=INFO
 `;
