@@ -101,7 +101,7 @@ test("the package holds what is built and documented, and no tests", () => {
         !existsSync(path.join(checkout, sourceOf(file))),
     ),
   ).toEqual([]);
-  expect(packed.size).toBeLessThan(2_200_000);
+  expect(packed.size).toBeLessThan(2_300_000);
 });
 
 test("the installed command runs", () => {
