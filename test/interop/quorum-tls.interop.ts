@@ -55,7 +55,7 @@ test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
   },
 );
 
-test("from plain to TLS one server after the other", { timeout: 120_000 }, async () => {
+test("from plain to TLS one server after the other", async () => {
   ensemble = await Ensemble.start({ kinds: [A, V, V], proxied: false, config: { ...QUICK, ...TLS } });
   load = await Load.start(ensemble, { seed: 1 });
   for (const lines of [{ portUnification: true }, { portUnification: true, sslQuorum: true }, { sslQuorum: true }]) {
