@@ -66,14 +66,13 @@ function withoutQuorum(bed: Testbed): void {
     bed.word("srvr").split("\n")[1],
     "READ-ONLY mode; serving only read-only clients",
   );
-  const readers = [{}, { sessionId, passwd }].map((fields) => bed.connect().handshake({ readOnly: true, ...fields }));
-  for (const reader of readers) {
-    expectEqual("the read-only flag", reader.session.readOnly, true);
-    reader.call({ op: "getData", path: "/" });
-    for (const op of ["setData", "sync"] as const) reader.call({ op, path: "/" }, Code.NOTREADONLY);
-  }
+  bed.connect().sendConnect({ readOnly: true, sessionId, passwd }).expectClosed("the resumption of a global session");
+  const reader = bed.connect().handshake({ readOnly: true });
+  expectEqual("the read-only flag", reader.session.readOnly, true);
+  reader.call({ op: "getData", path: "/" });
+  for (const op of ["setData", "sync"] as const) reader.call({ op, path: "/" }, Code.NOTREADONLY);
   ensemble.heal();
   bed.awaitServing();
-  for (const reader of readers) reader.expectClosed("the end of read-only mode");
+  reader.expectClosed("the end of read-only mode");
   expectEqual("isro", bed.word("isro"), "rw");
 }
