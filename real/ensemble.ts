@@ -1,5 +1,5 @@
 /** Real servers behind a proxy: laid out on this machine, started together, found by whoever is to be cut off from them. */
-import type { Micros } from "../sim/kernel/events.ts";
+import type { Micros } from "../sim/base/time.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import { CutProxy } from "./proxy/fault-proxy.ts";

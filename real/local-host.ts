@@ -4,8 +4,8 @@
  */
 import type { Actor, CloseCause, ConnId, Context, Millis } from "../core/actor.ts";
 import { NetHost } from "../net/host/host.ts";
-import type { Micros } from "../sim/kernel/events.ts";
-import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
+import type { Micros } from "../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import type { AnyHost } from "../sim/faults/fault-kind.ts";
 import { monotonicMicros } from "./servers/messages.ts";
 

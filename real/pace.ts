@@ -1,5 +1,5 @@
 /** The same scenario with more time for everything: on a busy machine servers would take each other for dead. */
-import { FAST_ELECTION, FAST_ENSEMBLE } from "../sim/run/ensemble.ts";
+import { FAST_ELECTION, FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 
 /** Whatever is milliseconds in a scenario, by its name: of clients, of faults, of configurations. */

@@ -9,15 +9,15 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
 import { expiryOf, patienceOf } from "../sim/scenario/bounds.ts";
-import type { Blame } from "../sim/checkers/checker.ts";
-import type { Micros } from "../sim/kernel/events.ts";
-import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
-import { isOwed } from "../sim/faults/budget.ts";
+import type { ReportViolation } from "../sim/base/report-violation.ts";
+import type { Micros } from "../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../sim/base/time.ts";
+import { mustHold } from "../sim/checkers/waivers/must-hold.ts";
 import { Marks } from "../sim/run/marks.ts";
-import type { Report, Violation } from "../sim/run/run-scenario.ts";
+import type { Report, Violation } from "../sim/run/report.ts";
 import type { ClientPlan, Scenario } from "../sim/scenario/scenario.ts";
 import { clientsOf, DONE_WITHIN } from "../sim/scenario/scenario.ts";
-import { nameOf } from "../sim/checkers/session-name.ts";
+import { formatSession } from "../sim/base/names.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientEvents } from "../sim/timeline/event-log.ts";
 import type { Stage } from "../sim/timeline/transcript.ts";
@@ -105,8 +105,8 @@ class Play {
   readonly #logs: Logs;
   readonly #history: ClientHistory;
   readonly #prng: Prng;
-  readonly #blame: Blame = (invariant, what, when = this.#since) => {
-    if (!isOwed(this.#world.budget, invariant)) return;
+  readonly #blame: ReportViolation = (invariant, what, when = this.#since) => {
+    if (!mustHold(this.#world.budget, invariant)) return;
     this.#violation ??= { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
   };
   #violation: Violation | undefined;
@@ -209,7 +209,7 @@ class Play {
     const { session } = dying.client;
     const expired = clients.map(({ client }) => client.expired);
     this.#world.strike({ kind: "crash", host: dying.name, seed: 0, down: Infinity });
-    const otherwise = `session ${nameOf(session)} of a dead client does not expire`;
+    const otherwise = `session ${formatSession(session)} of a dead client does not expire`;
     const within = expiryOf(this.#scenario, 0) + SLOWNESS;
     await this.#expect("E2", otherwise, within, () => this.#events.allClosed(session));
     // A session lives two ticks at least; on a machine that is so late nobody can say that he kept his alive.

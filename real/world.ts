@@ -4,16 +4,16 @@
  */
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/start-error.ts";
-import { budgetFor } from "../sim/scenario/bounds.ts";
-import { STEADY_CLOCK } from "../sim/host/clock.ts";
-import type { Budget } from "../sim/faults/budget.ts";
-import { hasGivenUp } from "../sim/faults/budget.ts";
+import { waiversFor } from "../sim/scenario/bounds.ts";
+import { STEADY_CLOCK } from "../sim/world/host/clock.ts";
+import type { Waivers } from "../sim/faults/waivers.ts";
+import { isWaived } from "../sim/faults/waivers.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
-import { SaidPoints } from "../sim/faults/said.ts";
+import { SaidPoints } from "../sim/faults/packet-triggers.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { kindOf, formatFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
-import { WritePoints } from "../sim/faults/writes.ts";
+import { WritePoints } from "../sim/faults/write-triggers.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { FEATURES } from "../sim/scenario/scenario.ts";
 import type { LocalServer } from "./servers/layout.ts";
@@ -89,7 +89,7 @@ const EXIT_ASKED = 0;
 export class RealWorld implements AnyWorld {
   readonly network: CutProxy;
   /** What is owed although its faults strike. */
-  readonly budget: Budget;
+  readonly budget: Waivers;
   readonly #scenario: Scenario;
   readonly #events: WorldEvents;
   readonly #hosts: Map<string, AnyHost> = new Map();
@@ -111,7 +111,7 @@ export class RealWorld implements AnyWorld {
     this.network = network;
     this.#events = events;
     const faults = scenario.faults.filter((one) => whyNotReal(one) === undefined);
-    this.budget = budgetFor({ ...scenario, faults });
+    this.budget = waiversFor({ ...scenario, faults });
     this.#said = new SaidPoints<Action>(network, (act) => act());
     this.#writes = new WritePoints<Action>(network, (act) => act());
     for (const one of faults) if ("says" in one.when || "client" in one.when) this.arm(one);
@@ -233,7 +233,7 @@ export class RealWorld implements AnyWorld {
     this.network.setPresent(server.name, false);
     const asked = ending.code === EXIT_ASKED;
     // What cannot be read any more is moved away, and the server gets everything from the others.
-    const forgets = ending.code === ExitCode.dataDirectory && hasGivenUp(this.budget, "memory", server.name);
+    const forgets = ending.code === ExitCode.dataDirectory && isWaived(this.budget, "memory", server.name);
     this.#events.ended(server, ending, !killed && !asked && !forgets);
     if (forgets) server.disk.replace(new Map());
     if (!killed && (asked || forgets)) server.startLater(asked ? OPERATOR_DELAY : REPLACED_AFTER);

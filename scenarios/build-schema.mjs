@@ -11,7 +11,7 @@ function convert(schema) {
     ...json
   } = toJsonSchema(schema, {
     errorMode: "ignore",
-    // See `chosenFrom` in sim/scenario/schema.ts.
+    // See `chosenFrom` in sim/base/schema.ts.
     overrideSchema({ valibotSchema: { forms } }) {
       if (forms === undefined) return undefined;
       return forms.length === 1 ? convert(forms[0]) : { anyOf: forms.map(convert) };

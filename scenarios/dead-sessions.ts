@@ -1,6 +1,6 @@
 /** A client's session expires while its server has reason to keep sending to it. The client must be disconnected (S1). */
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { FAST_NETWORK } from "../sim/network/network.ts";
+import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import type { ClientPlan } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";

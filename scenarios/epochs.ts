@@ -1,5 +1,5 @@
 /** What servers promise, what an epoch begins with, and what is counted of those who come again. */
-import { FAST_DISK } from "../sim/disk/disk.ts";
+import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";

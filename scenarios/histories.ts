@@ -1,5 +1,5 @@
 /** Scenarios in which the servers' histories diverge. */
-import { FAST_DISK } from "../sim/disk/disk.ts";
+import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";

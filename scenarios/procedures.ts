@@ -1,5 +1,5 @@
 /** What operators do with data directories and configurations (docs/procedures.md). */
-import type { ProcedureStep } from "../sim/procedures/steps.ts";
+import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { NamedScenario } from "./story.ts";

@@ -1,5 +1,5 @@
 /** Who belongs to an ensemble, and who votes in it, changes while it is at work and things go wrong. */
-import { FAST_DISK } from "../sim/disk/disk.ts";
+import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withoutVote, withVote } from "./membership.ts";

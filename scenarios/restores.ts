@@ -1,5 +1,5 @@
 /** Restores that meet crashes, partitions and each other (docs/internals/restore.md). */
-import { FAST_DISK } from "../sim/disk/disk.ts";
+import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";

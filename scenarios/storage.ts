@@ -1,5 +1,5 @@
 /** Processes die and power fails in the middle of writing, and what was acknowledged is there. */
-import { FAST_DISK } from "../sim/disk/disk.ts";
+import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";

@@ -1,11 +1,11 @@
 import type { MutantName } from "../core/pipeline/state.ts";
-import { budgetOf } from "../sim/faults/budget.ts";
-import type { FactListener } from "../sim/kernel/facts.ts";
+import { waiversOf } from "../sim/faults/waivers.ts";
+import type { FactListener } from "../sim/faults/simulator.ts";
 import type { Fault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
 import type { Mark } from "../sim/run/marks.ts";
-import type { Report, RunOptions } from "../sim/run/run-scenario.ts";
-import { runScenario } from "../sim/run/run-scenario.ts";
+import type { Report, RunOptions } from "../sim/run/report.ts";
+import { runScenario } from "../sim/replay/run-scenario.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
@@ -40,7 +40,7 @@ export function runNamedScenario(story: NamedScenario, options: RunOptions = {})
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
   const { faults, voters } = story.scenario;
   // A catalogue entry must survive its faults, so waive only what concerns a single server.
-  const atWorst = budgetOf(faults, serversOf({ voters, observers: 0 })).givesUp;
+  const atWorst = waiversOf(faults, serversOf({ voters, observers: 0 })).givesUp;
   const givesUp = atWorst.filter(({ what }) => what === "uptime" || what === "memory");
   const report = runScenario(story.scenario, {
     budget: { givesUp },

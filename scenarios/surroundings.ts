@@ -1,5 +1,5 @@
 /** Observers, clocks, and networks that do what TCP allows. */
-import { FAST_NETWORK } from "../sim/network/network.ts";
+import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";

@@ -1,5 +1,5 @@
 /** A learner and its leader have different histories, and the leader's is the one that counts. */
-import { FAST_NETWORK } from "../sim/network/network.ts";
+import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";

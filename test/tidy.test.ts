@@ -56,6 +56,24 @@ const CORE_ROWS: readonly (readonly string[])[] = [
   ["zab"],
   ["server"],
 ];
+/** The same for sim, types included. A subfolder that is not listed belongs to its parent. */
+const SIM_ROWS: readonly (readonly string[])[] = [
+  ["base"],
+  ["world/kernel"],
+  ["world/disk", "world/network"],
+  ["world/host"],
+  ["world"],
+  ["wire"],
+  ["faults"],
+  ["ensemble", "workload"],
+  ["model", "scenario"],
+  ["checkers"],
+  ["run"],
+  ["probes", "timeline"],
+  ["replay"],
+  ["shrink", "search"],
+  ["explore"],
+];
 const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED = ["core/client/zookeeper.ts", "core/client/following.ts"];
@@ -87,14 +105,32 @@ test("inside core every import points to an earlier row", () => {
   expect(wrong).toEqual([]);
 });
 
+test("inside sim every import points to an earlier row", () => {
+  const wrong: string[] = [];
+  for (const file of SOURCES.filter((name) => name.startsWith("sim/") && name !== "sim/index.ts")) {
+    const from = simLayer(file);
+    for (const target of resolvedImports(file).filter((name) => name.startsWith("sim/"))) {
+      const to = simLayer(target);
+      if (to.folder !== from.folder && to.row >= from.row) wrong.push(`${file} imports ${target}`);
+    }
+  }
+  expect(wrong).toEqual([]);
+});
+
+test("the testing kit and torture load no probe", () => {
+  const loaded = new Set(["testing/index.ts", "testing/fast-check.ts", "testing/register.ts", "torture/index.ts"]);
+  for (const file of loaded) for (const target of eagerImports(file)) loaded.add(target);
+  expect(loaded).toContain("sim/run/execute.ts");
+  expect([...loaded].filter((file) => file.startsWith("sim/probes/"))).toEqual([]);
+});
+
 test("no module imports itself through others at run time", () => {
   const cycles: string[] = [];
   const done = new Set<string>();
   const visit = (file: string, trail: readonly string[]): void => {
     if (trail.includes(file)) return void cycles.push([...trail.slice(trail.indexOf(file)), file].join(" > "));
     if (done.has(file)) return;
-    const eager = read(file).replace(/^(?:import|export) type\b[^;]*;|\bimport\(/gm, "");
-    for (const target of resolvedImports(file, eager)) visit(target, [...trail, file]);
+    for (const target of eagerImports(file)) visit(target, [...trail, file]);
     done.add(file);
   };
   for (const file of SOURCES) visit(file, []);
@@ -121,7 +157,7 @@ test("core, sim and check use no hidden time, chance, locale or concurrency", ()
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => /^(core|sim|check|scenarios)\//.test(name))) {
     // The tripwires name what they guard against.
-    if (file === "sim/kernel/tripwires.ts") continue;
+    if (file === "sim/world/kernel/tripwires.ts") continue;
     for (const name of bannedNames(read(file), PROMISES_ALLOWED.includes(file))) wrong.push(`${file}: ${name}`);
   }
   expect(wrong).toEqual([]);
@@ -218,6 +254,18 @@ function resolvedImports(file: string, text = read(file)): string[] {
   return importsOf(text)
     .filter((name) => name.startsWith("."))
     .map((name) => normalize(join(dirname(file), name)));
+}
+
+/** The modules that are loaded with `file`: no types, and no dynamic imports. */
+function eagerImports(file: string): string[] {
+  return resolvedImports(file, read(file).replace(/^(?:import|export) type\b[^;]*;|\bimport\(/gm, ""));
+}
+
+function simLayer(file: string): { folder: string; row: number } {
+  // A listed subfolder comes before its parent.
+  const folder = SIM_ROWS.flat().find((name) => file.startsWith(`sim/${name}/`));
+  expect(folder, `${file} is in a folder of the table`).toBeDefined();
+  return { folder: folder!, row: SIM_ROWS.findIndex((names) => names.includes(folder!)) };
 }
 
 function coreFolder(file: string): string | undefined {

@@ -2,7 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
-import type { Audible } from "../sim/network/packet-log.ts";
+import type { Audible } from "../sim/wire/packet-log.ts";
 import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
 

@@ -1,5 +1,5 @@
 import type { Millis } from "../core/actor.ts";
-import { MICROS_PER_MILLI } from "../sim/kernel/events.ts";
+import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
 import { running } from "./runtime/runtime.ts";
 import { TEST } from "./supervisor.ts";

@@ -11,7 +11,7 @@ import * as fc from "fast-check";
 import { Prng } from "../core/base/prng.ts";
 import type { Millis } from "../core/actor.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
-import { pick } from "../sim/faults/fault-kind.ts";
+import { pick } from "../sim/base/random.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { StepsOptions } from "./fast-check-steps.ts";
@@ -121,9 +121,9 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
     const { clients, servers = 3, only, within = 3000 } = this.#options;
     const names = Array.from({ length: servers }, (_, i) => `server${i + 1}`);
     for (;;) {
-      const dice = new Prng(random.nextInt());
-      const drawn = drawClientFaults(dice, { servers: names, clients, from: 0, to: within, only });
-      if (drawn.length > 0) return new fc.Value(pick(dice, drawn), undefined);
+      const prng = new Prng(random.nextInt());
+      const drawn = drawClientFaults(prng, { servers: names, clients, from: 0, to: within, only });
+      if (drawn.length > 0) return new fc.Value(pick(prng, drawn), undefined);
     }
   }
   override canShrinkWithoutContext(value: unknown): value is ScheduledFault {

@@ -1,7 +1,7 @@
 /** Generates fault schedules for client code: network, process and clock faults, but no disk faults. */
 import type { Millis } from "../core/actor.ts";
 import type { Prng } from "../core/base/prng.ts";
-import { pick } from "../sim/faults/fault-kind.ts";
+import { pick } from "../sim/base/random.ts";
 import { NOTICED } from "../sim/faults/patterns.ts";
 import { drawFaults } from "../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
@@ -48,22 +48,22 @@ export function scaledFault(
 }
 
 /** Faults between a listening process and its possible callers. */
-export function drawServiceFaults(dice: Prng, service: string, { clients, from, to, only }: Trouble): ScheduledFault[] {
+export function drawServiceFaults(prng: Prng, service: string, { clients, from, to, only }: Trouble): ScheduledFault[] {
   const callers = clients.filter((name) => name !== service);
   const kinds = (["cut", "partition"] as const).filter((kind) => only?.includes(kind) ?? true);
   if (callers.length === 0 || from >= to) return [];
-  return Array.from({ length: kinds.length === 0 ? 0 : dice.below(3) }, (): ScheduledFault => {
-    const caller = pick(dice, callers);
+  return Array.from({ length: kinds.length === 0 ? 0 : prng.below(3) }, (): ScheduledFault => {
+    const caller = pick(prng, callers);
     const fault: Fault =
-      pick(dice, kinds) === "cut"
-        ? { kind: "cut", from: caller, to: service, how: dice.chance(1, 2) ? "reset" : "half" }
+      pick(prng, kinds) === "cut"
+        ? { kind: "cut", from: caller, to: service, how: prng.chance(1, 2) ? "reset" : "half" }
         : {
             kind: "partition",
             groups: [[caller], [service]],
-            oneWay: dice.chance(1, 4),
-            lasts: 1 + dice.below(LONGEST),
+            oneWay: prng.chance(1, 4),
+            lasts: 1 + prng.below(LONGEST),
           };
-    return { when: { at: from + dice.below(to - from) }, fault };
+    return { when: { at: from + prng.below(to - from) }, fault };
   });
 }
 
@@ -71,17 +71,17 @@ export function drawServiceFaults(dice: Prng, service: string, { clients, from, 
  * One process is out for longer than its session, and all else is healthy. Failover bugs need a successor that makes progress,
  * which dense schedules rarely allow.
  */
-export function drawOutage(dice: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
-  const host = pick(dice, clients);
-  const lasts = LONGEST - dice.below(LONGEST / 2);
-  const others = dice.chance(1, 2) ? clients.filter((name) => name !== host) : [];
+export function drawOutage(prng: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
+  const host = pick(prng, clients);
+  const lasts = LONGEST - prng.below(LONGEST / 2);
+  const others = prng.chance(1, 2) ? clients.filter((name) => name !== host) : [];
   const outages: Fault[] = [
     { kind: "pause", host, lasts },
     { kind: "partition", groups: [[host], [...servers, ...others]], oneWay: false, lasts },
   ];
   const allowed = outages.filter(({ kind }) => only?.includes(kind) ?? true);
   if (allowed.length === 0 || from >= to) return [];
-  return [{ when: { at: from + dice.below(Math.ceil((to - from) / 4)) }, fault: pick(dice, allowed) }];
+  return [{ when: { at: from + prng.below(Math.ceil((to - from) / 4)) }, fault: pick(prng, allowed) }];
 }
 
 export interface Trouble {
@@ -98,66 +98,66 @@ const LONGEST: Millis = 4000;
 /** Milliseconds in a second, which is a lot for a clock. */
 const DRIFT_MAX = 10;
 
-export function drawClientFaults(dice: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
+export function drawClientFaults(prng: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
   const kinds = only ?? CLIENT_FAULTS;
   for (const kind of kinds) requireKind(kind);
-  const moments = Array.from({ length: 1 + dice.below(3) }, () => from + dice.below(Math.max(1, to - from)));
+  const moments = Array.from({ length: 1 + prng.below(3) }, () => from + prng.below(Math.max(1, to - from)));
   const moment = (draw: Prng): Millis =>
     Math.min(to - 1, moments[draw.below(moments.length)]! + draw.below(draw.chance(1, 2) ? 50 : 500));
-  const faults = drawFaults(dice, { servers, voters: servers, clients, moment }, kinds, NOTICED);
+  const faults = drawFaults(prng, { servers, voters: servers, clients, moment }, kinds, NOTICED);
   const drawn = faults.map(({ when, fault }) => ({ when, fault: bearable(fault) }));
   if (clients.length === 0) return drawn;
-  const lasts = LONGEST - dice.below(LONGEST / 2);
+  const lasts = LONGEST - prng.below(LONGEST / 2);
   // Whichever of the two may be drawn.
-  const isParted = dice.chance(1, 2) ? kinds.includes("partition") : !kinds.includes("pause");
+  const isParted = prng.chance(1, 2) ? kinds.includes("partition") : !kinds.includes("pause");
   const away = (name: string): Fault =>
     isParted
       ? { kind: "partition", groups: [[name], [...servers]], oneWay: false, lasts }
       : { kind: "pause", host: name, lasts };
   // To expose two holders, the first one's session must expire inside its section. Any client may be first.
-  if (dice.chance(1, 2)) {
-    const nth = seldomLate(dice, 4);
+  if (prng.chance(1, 2)) {
+    const nth = seldomLate(prng, 4);
     for (const name of clients) {
       const when: When = isParted ? { process: name, nth, logs: ENTERS } : { client: name, nth, write: "answered" };
       drawn.push({ when, fault: away(name) });
     }
   }
   // Early enough for others to go on without them before all is well again.
-  if (dice.chance(1, 2)) {
-    drawn.push({ when: { at: from + dice.below(Math.ceil((to - from) / 2)) }, fault: away(pick(dice, clients)) });
+  if (prng.chance(1, 2)) {
+    drawn.push({ when: { at: from + prng.below(Math.ceil((to - from) / 2)) }, fault: away(pick(prng, clients)) });
   }
   // Those are schedules for servers, which leave clients rather in peace.
-  for (let more = dice.below(4); more > 0; more--) {
-    const name = pick(dice, clients);
-    const when: When = dice.chance(1, 2) ? drawRequest(dice, name) : { at: moment(dice) };
-    drawn.push(...drawTrouble(dice, name, servers, "at" in when).map((fault) => ({ when, fault })));
+  for (let more = prng.below(4); more > 0; more--) {
+    const name = pick(prng, clients);
+    const when: When = prng.chance(1, 2) ? drawRequest(prng, name) : { at: moment(prng) };
+    drawn.push(...drawTrouble(prng, name, servers, "at" in when).map((fault) => ({ when, fault })));
   }
   return drawn.filter(({ fault }) => kinds.includes(fault.kind));
 }
 
 /** From 1 on, the first ones most of the time: most code under test asks for little. */
-function seldomLate(dice: Prng, most: number): number {
-  return 1 + dice.below(1 + dice.below(most));
+function seldomLate(prng: Prng, most: number): number {
+  return 1 + prng.below(1 + prng.below(most));
 }
 
 /** When a client asks for something, or is about to be answered. */
-function drawRequest(dice: Prng, client: string): When {
-  const nth = seldomLate(dice, 12);
-  return dice.chance(1, 2)
-    ? { client, nth, write: pick(dice, ["committed", "applied", "answered"]) }
-    : { says: pick(dice, ["getData", "getChildren", "exists"]), from: client, nth };
+function drawRequest(prng: Prng, client: string): When {
+  const nth = seldomLate(prng, 12);
+  return prng.chance(1, 2)
+    ? { client, nth, write: pick(prng, ["committed", "applied", "answered"]) }
+    : { says: pick(prng, ["getData", "getChildren", "exists"]), from: client, nth };
 }
 
 /** What happens to one client. `mayWait`: also what only holds up what is on its way, and loses nothing. */
-function drawTrouble(dice: Prng, name: string, servers: readonly string[], mayWait: boolean): readonly Fault[] {
-  const lasts = 1 + dice.below(dice.chance(1, 2) ? LONGEST : 200);
-  if (mayWait && dice.chance(1, 2)) {
-    if (dice.chance(1, 2)) return [{ kind: "pause", host: name, lasts }];
-    return [{ kind: "partition", groups: [[name], [...servers]], oneWay: dice.chance(1, 4), lasts }];
+function drawTrouble(prng: Prng, name: string, servers: readonly string[], mayWait: boolean): readonly Fault[] {
+  const lasts = 1 + prng.below(prng.chance(1, 2) ? LONGEST : 200);
+  if (mayWait && prng.chance(1, 2)) {
+    if (prng.chance(1, 2)) return [{ kind: "pause", host: name, lasts }];
+    return [{ kind: "partition", groups: [[name], [...servers]], oneWay: prng.chance(1, 4), lasts }];
   }
-  if (dice.chance(1, 2)) return [{ kind: "crash", host: name, seed: 0, down: lasts }];
+  if (prng.chance(1, 2)) return [{ kind: "crash", host: name, seed: 0, down: lasts }];
   // Whichever it is connected to.
-  const how = dice.chance(1, 2) ? "reset" : "half";
+  const how = prng.chance(1, 2) ? "reset" : "half";
   return servers.map((to) => ({ kind: "cut", from: name, to, how }));
 }
 

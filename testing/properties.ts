@@ -3,7 +3,7 @@ import type { Millis } from "../core/actor.ts";
 import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
 import type { Model } from "../check/model.ts";
-import type { Micros } from "../sim/kernel/events.ts";
+import type { Micros } from "../sim/base/time.ts";
 import { running } from "./runtime/runtime.ts";
 import { ask, describeValue, isThenable, valueOf } from "./violation.ts";
 import { TEST } from "./supervisor.ts";

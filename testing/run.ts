@@ -1,8 +1,8 @@
 /** One run: setup, the fault period, healing, then the checks that processes finish and services recover. */
 import type { Millis } from "../core/actor.ts";
-import type { FactListener } from "../sim/kernel/facts.ts";
+import type { FactListener } from "../sim/faults/simulator.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
-import { keepTripwires } from "../sim/kernel/tripwires.ts";
+import { keepTripwires } from "../sim/world/kernel/tripwires.ts";
 import type { RunCoverage } from "./coverage.ts";
 import type { Supervisor } from "./supervisor.ts";
 import { TEST } from "./supervisor.ts";

@@ -6,7 +6,7 @@ import type { Summary } from "./coverage.ts";
 import { Coverage } from "./coverage.ts";
 import { GENERATED } from "./faults.ts";
 import { validateOptions } from "./options.ts";
-import { plural } from "../sim/timeline/format.ts";
+import { plural } from "../sim/base/text.ts";
 import { muted } from "./report/console-output.ts";
 import { runChecks, selfCheck } from "./report/self-check.ts";
 import { FileHistory } from "./runtime/file-history.ts";

@@ -1,7 +1,7 @@
 /** The same fail-over in the simulator, with the same settings: what is left when processes, disks and networks cost little. */
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
-import { Ensemble } from "../../sim/run/ensemble.ts";
+import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const RUNNING_FOR = 8000;
 const WITHIN = 20_000;

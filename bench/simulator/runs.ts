@@ -4,8 +4,8 @@ import type { ServerConfig } from "../../core/config.ts";
 import { invariant } from "../../core/invariant.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
-import { majorityOf } from "../../sim/checkers/checker.ts";
-import { Ensemble, FAST_ENSEMBLE } from "../../sim/run/ensemble.ts";
+import { majorityOf } from "../../sim/ensemble/electorate.ts";
+import { Ensemble, FAST_ENSEMBLE } from "../../sim/ensemble/ensemble.ts";
 import { SteadyClient } from "./steady-client.ts";
 import type { Pace } from "./steady-client.ts";
 

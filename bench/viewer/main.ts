@@ -7,7 +7,7 @@ import { scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/index.ts";
 import { launchBrowser } from "../../test/support/browser.ts";
 import { renderPage } from "../../viewer/html.ts";
-import { recordScenario } from "../../viewer/record/run.ts";
+import { recordScenario } from "../../viewer/record/scenario.ts";
 
 const steps = Array.from({ length: 2650 }, (_, i): Step => {
   const node = { at: 100 + 5 * i, path: `/n${i % 50}` };

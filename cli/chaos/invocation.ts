@@ -12,7 +12,7 @@ import { NOT_DETERMINISTIC, tailOf } from "../../real/chaos/trace.ts";
 import type { Workload } from "../../real/chaos/workload.ts";
 import { describePlanned } from "../../real/control/records.ts";
 import { formatCoverage } from "../../sim/search/coverage.ts";
-import { grouped, plural } from "../../sim/timeline/format.ts";
+import { grouped, plural } from "../../sim/base/text.ts";
 import { renderPage } from "../../viewer/html.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import { quoted } from "../options/usage.ts";

@@ -6,13 +6,13 @@ import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../sim/explore/join-reports.ts";
 import type { CampaignReport, Seeds } from "../../sim/explore/report.ts";
 import { changeSince, newReport, ReportError } from "../../sim/explore/report.ts";
-import { tellCampaign, tellChoices } from "../../sim/explore/tell-campaign.ts";
+import { tellCampaign, tellChoices } from "../../sim/explore/format-campaign.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
 import type { ExploreOptions } from "./options.ts";
 import { addOptions, choicesOf, seedsOf } from "./options.ts";
-import { list } from "../../sim/timeline/format.ts";
+import { list } from "../../sim/base/text.ts";
 import { Exploration } from "./run.ts";
 
 export function register(command: Command): void {

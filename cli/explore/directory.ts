@@ -5,7 +5,7 @@ import { claimDirectory, makeDirectories, prepareDirectory, REASONS, releaseDire
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { CampaignReport } from "../../sim/explore/report.ts";
 import { readReport, ReportError } from "../../sim/explore/report.ts";
-import { writeJunit } from "../../sim/explore/tell-campaign.ts";
+import { writeJunit } from "../../sim/explore/format-campaign.ts";
 
 const REPORT = "report.json";
 const JUNIT = "junit.xml";

@@ -2,12 +2,13 @@
 import path from "node:path";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Failure } from "../../sim/explore/report.ts";
-import { tellChoices, tellFailure } from "../../sim/explore/tell-campaign.ts";
+import { tellChoices, tellFailure } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { writeFailure } from "../../sim/scenario/failure-file.ts";
+import { writeFailure } from "../../sim/explore/failure-file.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
-import { formatTimeline, timelineOf } from "../../sim/timeline/timeline.ts";
-import { recordScenario } from "../../viewer/record/run.ts";
+import { formatTimeline } from "../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../sim/replay/timeline-of.ts";
+import { recordScenario } from "../../viewer/record/scenario.ts";
 import { writePage } from "../options/page.ts";
 import { quoted } from "../options/usage.ts";
 import { VERSION } from "../../real/version.ts";

@@ -2,7 +2,7 @@
 import { clearLine, cursorTo } from "node:readline";
 import type { Tally } from "../../sim/explore/tally.ts";
 
-import { grouped, plural } from "../../sim/timeline/format.ts";
+import { grouped, plural } from "../../sim/base/text.ts";
 
 const REDRAW_MS = 200;
 const TELL_MS = 10_000;

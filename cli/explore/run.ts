@@ -3,7 +3,7 @@ import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
 import { Tally } from "../../sim/explore/tally.ts";
-import { tellCampaign } from "../../sim/explore/tell-campaign.ts";
+import { tellCampaign } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { Campaign } from "./campaign.ts";
 import type { CampaignDirectory } from "./directory.ts";

@@ -3,7 +3,7 @@ import { isEcho } from "../../real/servers/signals.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { SEEDS, sizeOf } from "../../sim/shrink/search.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";
-import { plural } from "../../sim/timeline/format.ts";
+import { plural } from "../../sim/base/text.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import type { ShrinkTask } from "./worker.ts";
 

@@ -3,7 +3,7 @@ import type { Mutants } from "../../core/mutants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";
 import { shrink } from "../../sim/shrink/shrink.ts";
-import { plural } from "../../sim/timeline/format.ts";
+import { plural } from "../../sim/base/text.ts";
 
 export interface ShrinkTask {
   readonly scenario: Scenario;

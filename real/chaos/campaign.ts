@@ -1,6 +1,6 @@
 /** The runs of one invocation: one without faults, then runs with faults at its points, until one fails. */
 import type { Coverage } from "../../sim/search/coverage.ts";
-import { grouped } from "../../sim/timeline/format.ts";
+import { grouped } from "../../sim/base/text.ts";
 import type { Struck } from "../control/injector.ts";
 import type { Planned } from "../control/records.ts";
 import { categoryOf } from "./faults.ts";

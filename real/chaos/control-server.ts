@@ -4,8 +4,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { listenHttp, reply } from "../../net/http/listener.ts";
 import { createLogger, loggingFacts } from "../../net/logger.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
-import { parseJson } from "../../sim/scenario/json.ts";
-import { plain } from "../../sim/scenario/schema.ts";
+import { parseJson } from "../../sim/base/json.ts";
+import { plain } from "../../sim/base/schema.ts";
 
 /** By method and path, such as `GET /state`. */
 export type Routes = Readonly<Record<string, (body: unknown) => object | Promise<object>>>;

@@ -1,6 +1,6 @@
 /** The course of a run once its commands have started, and its verdict: work under faults, heal, check, stop. */
 import type { Millis } from "../../core/actor.ts";
-import { list } from "../../sim/timeline/format.ts";
+import { list } from "../../sim/base/text.ts";
 import type { Injector } from "../control/injector.ts";
 import type { RunClock } from "./clock.ts";
 import type { Commands } from "./commands.ts";

@@ -3,7 +3,7 @@
  * the least tried ones are taken. See docs/internals/search.md.
  */
 import { Prng } from "../../core/base/prng.ts";
-import { pick } from "../../sim/faults/fault-kind.ts";
+import { pick } from "../../sim/base/random.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
 import type { Placement } from "../../sim/search/planner.ts";
 import { Planner } from "../../sim/search/planner.ts";

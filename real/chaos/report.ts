@@ -1,7 +1,7 @@
 /** What CI reads of a campaign: `report.json`, and the same as JUnit's XML. */
 import { formatJunit } from "../../sim/explore/junit.ts";
 import type { TestCase } from "../../sim/explore/junit.ts";
-import { plural } from "../../sim/timeline/format.ts";
+import { plural } from "../../sim/base/text.ts";
 import { describePlanned } from "../control/records.ts";
 import type { Summary } from "./campaign.ts";
 import type { Outcome } from "./run.ts";

@@ -3,7 +3,7 @@ import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
-import { PacketLog } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";

@@ -4,9 +4,9 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Planned } from "../control/records.ts";
 import { FAULTS_MAX, plannedSchema } from "../control/records.ts";
-import { parseJson } from "../../sim/scenario/json.ts";
-import type { Schema } from "../../sim/scenario/schema.ts";
-import { atMost, exactly, natural, plain, read } from "../../sim/scenario/schema.ts";
+import { parseJson } from "../../sim/base/json.ts";
+import type { Schema } from "../../sim/base/schema.ts";
+import { atMost, exactly, natural, plain, read } from "../../sim/base/schema.ts";
 import { Refusal } from "./refusal.ts";
 
 export interface Settings {

@@ -12,8 +12,8 @@ import {
   readWatchTypeRequest,
   WatcherType,
 } from "../../core/protocol/requests.ts";
-import type { Audible, TappedEnd } from "../../sim/network/packet-log.ts";
-import { PORTS } from "../../sim/run/ensemble.ts";
+import type { Audible, TappedEnd } from "../../sim/wire/packet-log.ts";
+import { PORTS } from "../../sim/ensemble/ensemble.ts";
 
 const KINDS = ["data", "children", "persistent"] as const;
 export interface Watch {

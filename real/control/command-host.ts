@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Micros } from "../../sim/kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
+import type { Micros } from "../../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { AnyHost } from "../../sim/faults/fault-kind.ts";
 import { ProcessTree } from "./process-tree.ts";
 

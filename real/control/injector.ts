@@ -1,6 +1,6 @@
 /** Arms and strikes the records of records.ts on a real ensemble, and keeps track of which ones struck. */
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { RealEnsemble } from "../ensemble.ts";
 import { monotonicMicros } from "../servers/messages.ts";

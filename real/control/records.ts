@@ -4,9 +4,9 @@ import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS, kindOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
-import { hostsOfWhen, tellWhen, whenSchema } from "../../sim/faults/when.ts";
-import type { Schema } from "../../sim/scenario/schema.ts";
-import { exactly, text } from "../../sim/scenario/schema.ts";
+import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
+import type { Schema } from "../../sim/base/schema.ts";
+import { exactly, text } from "../../sim/base/schema.ts";
 
 /** The client's sessions cannot reconnect until they have timed out. */
 export interface Expire {
@@ -76,7 +76,7 @@ export function describeFault(fault: ControlFault): string {
 
 export function describePlanned({ when, fault }: Planned): string {
   const trigger = "logs" in when && when.process === ANY ? { ...when, process: "any client" } : when;
-  return `${tellWhen(trigger)}, ${describeFault(fault)}`;
+  return `${formatWhen(trigger)}, ${describeFault(fault)}`;
 }
 
 /** One record for each host that a role stands for; none if a role is vacant. */

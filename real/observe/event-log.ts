@@ -1,7 +1,7 @@
 /** Collects the events of real servers for the checkers and the timeline, and tracks their current state. */
-import { Roles } from "../../sim/run/ensemble.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/kernel/facts.ts";
-import type { Exit } from "../../sim/host/types.ts";
+import { Roles } from "../../sim/ensemble/ensemble.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
+import type { Exit } from "../../sim/world/host/types.ts";
 import type { RealServer } from "../servers/controller.ts";
 import type { Fact } from "../servers/messages.ts";
 import { monotonicMicros } from "../servers/messages.ts";

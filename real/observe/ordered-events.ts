@@ -4,13 +4,14 @@ import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { tellingOf } from "../../sim/checkers/all.ts";
 import { Agreement } from "../../sim/checkers/agreement.ts";
-import type { Blame, Checker } from "../../sim/checkers/checker.ts";
-import { showZxid } from "../../sim/checkers/checker.ts";
+import type { ReportViolation } from "../../sim/base/report-violation.ts";
+import type { Checker } from "../../sim/checkers/checker.ts";
+import { formatZxid } from "../../sim/base/names.ts";
 import { Following } from "../../sim/checkers/following.ts";
 import { OneLeader } from "../../sim/checkers/one-leader.ts";
 import { RecoversWhatWasDurable } from "../../sim/checkers/recovery.ts";
-import type { Micros } from "../../sim/kernel/events.ts";
-import type { FactListener } from "../../sim/kernel/facts.ts";
+import type { Micros } from "../../sim/base/time.ts";
+import type { FactListener } from "../../sim/faults/simulator.ts";
 import { checkHistory, rulesOf } from "../../sim/checkers/history/check-history.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../../sim/workload/history.ts";
@@ -30,7 +31,7 @@ export interface Trial {
   readonly began: Micros;
   /** The zxid up to which all is judged. */
   readonly tip: number;
-  readonly blame: Blame;
+  readonly blame: ReportViolation;
 }
 
 export interface Checked {
@@ -90,7 +91,7 @@ export class OrderedEvents {
     const premises = new Map(checkers.map(({ name, premises: times }) => [name, times]));
     const chain = agreement.historyUpTo(tip, logs.payloads);
     if (chain === undefined) {
-      blame("I6", `the history up to ${showZxid(tip)} cannot be reconstructed`);
+      blame("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
       return { premises, txns: [] };
     }
     this.#dateSyncs(history);

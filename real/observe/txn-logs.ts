@@ -4,8 +4,8 @@ import path from "node:path";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { logsIn } from "../../core/storage/files.ts";
 import { TxnLogReader, zxidIn } from "../../core/storage/txn-log-reader.ts";
-import type { Blame } from "../../sim/checkers/checker.ts";
-import { showZxid } from "../../sim/checkers/checker.ts";
+import type { ReportViolation } from "../../sim/base/report-violation.ts";
+import { formatZxid } from "../../sim/base/names.ts";
 import type { Disks } from "../../sim/timeline/event-log.ts";
 import type { RealServer } from "../servers/controller.ts";
 
@@ -49,7 +49,7 @@ export class Logs implements Disks {
   }
 
   /** When all servers have ended. */
-  read(blame: Blame): void {
+  read(blame: ReportViolation): void {
     const { juteMaxBuffer, juteMaxBufferExtra } = DEFAULT_SERVER_CONFIG;
     for (const { server, name, original, inode, kept } of this.#logs.values()) {
       const bytes = fs.readFileSync(kept);
@@ -64,7 +64,7 @@ export class Logs implements Disks {
           const known = this.payloads.get(zxid);
           if (known === undefined) this.payloads.set(zxid, payload);
           else if (Buffer.compare(known, payload) !== 0) {
-            blame("I4", `${server} logged a second, different txn as ${showZxid(zxid)}`);
+            blame("I4", `${server} logged a second, different txn as ${formatZxid(zxid)}`);
           }
         }
       }

@@ -4,8 +4,8 @@
  * that loses packets.
  */
 import type { Socket } from "node:net";
-import type { Micros } from "../../sim/kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
+import type { Micros } from "../../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Rewriter } from "./greeting.ts";
 
 /** What the network makes of bytes that pass now. */

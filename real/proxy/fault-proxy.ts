@@ -1,17 +1,17 @@
 /**
  * A fault-injecting proxy on loopback, with one port for each pair of host and server. It shares its impairments
- * with the simulated network (sim/network/network.ts). A blocked connection stays open and resumes when the block
+ * with the simulated network (sim/world/network/network.ts). A blocked connection stays open and resumes when the block
  * ends.
  */
 import type { Server } from "node:net";
 import { createServer } from "node:net";
 import type { Address } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { Audible, TappedEnd } from "../../sim/network/packet-log.ts";
-import { PORTS } from "../../sim/run/ensemble.ts";
+import type { Audible, TappedEnd } from "../../sim/wire/packet-log.ts";
+import { PORTS } from "../../sim/ensemble/ensemble.ts";
 import type { AnyWorld } from "../../sim/faults/fault-kind.ts";
-import type { End, Impairment, Refusal } from "../../sim/network/impairments.ts";
-import { Impairments } from "../../sim/network/impairments.ts";
+import type { End, Impairment, Refusal } from "../../sim/world/network/impairments.ts";
+import { Impairments } from "../../sim/world/network/impairments.ts";
 import { Connection } from "./connection.ts";
 import { freePort } from "../servers/free-port.ts";
 import { greetingRewriter } from "./greeting.ts";

@@ -1,7 +1,7 @@
 /** One server of a scenario: killed, paused, stopped and started again as faults and operators do it. */
 import path from "node:path";
-import type { Micros } from "../../sim/kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../sim/kernel/events.ts";
+import type { Micros } from "../../sim/base/time.ts";
+import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { AnyHost } from "../../sim/faults/fault-kind.ts";
 import type { LocalServer } from "./layout.ts";
 import type { Ending } from "./member.ts";

@@ -4,8 +4,9 @@
  * through one descriptor that blocks: what a process has told is told, even when it is killed in the next moment.
  */
 import fs from "node:fs";
-import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
-import type { Micros } from "../../sim/kernel/events.ts";
+import type { FactListener } from "../../sim/faults/simulator.ts";
+import type { FactName } from "../../sim/world/host/facts.ts";
+import type { Micros } from "../../sim/base/time.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";

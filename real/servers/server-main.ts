@@ -8,7 +8,7 @@ import "../../core/server/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import type { LogLevel } from "../../net/logger.ts";
-import { HostFacts, Listeners } from "../../sim/kernel/facts.ts";
+import { HostFacts, Listeners } from "../../sim/world/host/facts.ts";
 import { serve } from "./serve.ts";
 import { Talker } from "./messages.ts";
 

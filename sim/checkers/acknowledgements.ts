@@ -5,9 +5,11 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
-import type { Blame, Checker, Electorate } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 const HEARS = ["promised", "logged", "synced", "adopted", "acknowledged", "role", "established"] as const;
@@ -29,7 +31,7 @@ interface Server {
 export class Acknowledgements implements Checker {
   readonly name = "D2";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #electorate: () => Electorate;
   readonly #servers: Map<string, Server> = new Map();
@@ -37,7 +39,7 @@ export class Acknowledgements implements Checker {
   readonly #established: Set<number> = new Set();
   premises = 0;
 
-  constructor(blame: Blame, truth: DiskTruth, electorate: () => Electorate) {
+  constructor(blame: ReportViolation, truth: DiskTruth, electorate: () => Electorate) {
     this.#blame = blame;
     this.#truth = truth;
     this.#electorate = electorate;
@@ -106,14 +108,14 @@ export class Acknowledgements implements Checker {
     const epoch = epochOf(zxid as Zxid);
     const isBound = this.#isBound(host, epoch);
     if (isBound ? epoch !== promised : epoch > promised) {
-      this.#blame("D2", `${host} acknowledged ${showZxid(zxid)}, having promised epoch ${promised}`);
+      this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
     if (isBound ? epoch !== adopted : epoch > adopted) {
-      this.#blame("D2", `${host} acknowledged ${showZxid(zxid)}, having adopted epoch ${adopted}`);
+      this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)}, having adopted epoch ${adopted}`);
     }
     if (counterOf(zxid as Zxid) === 0) return this.#hasHistory(host, `acknowledged NEWLEADER of epoch ${epoch}`);
     if (this.#truth.holds(host, zxid)) return;
-    this.#blame("D2", `${host} acknowledged ${showZxid(zxid)} before it was durable`);
+    this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)} before it was durable`);
   }
 
   /**
@@ -129,10 +131,10 @@ export class Acknowledgements implements Checker {
     this.premises++;
     const { history, snapshot } = this.#server(host);
     if (history >= 0 && !this.#truth.holds(host, history)) {
-      this.#blame("D2", `${host} ${did} before ${showZxid(history)} was durable`);
+      this.#blame("D2", `${host} ${did} before ${formatZxid(history)} was durable`);
     }
     if (snapshot >= 0 && this.#truth.snapshotOf(host) < snapshot) {
-      this.#blame("D2", `${host} ${did} before snapshot ${showZxid(snapshot)} was durable`);
+      this.#blame("D2", `${host} ${did} before snapshot ${formatZxid(snapshot)} was durable`);
     }
   }
 

@@ -8,9 +8,10 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { SYNC_CODES } from "../kernel/facts.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import { SYNC_CODES } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const HEARS = ["applied", "recovered", "synced", "established", "adopted"] as const;
 
@@ -31,7 +32,7 @@ interface Applied {
 export class Agreement implements Checker {
   readonly name = "I3 I5 I6 I8 D6";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #firstCounter: number;
   readonly #servers: Map<string, Server> = new Map();
   readonly #applied: Map<number, Applied> = new Map();
@@ -43,7 +44,7 @@ export class Agreement implements Checker {
   premises = 0;
 
   /** `firstCounter`: where the counters of servers that lead for the first time begin (testingonly.initialZxid). */
-  constructor(blame: Blame, firstCounter = 0) {
+  constructor(blame: ReportViolation, firstCounter = 0) {
     this.#blame = blame;
     this.#firstCounter = firstCounter;
   }
@@ -54,7 +55,7 @@ export class Agreement implements Checker {
   /** `host` replaces its history, which ended with `last`, with a restored tree. */
   restored(host: string, zxid: number, last: number): void {
     const other = this.restores.get(zxid);
-    if (other !== undefined) this.#blame("I4", `${host} and ${other} each restored a tree as ${showZxid(zxid)}`);
+    if (other !== undefined) this.#blame("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
     this.restores.set(zxid, host);
     this.#before.set(zxid, last);
     this.#server(host).last = zxid;
@@ -133,8 +134,9 @@ export class Agreement implements Checker {
   #onApplied(host: string, zxid: number, digest: number): void {
     const server = this.#server(host);
     const { last } = server;
-    if (this.restores.has(zxid)) this.#blame("I4", `${host} applied a txn as ${showZxid(zxid)}, which names a restore`);
-    if (zxid <= last) this.#blame("I6", `${host} applied ${showZxid(zxid)} after ${showZxid(last)}`);
+    if (this.restores.has(zxid))
+      this.#blame("I4", `${host} applied a txn as ${formatZxid(zxid)}, which names a restore`);
+    if (zxid <= last) this.#blame("I6", `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`);
     server.last = zxid;
     server.newest = Math.max(server.newest, zxid);
     this.#newest = Math.max(this.#newest, zxid);
@@ -153,8 +155,8 @@ export class Agreement implements Checker {
     }
     this.premises++;
     if (known === last) return;
-    const found = `${host} applied ${showZxid(zxid)} after ${showZxid(last)}`;
-    this.#blame("I6", `${found}, others after ${showZxid(known)}`);
+    const found = `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`;
+    this.#blame("I6", `${found}, others after ${formatZxid(known)}`);
   }
 
   #compare(host: string, zxid: number, digest: number): void {
@@ -165,7 +167,7 @@ export class Agreement implements Checker {
     }
     this.premises++;
     if (known.digest === digest) return;
-    const found = `after ${showZxid(zxid)} ${host} has the digest ${digest.toString(16)}`;
+    const found = `after ${formatZxid(zxid)} ${host} has the digest ${digest.toString(16)}`;
     this.#blame("D6", `${found}, ${known.by} ${known.digest.toString(16)}`);
   }
 

@@ -1,9 +1,12 @@
 /** Every online checker of an ensemble, made together because some look into others' books. */
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { Agreement } from "./agreement.ts";
-import type { Blame, Checker, Electorate } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
 import { Commits } from "./commits.ts";
 import { DamageIsNoEnd } from "./damage.ts";
 import type { FilesOf } from "./disk-truth.ts";
@@ -39,7 +42,7 @@ export function tellingOf(checkers: readonly Checker[]): FactListener["fact"] {
 
 /** `servers`: whose facts count; clients have nothing to say here. `firstCounter`: see {@link Agreement}. */
 export function ensembleCheckers(
-  blame: Blame,
+  blame: ReportViolation,
   filesOf: FilesOf,
   servers: ReadonlySet<string>,
   electorate: () => Electorate,

@@ -5,10 +5,12 @@
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
-import type { Blame, Checker, Electorate } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { votersIn } from "./voters.ts";
 
@@ -26,7 +28,7 @@ interface Established {
 export class Commits implements Checker {
   readonly name = "Q1 D1 D8 I9";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #agreement: Agreement;
   readonly #electorate: () => Electorate;
@@ -40,7 +42,7 @@ export class Commits implements Checker {
   #told = 0;
   #found = 0;
 
-  constructor(blame: Blame, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
+  constructor(blame: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
     this.#blame = blame;
     this.#truth = truth;
     this.#agreement = agreement;
@@ -92,7 +94,7 @@ export class Commits implements Checker {
     const last = this.#lastOf.get(epoch);
     this.#lastOf.set(epoch, zxid);
     if (last !== undefined && zxid !== last + 1) {
-      this.#blame("Q1", `${host} committed ${showZxid(zxid)} after ${showZxid(last)}`);
+      this.#blame("Q1", `${host} committed ${formatZxid(zxid)} after ${formatZxid(last)}`);
     }
     this.#hasQuorum(host, zxid, this.#electorate(), "");
     const payload = this.#truth.payloads.get(zxid);
@@ -103,7 +105,7 @@ export class Commits implements Checker {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
         this.#blame(
           "D1",
-          `${host} committed ${showZxid(zxid)}, but ${later.host} leads epoch ${later.epoch} without it`,
+          `${host} committed ${formatZxid(zxid)}, but ${later.host} leads epoch ${later.epoch} without it`,
         );
       }
     }
@@ -114,7 +116,7 @@ export class Commits implements Checker {
     const holders = electorate.voters.filter((voter) => this.#truth.vouchesFor(voter, zxid));
     if (electorate.isQuorum(new Set(holders))) return;
     const who = holders.join(", ") || "no server";
-    this.#blame("Q1", `${host} committed ${showZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
+    this.#blame("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
   }
 
   /** Who looks for a leader may go by what it hears of; who serves, by what it has applied (ZOOKEEPER-2212). */
@@ -123,8 +125,8 @@ export class Commits implements Checker {
     this.#found++;
     const last = this.#agreement.lastOf(host);
     if (last < 0 || last >= version) return;
-    const goes = `${host} uses configuration ${showZxid(version)}`;
-    this.#blame("Q1", `${goes} while serving, but has applied only ${showZxid(last)}`);
+    const goes = `${host} uses configuration ${formatZxid(version)}`;
+    this.#blame("Q1", `${goes} while serving, but has applied only ${formatZxid(last)}`);
   }
 
   /** While it is brought up to date a learner takes its leader's history as committed, before a quorum has: it serves nobody. */
@@ -132,7 +134,7 @@ export class Commits implements Checker {
     if (!this.#serving.has(host)) return;
     this.#told++;
     if (zxid > this.#newest)
-      this.#blame("Q1", `${host} received a COMMIT for ${showZxid(zxid)}, which no leader committed`);
+      this.#blame("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
   }
 
   #onEstablished(host: string, epoch: number, zxid: number): void {
@@ -143,11 +145,14 @@ export class Commits implements Checker {
     this.#established.push({ host, epoch, tip });
     const owed = this.#newestBefore(epoch);
     if (zxid < owed) {
-      const found = `${host} leads epoch ${epoch} with a history up to ${showZxid(zxid)}`;
-      this.#blame("D1", `${found}; ${showZxid(owed)} was committed before`);
+      const found = `${host} leads epoch ${epoch} with a history up to ${formatZxid(zxid)}`;
+      this.#blame("D1", `${found}; ${formatZxid(owed)} was committed before`);
     } else if (tip > 0 && !this.#agreement.isNobodys(tip) && this.#agreement.contains(tip, owed) === false) {
       const found = `the history that ${host} leads epoch ${epoch} with`;
-      this.#blame("D1", `${found} ends in ${showZxid(tip)} and has no ${showZxid(owed)}, which was committed before`);
+      this.#blame(
+        "D1",
+        `${found} ends in ${formatZxid(tip)} and has no ${formatZxid(owed)}, which was committed before`,
+      );
     }
     if (tip > 0 && !this.#agreement.isNobodys(tip)) this.#newest = Math.max(this.#newest, tip);
     this.#kept(`when ${host} was established`);
@@ -174,13 +179,16 @@ export class Commits implements Checker {
     others.delete(host);
     if (this.#electorate().isQuorum(others)) return;
     if (zxid < this.#newest && this.#truth.logged(host, this.#newest)) {
-      this.#blame("D8", `${host} truncates its log to ${showZxid(zxid)}, but ${showZxid(this.#newest)} is committed`);
+      this.#blame(
+        "D8",
+        `${host} truncates its log to ${formatZxid(zxid)}, but ${formatZxid(this.#newest)} is committed`,
+      );
     }
   }
 
   #kept(when: string): void {
     if (this.#newest === 0 || this.#electorate().isQuorum(this.#holders(this.#newest))) return;
-    this.#blame("D1", `${when}, committed transaction ${showZxid(this.#newest)} ${TOO_FEW_COPIES}`);
+    this.#blame("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }
 
   #holders(zxid: number): Set<string> {

@@ -8,8 +8,9 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
 import { IMITATED_SESSION } from "../workload/values.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
 
 const HEARS = ["recovered"] as const;
@@ -19,12 +20,12 @@ const HEADER_BYTES = 32;
 export class DamageIsNoEnd implements Checker {
   readonly name = "D9";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #filesOf: FilesOf;
   premises = 0;
 
-  constructor(blame: Blame, truth: DiskTruth, filesOf: FilesOf) {
+  constructor(blame: ReportViolation, truth: DiskTruth, filesOf: FilesOf) {
     this.#blame = blame;
     this.#truth = truth;
     this.#filesOf = filesOf;
@@ -34,7 +35,7 @@ export class DamageIsNoEnd implements Checker {
     // What a killed process wrote may be in the page cache only, and the server is about to vote with it.
     const [truth, zxid] = [this.#truth, Number(a)];
     if (truth.logged(host, zxid) && !truth.holds(host, zxid) && !truth.mayBeDamaged(host))
-      this.#blame("D2", `${host} starts from ${showZxid(zxid)} before it is durable`);
+      this.#blame("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
     const log = this.#truth.newestLogOf(host);
     if (log === undefined) return;
     this.premises++;
@@ -42,8 +43,8 @@ export class DamageIsNoEnd implements Checker {
       if (!name.endsWith(log.file) || log.end >= bytes.length || isClean(bytes, log.end)) continue;
       const left = wholeFrom(bytes, log.end);
       if (left === undefined || left <= Number(a)) continue;
-      const found = `${host} starts at ${showZxid(Number(a))} although its log continues`;
-      this.#blame("D9", `${found}: ${showZxid(left)} follows a corrupt entry`);
+      const found = `${host} starts at ${formatZxid(Number(a))} although its log continues`;
+      this.#blame("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
     }
   }
 }

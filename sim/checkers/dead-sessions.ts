@@ -8,17 +8,17 @@
 import type { Millis } from "../../core/actor.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { Fault } from "../faults/table.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { ROLE_CODES } from "../kernel/facts.ts";
-import type { Simulator } from "../kernel/simulator.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
 import { heldBackBy, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
-import type { Blame } from "./checker.ts";
-import { nameOf } from "./session-name.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import { formatSession } from "../base/names.ts";
 
 /** For bytes that are under way, on a narrow link too. */
 const UNDER_WAY: Millis = 150;
@@ -36,7 +36,7 @@ export class DeadSessions implements FactListener {
   readonly #scenario: Scenario;
   readonly #servers: readonly string[];
   readonly #world: () => Simulator;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #roles = new Map<string, { readonly role: number; readonly epoch: number }>();
   readonly #ended = new Map<bigint, Ended>();
   /** Until when faults delay events, and limit the bandwidth towards a server. */
@@ -44,7 +44,7 @@ export class DeadSessions implements FactListener {
   #narrowUntil: Micros = 0;
   readonly #delaying: Scenario["faults"][number][] = [];
 
-  constructor(scenario: Scenario, world: () => Simulator, blame: Blame) {
+  constructor(scenario: Scenario, world: () => Simulator, blame: ReportViolation) {
     this.#scenario = scenario;
     this.#servers = serversOf(scenario);
     this.#world = world;
@@ -97,7 +97,7 @@ export class DeadSessions implements FactListener {
     const tick = tickOf(this.#scenario.config);
     if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + UNDER_WAY) * MICROS_PER_MILLI) return;
     const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
-    const what = `${client} still hears from ${server} in session ${nameOf(session)}`;
+    const what = `${client} still hears from ${server} in session ${formatSession(session)}`;
     this.#blame("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 

@@ -8,11 +8,12 @@ import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { FactName } from "../kernel/facts.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const LOG_FILE = /^\w+\/version-2\/log\.[0-9a-f]+$/;
 const SNAPSHOT_FILE = /^\w+\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
@@ -96,7 +97,7 @@ export type FilesOf = (host: string) => Iterable<readonly [name: string, bytes: 
 export class DiskTruth implements Checker {
   readonly name = "I4 I7";
   readonly hears: readonly FactName[] = [];
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
   readonly #servers: Map<string, Server> = new Map();
@@ -108,7 +109,7 @@ export class DiskTruth implements Checker {
   premises = 0;
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
-  constructor(blame: Blame, filesOf: FilesOf, oneVolume = true) {
+  constructor(blame: ReportViolation, filesOf: FilesOf, oneVolume = true) {
     this.#oneVolume = oneVolume;
     this.#blame = blame;
     this.#filesOf = filesOf;
@@ -293,7 +294,7 @@ export class DiskTruth implements Checker {
       if (length <= 0 || at > bytes.length) return this.#blame("D5", `${host} wrote an incomplete entry to ${name}`);
       const zxid = zxidIn(bytes, start);
       const last = book.entries.at(-1)?.zxid ?? -1;
-      if (zxid <= last) this.#blame("D5", `${host} logged ${showZxid(zxid)} after ${showZxid(last)} in ${name}`);
+      if (zxid <= last) this.#blame("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
       book.entries.push({ zxid, end: book.size + at });
       this.#compare(host, zxid, bytes, start, start + length);
     }
@@ -321,7 +322,7 @@ export class DiskTruth implements Checker {
     // Epoch 0 is a standalone server, which reuses the zxids that a crash lost.
     if (zxid < 2 ** 32) this.#payloads.set(zxid, bytes.subarray(start, end));
     else this.conflicts.push({ host, zxid, payload: bytes.subarray(start, end) });
-    this.#blame("I4", `${host} logged a different transaction under the existing zxid ${showZxid(zxid)}`);
+    this.#blame("I4", `${host} logged a different transaction under the existing zxid ${formatZxid(zxid)}`);
   }
 
   #nameAll(server: Server, directory: string): void {

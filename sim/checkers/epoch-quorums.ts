@@ -2,12 +2,14 @@
  * Zab's two quorum rules for a new epoch, checked on the disks when they are decided (Q2). Breaking one loses data only
  * after several more faults.
  */
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Blame, Electorate } from "./checker.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 /** `inForce`: the newest configuration that any server has activated, even if the new leader does not know of that. */
-export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame: Blame): FactListener {
+export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame: ReportViolation): FactListener {
   return {
     hears: ["adopted", "established"],
     fact(host: string, name: FactName, epoch: number | bigint): void {

@@ -4,8 +4,9 @@
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 const HEARS = ["promised", "adopted", "logged"] as const;
@@ -18,12 +19,12 @@ interface Server {
 export class EpochsNeverGoBack implements Checker {
   readonly name = "D3";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #servers: Map<string, Server> = new Map();
   premises = 0;
 
-  constructor(blame: Blame, truth: DiskTruth) {
+  constructor(blame: ReportViolation, truth: DiskTruth) {
     this.#blame = blame;
     this.#truth = truth;
   }
@@ -66,7 +67,7 @@ export class EpochsNeverGoBack implements Checker {
   #onLogged(host: string, zxid: number): void {
     const { promised } = this.#server(host);
     if (epochOf(zxid as Zxid) > promised) {
-      this.#blame("D3", `${host} logged ${showZxid(zxid)}, having promised epoch ${promised}`);
+      this.#blame("D3", `${host} logged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
   }
 

@@ -3,10 +3,11 @@
  * correct, which would hide a bug in the writer or the reader. So each such report needs a fault that explains it (L4).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
-import type { Blame } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 const DISK_TROUBLE =
@@ -17,11 +18,11 @@ const PEER_TROUBLE =
 export class Fallbacks implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly #truth: DiskTruth;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #diskFailed = new Set<string>();
   #garbled = false;
 
-  constructor(truth: DiskTruth, blame: Blame) {
+  constructor(truth: DiskTruth, blame: ReportViolation) {
     this.#truth = truth;
     this.#blame = blame;
   }

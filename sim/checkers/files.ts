@@ -4,12 +4,12 @@
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Simulator } from "../kernel/simulator.ts";
-import type { Blame } from "./checker.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
@@ -25,7 +25,7 @@ export class Files implements FactListener {
   readonly #interval: Millis;
   readonly #world: () => Simulator;
   readonly #truth: DiskTruth;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   /** When each server last finished a snapshot or changed its role. */
   readonly #changedAt = new Map<string, Micros>();
   /** Servers that failed to read a file, and so may not count a snapshot. */
@@ -33,7 +33,7 @@ export class Files implements FactListener {
   /** The last note that each running server wrote. */
   readonly #notes = new Map<string, string>();
 
-  constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, blame: Blame) {
+  constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, blame: ReportViolation) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
     this.#interval = config.purgeInterval ?? 0;
     this.#world = world;

@@ -4,10 +4,11 @@
  * commitInconsistent): our learners are careful, leave such a leader and come again, which hides the bug unless
  * somebody listens.
  */
-import { ROLE_CODES } from "../kernel/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const HEARS = ["established", "role"] as const;
 
@@ -17,13 +18,13 @@ const NONSENSE = / has to come$| had not proposed$/;
 export class Following implements Checker {
   readonly name = "I9 A3";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #agreement: Agreement;
   /** What each epoch's leader began with. */
   readonly #began: Map<number, number> = new Map();
   premises = 0;
 
-  constructor(blame: Blame, agreement: Agreement) {
+  constructor(blame: ReportViolation, agreement: Agreement) {
     this.#blame = blame;
     this.#agreement = agreement;
   }
@@ -55,7 +56,7 @@ export class Following implements Checker {
     if (last >= began) return;
     this.#blame(
       "I9",
-      `${host} serves in epoch ${epoch} with ${showZxid(last)}; its leader began with ${showZxid(began)}`,
+      `${host} serves in epoch ${epoch} with ${formatZxid(last)}; its leader began with ${formatZxid(began)}`,
     );
   }
 }

@@ -1,9 +1,10 @@
 /** When each server had a role, and when faults may have affected each host and link. It errs towards "affected". */
 import type { Millis } from "../../core/actor.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { ROLE_CODES } from "../kernel/facts.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 
 interface Period {

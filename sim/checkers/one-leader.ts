@@ -4,21 +4,22 @@
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const HEARS = ["established", "proposed"] as const;
 
 export class OneLeader implements Checker {
   readonly name = "I1 I2 I7 D5";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #leaders: Map<number, string> = new Map();
   /** The last zxid proposed in each epoch. */
   readonly #proposed: Map<number, number> = new Map();
   premises = 0;
 
-  constructor(blame: Blame) {
+  constructor(blame: ReportViolation) {
     this.#blame = blame;
   }
 
@@ -48,13 +49,13 @@ export class OneLeader implements Checker {
     const leader = this.#leaders.get(epoch);
     if (leader !== host) {
       const who = leader === undefined ? "that epoch has no leader yet" : `${leader} leads that epoch`;
-      this.#blame("I1", `${host} proposed ${showZxid(zxid)}, but ${who}`);
+      this.#blame("I1", `${host} proposed ${formatZxid(zxid)}, but ${who}`);
     }
     const last = this.#proposed.get(epoch);
     this.#proposed.set(epoch, zxid);
     if (last === undefined ? counterOf(zxid as Zxid) === 0 : zxid !== last + 1) {
-      const after = last === undefined ? "first" : `after ${showZxid(last)}`;
-      this.#blame("D5", `${host} proposed ${showZxid(zxid)} ${after}`);
+      const after = last === undefined ? "first" : `after ${formatZxid(last)}`;
+      this.#blame("D5", `${host} proposed ${formatZxid(zxid)} ${after}`);
     }
   }
 }

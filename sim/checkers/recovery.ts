@@ -1,8 +1,9 @@
 /** What a server has acknowledged or called durable is there after every crash, and no more than it had (D4). */
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 
 const HEARS = ["logged", "applied", "durable", "synced", "adopted", "recovered", "role"] as const;
 
@@ -18,12 +19,12 @@ interface Server {
 export class RecoversWhatWasDurable implements Checker {
   readonly name = "D4";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #agreement: Agreement;
   readonly #servers: Map<string, Server> = new Map();
   premises = 0;
 
-  constructor(blame: Blame, agreement: Agreement) {
+  constructor(blame: ReportViolation, agreement: Agreement) {
     this.#blame = blame;
     this.#agreement = agreement;
   }
@@ -77,11 +78,14 @@ export class RecoversWhatWasDurable implements Checker {
     this.premises++;
     const server = this.#server(host);
     if (zxid < server.durable) {
-      this.#blame("D4", `${host} recovered up to ${showZxid(zxid)}; it had ${showZxid(server.durable)} durable`);
+      this.#blame("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
     }
     // A leader's snapshot may bear its epoch's own zxid, which is nobody's txn.
     if (zxid > server.logged && !this.#agreement.isNobodys(zxid)) {
-      this.#blame("D4", `${host} recovered up to ${showZxid(zxid)}; it never had more than ${showZxid(server.logged)}`);
+      this.#blame(
+        "D4",
+        `${host} recovered up to ${formatZxid(zxid)}; it never had more than ${formatZxid(server.logged)}`,
+      );
     }
     server.durable = zxid;
     server.sent = -1;

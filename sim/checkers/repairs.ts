@@ -4,12 +4,13 @@
  */
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
-import type { FactName } from "../kernel/facts.ts";
-import { ROLE_CODES } from "../kernel/facts.ts";
-import type { Audible } from "../network/packet-log.ts";
-import { PacketLog } from "../network/packet-log.ts";
-import type { Blame, Checker } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
+import type { Audible } from "../wire/packet-log.ts";
+import { PacketLog } from "../wire/packet-log.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Checker } from "./checker.ts";
+import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 export class Repairs implements Checker {
@@ -22,14 +23,14 @@ export class Repairs implements Checker {
   network: Audible | undefined;
   /** A server has run with another's id. */
   hasTwin = false;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #wiped = new Set<string>();
   #packets: PacketLog | undefined;
 
-  constructor(blame: Blame, truth: DiskTruth) {
+  constructor(blame: ReportViolation, truth: DiskTruth) {
     this.#blame = blame;
     this.#truth = truth;
   }
@@ -52,7 +53,7 @@ export class Repairs implements Checker {
     this.waiting.add(host);
     if (this.network === undefined) return;
     this.#packets ??= new PacketLog(["quorum"], (from, to, packet) => {
-      if (!this.waiting.has(from) || !packet.startsWith("ACKEPOCH") || packet.endsWith(showZxid(-1))) return;
+      if (!this.waiting.has(from) || !packet.startsWith("ACKEPOCH") || packet.endsWith(formatZxid(-1))) return;
       this.#blame("R1", `${from} is not repaired yet, and sent ${to} an ACKEPOCH that counts towards a quorum`);
     }).listen(this.network);
   }

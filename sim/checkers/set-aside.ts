@@ -1,10 +1,11 @@
 /** H6: while there is one history, a server has nothing to set aside, unless its snapshot has txns that were never committed. */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Blame } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import { formatZxid } from "../base/names.ts";
 
 const MOVED_SNAPSHOT = /\/(set-aside\.[^/]+)\/version-2\/snapshot\.([0-9a-f]+)/;
 
@@ -27,11 +28,11 @@ export class SetAside implements FactListener {
   }
 
   /** `chain`: the zxids of the committed history. */
-  check(chain: readonly number[], blame: Blame): void {
+  check(chain: readonly number[], blame: ReportViolation): void {
     for (const { host, zxid } of this.#snapshots.values()) {
       const isCommitted =
         counterOf(zxid as Zxid) === 0 ? this.#established.has(epochOf(zxid as Zxid)) : chain.includes(zxid);
-      if (isCommitted) blame("H6", `${host} set its history aside, with the committed snapshot ${showZxid(zxid)}`);
+      if (isCommitted) blame("H6", `${host} set its history aside, with the committed snapshot ${formatZxid(zxid)}`);
     }
   }
 }

@@ -1,8 +1,9 @@
 /** A server takes a snapshot at least every `snapCount` txns (F3). */
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Blame } from "./checker.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 
 /** Txns that may be logged while an idle server writes a snapshot. */
 const SLACK = 10;
@@ -10,11 +11,11 @@ const SLACK = 10;
 export class SnapshotPace implements FactListener {
   readonly hears: readonly FactName[] = ["role", "logged"];
   readonly #snapCount: number;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   /** Txns that each serving server has logged since its last snapshot. */
   readonly #since = new Map<string, number>();
 
-  constructor({ snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>, blame: Blame) {
+  constructor({ snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>, blame: ReportViolation) {
     this.#snapCount = snapCount;
     this.#blame = blame;
   }

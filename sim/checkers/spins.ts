@@ -1,11 +1,11 @@
 /** A server whose deadline stays overdue although it does nothing would use a whole processor (L6). */
-import type { Ensemble } from "../run/ensemble.ts";
-import type { Blame } from "./checker.ts";
+import type { Ensemble } from "../ensemble/ensemble.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 
 /** A compressed snapshot may take a few slices to produce its first bytes. */
 const SPIN_MAX = 10;
 
-export function checkSpins(ensemble: Ensemble, blame: Blame): void {
+export function checkSpins(ensemble: Ensemble, blame: ReportViolation): void {
   for (const name of ensemble.names) {
     const { longestSpin } = ensemble.host(name);
     if (longestSpin > SPIN_MAX)

@@ -9,14 +9,14 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 import { TreeModel } from "../model/tree-model.ts";
-import { nameOf } from "./session-name.ts";
+import { formatSession, formatZxid } from "../base/names.ts";
 import type { Call } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
-import type { Blame } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 
@@ -24,7 +24,7 @@ const NOTHING_GIVEN_UP = -1;
 
 export class StandaloneLog implements FactListener {
   readonly #server: string;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   /** The log, in order: entry i has the zxid i + 1 after {@link #base}. What recovery gave up is cut off. */
   #entries: TxnEntry[] = [];
   /** What the log continues: the empty tree, or the last restored one. */
@@ -51,7 +51,7 @@ export class StandaloneLog implements FactListener {
   lost = 0;
   kept = 0;
 
-  constructor(server: string, blame: Blame) {
+  constructor(server: string, blame: ReportViolation) {
     this.#server = server;
     this.#blame = blame;
   }
@@ -115,7 +115,7 @@ export class StandaloneLog implements FactListener {
     // It was on its way during a restore.
     if (reply.zxid <= this.#base.lastZxid && this.#base.lastZxid > 0) return;
     const entry = this.#entries[reply.zxid - this.#base.lastZxid - 1];
-    const what = `the reply to xid ${reply.xid} of session ${nameOf(reply.session)} with zxid ${showZxid(reply.zxid)}`;
+    const what = `the reply to xid ${reply.xid} of session ${formatSession(reply.session)} with zxid ${formatZxid(reply.zxid)}`;
     if (entry === undefined) return this.#blame("D2", `${what} came before its transaction was in the log`);
     const { header, txn } = entry;
     if (header.clientId !== reply.session || header.cxid !== reply.xid) {
@@ -155,11 +155,11 @@ export class StandaloneLog implements FactListener {
     if (recovered < this.#promised) {
       return this.#blame(
         "D4",
-        `${this.#server} recovered to ${showZxid(recovered)}, but ${showZxid(this.#promised)} was acknowledged or reported durable`,
+        `${this.#server} recovered to ${formatZxid(recovered)}, but ${formatZxid(this.#promised)} was acknowledged or reported durable`,
       );
     }
     if (recovered > this.#last)
-      return this.#blame("D4", `${this.#server} recovered to ${showZxid(recovered)}, which was never written`);
+      return this.#blame("D4", `${this.#server} recovered to ${formatZxid(recovered)}, which was never written`);
     this.lost += this.#last - recovered;
     this.kept += recovered - this.#promised;
     this.#entries.length = recovered - base;
@@ -167,13 +167,13 @@ export class StandaloneLog implements FactListener {
     if (this.#model.lastZxid > recovered) this.#model = this.#base.clone();
     for (let zxid = this.#model.lastZxid + 1; zxid <= recovered; zxid++) {
       const wrong = this.#model.apply(this.#entries[zxid - base - 1]!);
-      if (wrong !== undefined) return this.#blame("D6", `the log is inconsistent at ${showZxid(zxid)}: ${wrong}`);
+      if (wrong !== undefined) return this.#blame("D6", `the log is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
     }
     const difference =
       this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined) ??
       this.#model.sessionDifference(sessions.committed());
     if (difference !== undefined)
-      this.#blame("D6", `${this.#server} recovered to ${showZxid(recovered)}, but ${difference}`);
+      this.#blame("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
   }
 
   #gaveUp(request: DiskRequest): void {
@@ -187,12 +187,12 @@ export class StandaloneLog implements FactListener {
   #logged(entry: TxnEntry): void {
     const { zxid } = entry.header;
     if (zxid === this.#givenUpAfter + 1) {
-      if (this.#promised >= zxid) this.#blame("D2", `zxid ${showZxid(zxid)} was acknowledged, discarded and reused`);
+      if (this.#promised >= zxid) this.#blame("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
       this.#entries.length = this.#givenUpAfter - this.#base.lastZxid;
     }
     this.#givenUpAfter = NOTHING_GIVEN_UP;
     if (zxid !== this.#last + 1) {
-      return this.#blame("D5", `zxid ${showZxid(zxid)} was logged after ${showZxid(this.#last)}`);
+      return this.#blame("D5", `zxid ${formatZxid(zxid)} was logged after ${formatZxid(this.#last)}`);
     }
     this.#entries.push(entry);
   }

@@ -8,10 +8,11 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { nameOf } from "../run/ensemble.ts";
-import type { Electorate } from "./checker.ts";
-import { majorityOf } from "./checker.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { nameOf } from "../base/names.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
+import { majorityOf } from "../ensemble/electorate.ts";
 
 export class Voters implements FactListener {
   readonly hears: readonly FactName[] = ["activated"];

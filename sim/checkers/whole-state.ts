@@ -10,12 +10,13 @@ import type { SessionTracker } from "../../core/session/tracker.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { ROLE_CODES } from "../kernel/facts.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
 import { TreeModel } from "../model/tree-model.ts";
 import type { EnsembleCheckers } from "./all.ts";
-import type { Blame } from "./checker.ts";
-import { showZxid } from "./checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import { formatZxid } from "../base/names.ts";
 
 export interface ServerDatabase {
   readonly tree: DataTree;
@@ -31,7 +32,7 @@ export class WholeState implements FactListener {
   isOff = false;
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   /** The zxid of the backup behind each restore. */
   readonly #backups = new Map<number, number>();
   /** Servers that have been told how they are synchronized, and have not acknowledged NEWLEADER yet. */
@@ -39,7 +40,11 @@ export class WholeState implements FactListener {
   /** The last model built. Most later ones continue it. */
   #latest: { model: TreeModel; length: number } = { model: new TreeModel(), length: 0 };
 
-  constructor(checkers: EnsembleCheckers, databaseOf: (host: string) => ServerDatabase | undefined, blame: Blame) {
+  constructor(
+    checkers: EnsembleCheckers,
+    databaseOf: (host: string) => ServerDatabase | undefined,
+    blame: ReportViolation,
+  ) {
     this.#checkers = checkers;
     this.#databaseOf = databaseOf;
     this.#blame = blame;
@@ -67,7 +72,7 @@ export class WholeState implements FactListener {
     this.premises++;
     const difference =
       model.difference(database.tree, CONFIG_PATH) ?? model.sessionDifference(database.sessions.committed());
-    if (difference !== undefined) this.#blame("D6", `${host} ${event} at ${showZxid(zxid)}, but ${difference}`);
+    if (difference !== undefined) this.#blame("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */

@@ -1,9 +1,9 @@
 /** Turns the planner's placement into an ordinary scenario, which is the same as its parent up to the point. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { pick } from "../base/random.ts";
 import type { ScheduledFault } from "../faults/table.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { ServerPoint } from "../search/server-points.ts";
 import { isRequest } from "../workload/steps.ts";

@@ -1,7 +1,7 @@
 /** Generates a scenario in which a lagging server catches up under steady writes, and may be killed right afterwards. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { pick } from "../base/random.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";

@@ -1,8 +1,8 @@
 /** The conformance probes are example tests, which more runs do not improve. Each has one seed in every 5,000. */
-import { CONFORMANCE_NAMES, conformanceFits } from "../probes/conformance/table.ts";
-import { allowsProbes } from "../probes/run-probes.ts";
+import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
+import { conformanceFits } from "../probes/conformance/table.ts";
+import { allowsProbes, scenario } from "../scenario/scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { scenario } from "../scenario/scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 
 /** The length of a default campaign. */

@@ -1,11 +1,10 @@
 /** Generates a client whose session expires while its server has reason to keep sending to it (S1). */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { drawFrom, pick } from "../base/random.ts";
 import type { Fault } from "../faults/table.ts";
-import type { Range } from "../kernel/range.ts";
-import { drawFrom } from "../kernel/range.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { Range } from "../base/random.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import { tickOf } from "../scenario/bounds.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";

@@ -1,9 +1,9 @@
 /** Adds optional features to a generated scenario. Each is off in most seeds, and they have their own random stream. */
 import { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import { isForgetful } from "../faults/budget.ts";
-import { pick } from "../faults/fault-kind.ts";
-import { FAST_NETWORK } from "../network/network.ts";
+import { losesDurableData } from "../faults/waivers.ts";
+import { pick } from "../base/random.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { withOwnClient } from "./draw-own-client.ts";
@@ -34,7 +34,7 @@ export function withFeatures(base: Scenario): Scenario {
   const mayWeigh =
     !standalone &&
     config.reconfigEnabled !== true &&
-    !faults.some((one) => one.fault.kind === "twin" || isForgetful(one, faults));
+    !faults.some((one) => one.fault.kind === "twin" || losesDurableData(one, faults));
   const drawn: Scenario = {
     ...base,
     config,

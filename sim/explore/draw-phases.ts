@@ -1,8 +1,9 @@
 /** Draws the optional phases of a generated run. Most runs have only `quorum`, which costs nothing unless a server is down. */
 import type { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
-import { FAST_NETWORK } from "../network/network.ts";
-import { allowsProbes, CLIENT_PROBE_NAMES } from "../probes/run-probes.ts";
+import { pick } from "../base/random.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
+import { allowsProbes } from "../scenario/scenario.ts";
+import { CLIENT_PROBE_NAMES } from "../scenario/probe-names.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { TROUBLE_NAMES } from "../scenario/troubles.ts";
 

@@ -1,8 +1,8 @@
 /** Generates an operator's procedure, with its start order and settings. The planner adds the faults. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
-import { FAST_NETWORK } from "../network/network.ts";
+import { pick } from "../base/random.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import { drawDisk } from "./draw-scenario.ts";

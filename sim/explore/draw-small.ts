@@ -1,11 +1,11 @@
 /** Generates a scenario of about a second around one rare operation, with requests of every kind in flight during it. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { DiskProfile } from "../disk/disk.ts";
-import { FAST_DISK } from "../disk/disk.ts";
-import { pick } from "../faults/fault-kind.ts";
-import { FAST_NETWORK } from "../network/network.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import type { DiskProfile } from "../world/disk/disk.ts";
+import { FAST_DISK } from "../world/disk/disk.ts";
+import { pick } from "../base/random.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";

@@ -1,7 +1,7 @@
 /** Generates a standalone server's scenario: constant writes, and crashes at any event, those of a recovery included. */
 import { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import type { Survival } from "../disk/file-image.ts";
+import type { Survival } from "../world/disk/file-image.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";

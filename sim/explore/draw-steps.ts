@@ -1,8 +1,8 @@
 /** What clients do, drawn: every request of the protocol, sessions that move, end and are forgotten, watches of every kind. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { memberLine } from "../run/ensemble.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { memberLine } from "../ensemble/ensemble.ts";
+import { pick } from "../base/random.ts";
 import type { AclName, Act, CreateStep, ModeName, MultiStep, Step } from "../workload/steps.ts";
 import { WATCHER_TYPES } from "../workload/steps.ts";
 
@@ -43,8 +43,8 @@ export const REQUEST_KINDS = [
 type Kind = (typeof REQUEST_KINDS)[number] | "reconfig";
 
 /** `reconfigs`: servers may get a vote, or lose it; then nobody is kept from anything. */
-export function drawTaste(dice: Prng, extendedTypes: boolean, reconfigs: boolean): Taste {
-  const rarely = (of: number): boolean => dice.chance(1, of);
+export function drawTaste(prng: Prng, extendedTypes: boolean, reconfigs: boolean): Taste {
+  const rarely = (of: number): boolean => prng.chance(1, of);
   const modes: ModeName[] = ["persistent", "persistent"];
   if (rarely(2)) modes.push("ephemeral");
   if (rarely(3)) modes.push("persistentSequential");
@@ -53,13 +53,13 @@ export function drawTaste(dice: Prng, extendedTypes: boolean, reconfigs: boolean
   if (extendedTypes) modes.push("persistentWithTtl", "persistentSequentialWithTtl");
   const acts: Kind[] = ["create", "setData", "read"];
   for (const kind of REQUEST_KINDS) {
-    if (!dice.chance(1, 3)) continue;
-    for (let times = 1 + dice.below(4); times > 0; times--) acts.push(kind);
+    if (!prng.chance(1, 3)) continue;
+    for (let times = 1 + prng.below(4); times > 0; times--) acts.push(kind);
   }
   if (reconfigs) acts.push("reconfig", "reconfig");
   return {
-    directories: 1 + dice.below(3),
-    names: 1 + dice.below(4),
+    directories: 1 + prng.below(3),
+    names: 1 + prng.below(4),
     modes,
     acls: rarely(5) && !reconfigs ? ["open", "open", "read", "alice", "creator"] : ["open"],
     versions: rarely(2),
@@ -71,13 +71,13 @@ export function drawTaste(dice: Prng, extendedTypes: boolean, reconfigs: boolean
 }
 
 /** `moments`: when, in order. */
-export function drawSteps(dice: Prng, taste: Taste, moments: readonly Millis[], servers: readonly string[]): Step[] {
+export function drawSteps(prng: Prng, taste: Taste, moments: readonly Millis[], servers: readonly string[]): Step[] {
   const steps: Step[] = [];
-  if (taste.acls.length > 1 && dice.chance(1, 2))
-    steps.push({ at: 0, op: "addAuth", user: pick(dice, ["alice", "bob"]) });
+  if (taste.acls.length > 1 && prng.chance(1, 2))
+    steps.push({ at: 0, op: "addAuth", user: pick(prng, ["alice", "bob"]) });
   if (taste.quota) {
     const path = "/zookeeper/quota/d0";
-    const data = `count=-1,bytes=-1=;byteHardLimit=${500 + dice.below(2000)};countHardLimit=${2 + dice.below(6)}`;
+    const data = `count=-1,bytes=-1=;byteHardLimit=${500 + prng.below(2000)};countHardLimit=${2 + prng.below(6)}`;
     // At once: usage that is counted without its limits stays as it was then.
     const ops = [path, `${path}/zookeeper_limits`, `${path}/zookeeper_stats`];
     steps.push({
@@ -88,118 +88,118 @@ export function drawSteps(dice: Prng, taste: Taste, moments: readonly Millis[], 
   }
   for (let i = 0; i < taste.directories; i++) steps.push({ at: 0, op: "create", path: `/d${i}` });
   for (const at of moments) {
-    const acts = KINDS[pick(dice, taste.acts)](dice, taste, servers);
+    const acts = KINDS[pick(prng, taste.acts)](prng, taste, servers);
     for (const act of "op" in acts ? [acts] : acts) steps.push({ ...act, at });
   }
   return steps;
 }
 
-const KINDS: Readonly<Record<Kind, (dice: Prng, taste: Taste, servers: readonly string[]) => Act | readonly Act[]>> = {
-  create: (dice, taste) => drawCreate(dice, taste),
-  setData: (dice, taste) => ({
+const KINDS: Readonly<Record<Kind, (prng: Prng, taste: Taste, servers: readonly string[]) => Act | readonly Act[]>> = {
+  create: (prng, taste) => drawCreate(prng, taste),
+  setData: (prng, taste) => ({
     op: "setData",
-    path: somePath(dice, taste),
-    data: someData(dice, taste),
-    ...someVersion(dice, taste),
+    path: somePath(prng, taste),
+    data: someData(prng, taste),
+    ...someVersion(prng, taste),
   }),
-  delete: (dice, taste) => ({ op: "delete", path: somePath(dice, taste), ...someVersion(dice, taste) }),
-  setACL: (dice, taste) => ({ op: "setACL", path: somePath(dice, taste), acl: pick(dice, taste.acls) }),
-  multi: (dice, taste) => ({
+  delete: (prng, taste) => ({ op: "delete", path: somePath(prng, taste), ...someVersion(prng, taste) }),
+  setACL: (prng, taste) => ({ op: "setACL", path: somePath(prng, taste), acl: pick(prng, taste.acls) }),
+  multi: (prng, taste) => ({
     op: "multi",
-    ops: Array.from({ length: 1 + dice.below(4) }, () => drawPart(dice, taste)),
+    ops: Array.from({ length: 1 + prng.below(4) }, () => drawPart(prng, taste)),
   }),
-  read: (dice, taste) => {
-    const op = pick(dice, ["getData", "exists", "getChildren2", "getChildren"] as const);
-    return { op, path: readPath(dice, taste), ...(dice.chance(1, 3) && { watch: true }) };
+  read: (prng, taste) => {
+    const op = pick(prng, ["getData", "exists", "getChildren2", "getChildren"] as const);
+    return { op, path: readPath(prng, taste), ...(prng.chance(1, 3) && { watch: true }) };
   },
-  watch: (dice, taste) => {
-    const op = pick(dice, ["getData", "exists", "getChildren"] as const);
-    return { op, path: somePath(dice, taste), watch: true };
+  watch: (prng, taste) => {
+    const op = pick(prng, ["getData", "exists", "getChildren"] as const);
+    return { op, path: somePath(prng, taste), watch: true };
   },
-  otherRead: (dice, taste) => {
-    const path = somePath(dice, taste);
-    const roll = dice.below(4);
-    if (roll === 0) return { op: "multiRead", paths: [path, somePath(dice, taste)], children: dice.chance(1, 2) };
-    return { op: pick(dice, ["getACL", "getAllChildrenNumber", "getEphemerals"] as const), path };
+  otherRead: (prng, taste) => {
+    const path = somePath(prng, taste);
+    const roll = prng.below(4);
+    if (roll === 0) return { op: "multiRead", paths: [path, somePath(prng, taste)], children: prng.chance(1, 2) };
+    return { op: pick(prng, ["getACL", "getAllChildrenNumber", "getEphemerals"] as const), path };
   },
-  sync: (dice, taste) => ({ op: "sync", path: somePath(dice, taste) }),
-  addWatch: (dice, taste) => {
-    const path = dice.chance(1, 4) ? "/" : somePath(dice, taste);
-    return { op: "addWatch", path, ...(dice.chance(1, 2) && { recursive: true }) };
+  sync: (prng, taste) => ({ op: "sync", path: somePath(prng, taste) }),
+  addWatch: (prng, taste) => {
+    const path = prng.chance(1, 4) ? "/" : somePath(prng, taste);
+    return { op: "addWatch", path, ...(prng.chance(1, 2) && { recursive: true }) };
   },
-  removeWatch: (dice, taste) => {
-    const op = dice.chance(3, 4) ? "removeWatches" : "checkWatches";
-    return { op, path: somePath(dice, taste), type: pick(dice, WATCHER_TYPES) };
+  removeWatch: (prng, taste) => {
+    const op = prng.chance(3, 4) ? "removeWatches" : "checkWatches";
+    return { op, path: somePath(prng, taste), type: pick(prng, WATCHER_TYPES) };
   },
-  reconnect: (dice, _taste, servers) => ({ op: "reconnect", ...(dice.chance(1, 2) && { to: pick(dice, servers) }) }),
+  reconnect: (prng, _taste, servers) => ({ op: "reconnect", ...(prng.chance(1, 2) && { to: pick(prng, servers) }) }),
   /** What it asked for last is still on its way, and it goes on asking elsewhere. */
-  moveOn: (dice, taste, servers) => [
-    ...drawWrites(dice, taste),
-    { op: "reconnect", to: pick(dice, servers) },
-    ...drawWrites(dice, taste),
+  moveOn: (prng, taste, servers) => [
+    ...drawWrites(prng, taste),
+    { op: "reconnect", to: pick(prng, servers) },
+    ...drawWrites(prng, taste),
   ],
-  abandon: (dice) => (dice.chance(1, 3) ? { op: "abandon" } : { op: "closeSession" }),
+  abandon: (prng) => (prng.chance(1, 3) ? { op: "abandon" } : { op: "closeSession" }),
   /** Containers that were used: they go before long, unless somebody uses them again. */
-  emptied: (dice, taste) =>
-    Array.from({ length: 1 + dice.below(4) }, () => somePath(dice, taste)).flatMap((path): Act[] => [
+  emptied: (prng, taste) =>
+    Array.from({ length: 1 + prng.below(4) }, () => somePath(prng, taste)).flatMap((path): Act[] => [
       { op: "create", path, mode: "container" },
       { op: "create", path: `${path}/x` },
       { op: "delete", path: `${path}/x` },
     ]),
   /** Some servers have a vote from now on, or have none; others are members no longer, until they are again. */
-  reconfig: (dice, _taste, servers) => {
+  reconfig: (prng, _taste, servers) => {
     const ids = servers.map((_, i) => i + 1);
-    const joining = ids.flatMap((id) => (dice.chance(1, 3) ? [memberLine(id, dice.chance(1, 2))] : []));
-    const leaving = dice.chance(1, 2) ? ids.filter(() => dice.chance(1, 4)) : [];
+    const joining = ids.flatMap((id) => (prng.chance(1, 3) ? [memberLine(id, prng.chance(1, 2))] : []));
+    const leaving = prng.chance(1, 2) ? ids.filter(() => prng.chance(1, 4)) : [];
     return { op: "reconfig", joining: joining.join(","), ...(leaving.length > 0 && { leaving: leaving.join(",") }) };
   },
   /** A session as short as can be. */
-  visit: (dice, taste) => [{ op: "create", path: somePath(dice, taste), mode: "ephemeral" }, { op: "closeSession" }],
+  visit: (prng, taste) => [{ op: "create", path: somePath(prng, taste), mode: "ephemeral" }, { op: "closeSession" }],
 };
 
-function drawWrites(dice: Prng, taste: Taste): Act[] {
-  return Array.from({ length: 1 + dice.below(5) }, () => drawCreate(dice, taste));
+function drawWrites(prng: Prng, taste: Taste): Act[] {
+  return Array.from({ length: 1 + prng.below(5) }, () => drawCreate(prng, taste));
 }
 
-function drawPart(dice: Prng, taste: Taste): MultiStep {
-  const path = somePath(dice, taste);
-  const roll = dice.below(10);
-  if (roll < 4) return drawCreate(dice, taste);
-  if (roll < 7) return { op: "setData", path, data: someData(dice, taste), ...someVersion(dice, taste) };
-  return { op: roll < 9 ? "delete" : "check", path, ...someVersion(dice, taste) };
+function drawPart(prng: Prng, taste: Taste): MultiStep {
+  const path = somePath(prng, taste);
+  const roll = prng.below(10);
+  if (roll < 4) return drawCreate(prng, taste);
+  if (roll < 7) return { op: "setData", path, data: someData(prng, taste), ...someVersion(prng, taste) };
+  return { op: roll < 9 ? "delete" : "check", path, ...someVersion(prng, taste) };
 }
 
-function drawCreate(dice: Prng, taste: Taste): CreateStep {
-  const mode = pick(dice, taste.modes);
-  const acl = pick(dice, taste.acls);
+function drawCreate(prng: Prng, taste: Taste): CreateStep {
+  const mode = pick(prng, taste.modes);
+  const acl = pick(prng, taste.acls);
   return {
     op: "create",
-    path: somePath(dice, taste),
-    data: someData(dice, taste),
+    path: somePath(prng, taste),
+    data: someData(prng, taste),
     ...(mode !== "persistent" && { mode }),
-    ...(mode.endsWith("Ttl") && { ttl: 1 + dice.below(2000) }),
+    ...(mode.endsWith("Ttl") && { ttl: 1 + prng.below(2000) }),
     ...(acl !== "open" && { acl }),
-    ...(dice.chance(1, 4) && { stat: true }),
+    ...(prng.chance(1, 4) && { stat: true }),
   };
 }
 
 /** Where servers write usage, nobody else should. */
-function readPath(dice: Prng, taste: Taste): string {
-  return taste.quota && dice.chance(1, 4) ? "/zookeeper/quota/d0/zookeeper_stats" : somePath(dice, taste);
+function readPath(prng: Prng, taste: Taste): string {
+  return taste.quota && prng.chance(1, 4) ? "/zookeeper/quota/d0/zookeeper_stats" : somePath(prng, taste);
 }
 
-function somePath(dice: Prng, { directories, names, deep }: Taste): string {
-  const directory = `/d${dice.below(directories)}`;
-  if (dice.chance(1, 4)) return directory;
-  const node = `${directory}/n${dice.below(names)}`;
-  return deep && dice.chance(1, 3) ? `${node}/x` : node;
+function somePath(prng: Prng, { directories, names, deep }: Taste): string {
+  const directory = `/d${prng.below(directories)}`;
+  if (prng.chance(1, 4)) return directory;
+  const node = `${directory}/n${prng.below(names)}`;
+  return deep && prng.chance(1, 3) ? `${node}/x` : node;
 }
 
-function someVersion(dice: Prng, { versions }: Taste): { version?: number } {
-  return versions && dice.chance(1, 3) ? { version: dice.below(3) } : {};
+function someVersion(prng: Prng, { versions }: Taste): { version?: number } {
+  return versions && prng.chance(1, 3) ? { version: prng.below(3) } : {};
 }
 
 /** Mostly a few bytes; now and then enough for several sectors of a disk, so that a torn write can tear it. */
-function someData(dice: Prng, { dataMax }: Taste): number {
-  return dice.below(dice.chance(1, 8) ? dataMax : 12);
+function someData(prng: Prng, { dataMax }: Taste): number {
+  return prng.below(prng.chance(1, 8) ? dataMax : 12);
 }

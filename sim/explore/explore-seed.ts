@@ -4,11 +4,11 @@
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
-import { PROCEDURE_FAULTS } from "../procedures/steps.ts";
-import { findDivergence, formatDivergence } from "../run/determinism.ts";
+import { PROCEDURE_FAULTS } from "../scenario/procedure.ts";
+import { findDivergence, formatDivergence } from "../replay/determinism.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
-import { runScenario } from "../run/run-scenario.ts";
+import type { Report, RunOptions, Violation } from "../run/report.ts";
+import { runScenario } from "../replay/run-scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
 import { BUSY_FROM, drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";

@@ -2,7 +2,7 @@
 import type { CampaignReport, Failure, Seeds } from "./report.ts";
 import { ReportError } from "./report.ts";
 import { addHash, addSearch, causeOf, formatHash, together } from "./tally.ts";
-import { tellChoices } from "./tell-campaign.ts";
+import { tellChoices } from "./format-campaign.ts";
 
 export interface NamedReport {
   readonly name: string;

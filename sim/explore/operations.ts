@@ -1,7 +1,8 @@
 /** The rare operations that small scenarios are built around, each with the settings, faults and requests that it needs. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import { pick, pickOther } from "../faults/fault-kind.ts";
+import { pick } from "../base/random.ts";
+import { pickOther } from "../faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";

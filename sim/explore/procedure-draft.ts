@@ -2,8 +2,8 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
-import { pick } from "../faults/fault-kind.ts";
-import type { ProcedureStep } from "../procedures/steps.ts";
+import { pick } from "../base/random.ts";
+import type { ProcedureStep } from "../scenario/procedure.ts";
 
 type Servers = readonly string[];
 export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acceptLoss">;

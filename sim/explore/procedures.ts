@@ -1,7 +1,7 @@
 /** The procedures that `explore` draws. Each gives its servers a history, calls `begin`, and does what an operator would. */
-import { pick } from "../faults/fault-kind.ts";
-import { BACKUP_PARTS } from "../procedures/steps.ts";
-import { nameOf } from "../run/ensemble.ts";
+import { pick } from "../base/random.ts";
+import { BACKUP_PARTS } from "../scenario/procedure.ts";
+import { nameOf } from "../base/names.ts";
 import type { ProcedureDraft } from "./procedure-draft.ts";
 
 interface Result {

@@ -1,12 +1,12 @@
 /** The runs of one seed: its scenario, and then those that the planner derives from it. They depend on the seed alone. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { pick } from "../base/random.ts";
 import type { ScheduledFault } from "../faults/table.ts";
-import type { Simulator } from "../kernel/simulator.ts";
-import type { Report, RunOptions } from "../run/run-scenario.ts";
-import { runScenario } from "../run/run-scenario.ts";
-import { budgetFor } from "../scenario/bounds.ts";
+import type { Simulator } from "../faults/simulator.ts";
+import type { Report, RunOptions } from "../run/report.ts";
+import { runScenario } from "../replay/run-scenario.ts";
+import { waiversFor } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
@@ -153,5 +153,5 @@ export class SeedSearch {
 /** A disk that ignores fsync loses nothing until a power loss is placed. */
 function mayLoseData(scenario: Scenario): boolean {
   const ignoresSync = scenario.faults.some(({ fault }) => fault.kind === "lyingSync");
-  return ignoresSync || budgetFor(scenario).givesUp.some(({ what }) => what !== "uptime");
+  return ignoresSync || waiversFor(scenario).givesUp.some(({ what }) => what !== "uptime");
 }

@@ -5,14 +5,15 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { Survival } from "../disk/file-image.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { SimHost } from "../host/host.ts";
-import type { Network } from "../network/network.ts";
-import type { Schema } from "../scenario/schema.ts";
+import type { Survival } from "../world/disk/file-image.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { SimHost } from "../world/host/host.ts";
+import type { Network } from "../world/network/network.ts";
+import type { Schema } from "../base/schema.ts";
 import type { ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
+import { pick } from "../base/random.ts";
 
 /** What a fault can reach in a world that is made of real processes too. */
 export interface AnyWorld {
@@ -53,7 +54,7 @@ export interface Stage {
   readonly voters: readonly string[];
   readonly clients: readonly string[];
   /** A moment before the calm, near those of other faults: what happens together breaks things. */
-  moment(dice: Prng): Millis;
+  moment(prng: Prng): Millis;
 }
 
 export interface FaultRecord {
@@ -89,7 +90,7 @@ export interface FaultKind<F extends FaultRecord> {
   /** One clause of a story: "server2 loses power". */
   tell(fault: F): string;
   /** Absent: drawn schedules have none. Several faults may belong together. */
-  draw?(dice: Prng, stage: Stage): readonly Drawn<FaultRecord>[];
+  draw?(prng: Prng, stage: Stage): readonly Drawn<FaultRecord>[];
   /** Milder or plainer faults of this kind that may still show the same failure, the plainest first. */
   simpler?(fault: F): Iterable<F>;
 }
@@ -111,27 +112,23 @@ export function restart(host: AnyHost, power: Survival | undefined, seed: number
 }
 
 /** How long something lasts: often a moment, sometimes longer than anybody waits. */
-export function drawLasting(dice: Prng): Millis {
-  const scale = dice.below(3);
-  return scale === 0 ? 10 + dice.below(200) : scale === 1 ? 100 + dice.below(1500) : 1000 + dice.below(6000);
-}
-
-export function pick<T>(dice: Prng, from: readonly T[]): T {
-  return from[dice.below(from.length)]!;
+export function drawDuration(prng: Prng): Millis {
+  const scale = prng.below(3);
+  return scale === 0 ? 10 + prng.below(200) : scale === 1 ? 100 + prng.below(1500) : 1000 + prng.below(6000);
 }
 
 /** Where there are none, a server other than `than`. */
-export function pickClient(dice: Prng, { servers, clients }: Stage, than: string = ""): string {
-  return clients.length > 0 ? pick(dice, clients) : pickOther(dice, servers, than);
+export function pickClient(prng: Prng, { servers, clients }: Stage, than: string = ""): string {
+  return clients.length > 0 ? pick(prng, clients) : pickOther(prng, servers, than);
 }
 
 /** Anybody else. */
-export function pickOther(dice: Prng, from: readonly string[], than: string): string {
+export function pickOther(prng: Prng, from: readonly string[], than: string): string {
   const others = from.filter((name) => name !== than);
-  return others.length === 0 ? than : pick(dice, others);
+  return others.length === 0 ? than : pick(prng, others);
 }
 
 /** For people: "for 120 ms", "until healed". */
-export function tellLasting(lasts: Millis): string {
+export function formatDuration(lasts: Millis): string {
   return lasts === Infinity ? "until healed" : `for ${lasts} ms`;
 }

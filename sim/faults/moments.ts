@@ -4,10 +4,10 @@
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
-import type { DiskVerb } from "../disk/disk.ts";
-import type { FactName } from "../kernel/facts.ts";
+import type { DiskVerb } from "../world/disk/disk.ts";
+import type { FactName } from "../world/host/facts.ts";
 import type { Stage } from "./fault-kind.ts";
-import { pick } from "./fault-kind.ts";
+import { pick } from "../base/random.ts";
 import type { ProtocolPoint } from "./when.ts";
 
 /** With the latest of them that is drawn. */
@@ -52,21 +52,21 @@ const SAID: readonly (readonly [says: string, nth: number])[] = [
 ];
 
 /** A point that `host` comes by, if it comes so far. */
-export function drawPoint(dice: Prng, { servers, clients }: Stage, host: string): ProtocolPoint {
-  const roll = dice.below(16);
+export function drawPoint(prng: Prng, { servers, clients }: Stage, host: string): ProtocolPoint {
+  const roll = prng.below(16);
   if (roll < 9) {
-    const [fact, most] = pick(dice, FACTS);
-    return { host, fact, nth: 1 + dice.below(most) };
+    const [fact, most] = pick(prng, FACTS);
+    return { host, fact, nth: 1 + prng.below(most) };
   }
   if (roll < 14) {
-    const [disk, name, most] = pick(dice, DISK);
-    return { host, disk, name, nth: 1 + dice.below(most) };
+    const [disk, name, most] = pick(prng, DISK);
+    return { host, disk, name, nth: 1 + prng.below(most) };
   }
   if (roll === 14 && clients.length > 0) {
-    const write = pick(dice, ["committed", "applied", "answered"] as const);
-    return { client: pick(dice, clients), nth: 1 + dice.below(12), write };
+    const write = pick(prng, ["committed", "applied", "answered"] as const);
+    return { client: pick(prng, clients), nth: 1 + prng.below(12), write };
   }
-  const [says, most] = pick(dice, SAID);
-  const way = dice.chance(1, 2) ? { from: host } : { to: host };
-  return { says, nth: 1 + dice.below(servers.length < 2 ? 1 : most), ...way };
+  const [says, most] = pick(prng, SAID);
+  const way = prng.chance(1, 2) ? { from: host } : { to: host };
+  return { says, nth: 1 + prng.below(servers.length < 2 ? 1 : most), ...way };
 }

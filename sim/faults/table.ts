@@ -1,62 +1,62 @@
 /** Every kind of fault there is. To add one: a file that exports a {@link FaultKind}, a row, a member of {@link Fault}. */
 import * as v from "valibot";
-import type { Block } from "./block.ts";
-import { block } from "./block.ts";
-import type { Crash } from "./crash.ts";
-import { crash } from "./crash.ts";
-import type { Cut } from "./cut.ts";
-import { cut } from "./cut.ts";
-import type { DiskError } from "./disk-error.ts";
-import { diskError } from "./disk-error.ts";
-import type { DiskFull } from "./disk-full.ts";
-import { diskFull } from "./disk-full.ts";
-import type { Drift } from "./drift.ts";
-import { drift } from "./drift.ts";
+import type { Block } from "./kinds/block.ts";
+import { block } from "./kinds/block.ts";
+import type { Crash } from "./kinds/crash.ts";
+import { crash } from "./kinds/crash.ts";
+import type { Cut } from "./kinds/cut.ts";
+import { cut } from "./kinds/cut.ts";
+import type { DiskError } from "./kinds/disk-error.ts";
+import { diskError } from "./kinds/disk-error.ts";
+import type { DiskFull } from "./kinds/disk-full.ts";
+import { diskFull } from "./kinds/disk-full.ts";
+import type { Drift } from "./kinds/drift.ts";
+import { drift } from "./kinds/drift.ts";
 import type { FaultKind, FaultRecord } from "./fault-kind.ts";
-import type { Garble } from "./garble.ts";
-import { garble } from "./garble.ts";
-import type { Heal } from "./heal.ts";
-import { heal } from "./heal.ts";
-import type { LoseDisk } from "./lose-disk.ts";
-import { loseDisk } from "./lose-disk.ts";
-import type { LyingSync } from "./lying-sync.ts";
-import { lyingSync } from "./lying-sync.ts";
-import type { Misdirect } from "./misdirect.ts";
-import { misdirect } from "./misdirect.ts";
-import type { MoveAddress } from "./move-address.ts";
-import { moveAddress } from "./move-address.ts";
-import type { Narrow } from "./narrow.ts";
-import { narrow } from "./narrow.ts";
-import type { OldDisk } from "./old-disk.ts";
-import { oldDisk } from "./old-disk.ts";
-import type { Partition } from "./partition.ts";
-import { partition } from "./partition.ts";
-import type { Pause } from "./pause.ts";
-import { pause } from "./pause.ts";
-import type { Refuse } from "./refuse.ts";
-import { refuse } from "./refuse.ts";
-import type { LoseFiles } from "./lose-files.ts";
-import { loseFiles } from "./lose-files.ts";
-import type { Rot } from "./rot.ts";
-import { rot } from "./rot.ts";
-import type { Slow } from "./slow.ts";
-import { slow } from "./slow.ts";
-import type { SlowDisk } from "./slow-disk.ts";
-import { slowDisk } from "./slow-disk.ts";
-import type { SlowProcess } from "./slow-process.ts";
-import { slowProcess } from "./slow-process.ts";
-import type { SlowReader } from "./slow-reader.ts";
-import { slowReader } from "./slow-reader.ts";
-import type { StepWall } from "./step-wall.ts";
-import { stepWall } from "./step-wall.ts";
-import type { Stop } from "./stop.ts";
-import { stop } from "./stop.ts";
-import type { Twin } from "./twin.ts";
-import { twin } from "./twin.ts";
-import type { Schema } from "../scenario/schema.ts";
-import { chosenFrom, exactly } from "../scenario/schema.ts";
+import type { Garble } from "./kinds/garble.ts";
+import { garble } from "./kinds/garble.ts";
+import type { Heal } from "./kinds/heal.ts";
+import { heal } from "./kinds/heal.ts";
+import type { LoseDisk } from "./kinds/lose-disk.ts";
+import { loseDisk } from "./kinds/lose-disk.ts";
+import type { LyingSync } from "./kinds/lying-sync.ts";
+import { lyingSync } from "./kinds/lying-sync.ts";
+import type { Misdirect } from "./kinds/misdirect.ts";
+import { misdirect } from "./kinds/misdirect.ts";
+import type { MoveAddress } from "./kinds/move-address.ts";
+import { moveAddress } from "./kinds/move-address.ts";
+import type { Narrow } from "./kinds/narrow.ts";
+import { narrow } from "./kinds/narrow.ts";
+import type { OldDisk } from "./kinds/old-disk.ts";
+import { oldDisk } from "./kinds/old-disk.ts";
+import type { Partition } from "./kinds/partition.ts";
+import { partition } from "./kinds/partition.ts";
+import type { Pause } from "./kinds/pause.ts";
+import { pause } from "./kinds/pause.ts";
+import type { Refuse } from "./kinds/refuse.ts";
+import { refuse } from "./kinds/refuse.ts";
+import type { LoseFiles } from "./kinds/lose-files.ts";
+import { loseFiles } from "./kinds/lose-files.ts";
+import type { Rot } from "./kinds/rot.ts";
+import { rot } from "./kinds/rot.ts";
+import type { Slow } from "./kinds/slow.ts";
+import { slow } from "./kinds/slow.ts";
+import type { SlowDisk } from "./kinds/slow-disk.ts";
+import { slowDisk } from "./kinds/slow-disk.ts";
+import type { SlowProcess } from "./kinds/slow-process.ts";
+import { slowProcess } from "./kinds/slow-process.ts";
+import type { SlowReader } from "./kinds/slow-reader.ts";
+import { slowReader } from "./kinds/slow-reader.ts";
+import type { StepWall } from "./kinds/step-wall.ts";
+import { stepWall } from "./kinds/step-wall.ts";
+import type { Stop } from "./kinds/stop.ts";
+import { stop } from "./kinds/stop.ts";
+import type { Twin } from "./kinds/twin.ts";
+import { twin } from "./kinds/twin.ts";
+import type { Schema } from "../base/schema.ts";
+import { chosenFrom, exactly } from "../base/schema.ts";
 import type { When } from "./when.ts";
-import { hostsOfWhen, tellWhen, whenSchema } from "./when.ts";
+import { hostsOfWhen, formatWhen, whenSchema } from "./when.ts";
 
 /** A fault as data, told apart by `kind`. docs/faults.md lists the kinds and their fields. */
 export type Fault =
@@ -124,7 +124,7 @@ export const scheduledFaultSchema: Schema<ScheduledFault> = exactly({
 
 /** Describes a scheduled fault in one line: its trigger, then its effect. */
 export function formatFault({ when, fault }: ScheduledFault): string {
-  return `${tellWhen(when)}, ${kindOf(fault).tell(fault)}`;
+  return `${formatWhen(when)}, ${kindOf(fault).tell(fault)}`;
 }
 
 /** Every host that a schedule's line names. */

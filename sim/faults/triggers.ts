@@ -3,15 +3,16 @@
  * event ends, and a crash then drops its effects. What waits for an event or a disk strikes after it, and so does what
  * waits for something that is said: it is on its way by then.
  */
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { Network } from "../network/network.ts";
-import type { Traced } from "../kernel/trace.ts";
+import type { FactListener } from "./simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { Network } from "../world/network/network.ts";
+import type { Traced } from "../world/kernel/trace.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
-import { SaidPoints } from "./said.ts";
+import { SaidPoints } from "./packet-triggers.ts";
 import type { HostPoint, ProtocolPoint } from "./when.ts";
-import { WritePoints } from "./writes.ts";
+import { WritePoints } from "./write-triggers.ts";
 
 interface Trigger {
   readonly when: HostPoint;

@@ -1,178 +1,98 @@
 /**
- * The part of a schedule's budget that a run has used so far. A fault waives nothing until its damage can matter: a
- * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced. Durability is
- * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
+ * What a correct ensemble still owes under a schedule of faults, and what it gives up and why. Zab is made for servers that
+ * stop, come back with their disks and cannot always reach each other: all of that costs nothing. It is not made for
+ * servers that forget. The rules are plain, and give up rather too much than too little.
  */
 import type { Millis } from "../../core/actor.ts";
-import { budgetFor } from "../scenario/bounds.ts";
-import type { Disk, DiskRequest } from "../disk/disk.ts";
-import type { DiskFile } from "../disk/file-image.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Scenario } from "../scenario/scenario.ts";
-import { serversOf } from "../scenario/scenario.ts";
-import type { Budget, Excused, GivenUp } from "./budget.ts";
-import { hasGivenUp, isForgetful, isOwed, PER_SERVER } from "./budget.ts";
-import type { Misdirect } from "./misdirect.ts";
-import { namesRole } from "./roles.ts";
-import type { Rot } from "./rot.ts";
-import type { Fault, ScheduledFault } from "./table.ts";
-import { TOO_FEW_COPIES } from "../checkers/commits.ts";
-import { majorityOf } from "../checkers/checker.ts";
-import { Wipes } from "./wipes.ts";
-import { DataLoss } from "./data-loss.ts";
+import type { Cost } from "./fault-kind.ts";
+import type { ScheduledFault } from "./table.ts";
+import { kindOf } from "./table.ts";
 
-/** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
-function showsLostHistory(invariant: string, violation: string): boolean {
-  return (
-    ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && !violation.endsWith(TOO_FEW_COPIES))
-  );
+export interface Waiver {
+  /** Also `durability`: what was committed may be gone, and with it everything that rests on that. */
+  readonly what: Cost | "durability";
+  /** A clause about this schedule. */
+  readonly because: string;
+  /** Whom it strikes. */
+  readonly hosts: readonly string[];
+  /** The first violation of each invariant that it covers, as far as the run had any. */
+  readonly excused?: readonly WaivedViolation[];
 }
 
-export class Waivers implements Budget, FactListener {
-  readonly hears: readonly FactName[] = [
-    "elected",
-    "promised",
-    "established",
-    "recovered",
-    "synced",
-    "role",
-    "adopted",
-  ];
-  readonly #isStrict: boolean;
-  readonly #written: readonly ScheduledFault[];
-  /** A fault that names a role is in its schedule only once it has struck, with the hosts that it struck. */
-  #scenario: Scenario;
-  readonly #diskOf: (host: string) => Disk;
-  readonly #fixed: Budget | undefined;
-  readonly #struck = new Set<Fault>();
-  /** Misdirections that wait for an append. */
-  readonly #armed = new Set<Misdirect>();
-  readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
-  readonly #exposed = new Set<Fault>();
-  readonly #loss = new DataLoss();
-  readonly #wipes: Wipes;
-  readonly #excused = new Map<string, Excused>();
-  #isHistoryLost = false;
+export interface WaivedViolation {
+  readonly invariant: string;
+  readonly what: string;
+}
 
-  /** `fixed`: a caller's budget, which applies from the start instead. */
-  constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Budget | undefined) {
-    this.#isStrict = scenario.strict === true;
-    this.#written = scenario.faults;
-    this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
-    this.#diskOf = diskOf;
-    this.#fixed = fixed;
-    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario.weights), diskOf);
-  }
+export interface Waivers {
+  readonly givesUp: readonly Waiver[];
+}
 
-  get givesUp(): readonly GivenUp[] {
-    // The operator still has to know which servers may exit.
-    if (this.#isStrict) return this.#inForce.filter(({ what }) => what === "uptime" || what === "memory");
-    return this.#inForce.map((one) => {
-      const excused = [...this.#excused.values()].filter(({ invariant }) => !isOwed({ givesUp: [one] }, invariant));
-      return excused.length === 0 ? one : { ...one, excused };
-    });
-  }
+/** With ticks of a tenth of a second. */
+const AGREED_WITHIN: Millis = 2000;
 
-  /**
-   * In a strict run, a violation of one server's own disk counts only if nothing else fails: it merely shows the fault, and
-   * would hide what the ensemble loses by it. `at`: the end of the run.
-   */
-  deferredViolation(at: Millis): (Excused & { readonly at: Millis }) | undefined {
-    const [first] = this.#excused.values();
-    return this.#isStrict && first !== undefined ? { ...first, at } : undefined;
-  }
+const BECAUSE: Readonly<Record<Cost, string>> = {
+  uptime: "a server may exit",
+  memory: "a server may lose durable data",
+  agreement: "a server may have an undetected gap in its history",
+  truth: "messages are corrupted",
+};
 
-  get #inForce(): readonly GivenUp[] {
-    if (this.#fixed !== undefined) return this.#fixed.givesUp;
-    const { givesUp } = budgetFor(this.#scenario, ({ fault }) => this.#tookEffect(fault));
-    if (this.#onlyDetectableWipes) return givesUp.filter(({ what }) => what !== "durability");
-    // A server with an undetected gap misleads its own clients. A single voter has no other history to differ from.
-    const { voters, config } = this.#scenario;
-    const isAlone = voters === 1 || config.reconfigEnabled === true;
-    if (this.#isHistoryLost || isAlone || hasGivenUp({ givesUp }, "agreement")) return givesUp;
-    return givesUp.filter(({ what }) => what !== "durability");
-  }
-
-  /** Nothing has been lost but whole disks of voters that the others know. */
-  get #onlyDetectableWipes(): boolean {
-    const { voters, config, faults } = this.#scenario;
-    if (voters === 1 || config.reconfigEnabled === true || this.#wipes.isUndetectable) return false;
-    const others = faults.filter((one) => one.fault.kind !== "loseDisk" && this.#tookEffect(one.fault));
-    return !others.some((one) => isForgetful(one, faults));
-  }
-
-  /** Whether a violation is waived. If so, the verdict names it. */
-  excuses(invariant: string, what: string): boolean {
-    if (this.#isStrict && !PER_SERVER.has(invariant)) return invariant === "R4" && !this.#onlyDetectableWipes;
-    const isWaived = this.#waives(invariant, what);
-    if (isWaived && !this.#excused.has(invariant)) this.#excused.set(invariant, { invariant, what });
-    return isWaived;
-  }
-
-  /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
-  #waives(invariant: string, violation: string): boolean {
-    if (this.#fixed !== undefined) return !isOwed(this.#fixed, invariant);
-    const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
-    if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
-    this.#isHistoryLost ||=
-      showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));
-    const isConcerned = (host: string): boolean =>
-      PER_SERVER.has(invariant)
-        ? violation.startsWith(`${host} `)
-        : voters.includes(host) && (invariant === "Q2" || !this.#onlyDetectableWipes);
-    const givesUp = this.#inForce.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
-    return !isOwed({ givesUp }, invariant);
-  }
-
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    this.#loss.fact(host, name, Number(a), b);
-    if (name === "adopted" && a > 0) this.#wipes.adopted(host);
-  }
-
-  struck(fault: Fault, scheduled: Fault = fault): void {
-    const entry = scheduled === fault ? undefined : this.#written.find((one) => one.fault === scheduled);
-    if (entry !== undefined)
-      this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
-    this.#struck.add(fault);
-    if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
-    if (fault.kind === "misdirect") this.#armed.add(fault);
-    if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
-  }
-
-  did(host: string, { verb, name }: DiskRequest): void {
-    if (verb === "readAt") this.#expose(host, name);
-    if (verb !== "append" || this.#armed.size === 0) return;
-    for (const fault of this.#armed) {
-      if (fault.host !== host || !name.includes(fault.name)) continue;
-      this.#noteCorrupt(fault, this.#diskOf(host).file(name));
-      // Another disk fault may have taken this append instead.
-      if (!this.#diskOf(host).misdirects) this.#armed.delete(fault);
+/**
+ * `voters`: whose disks count. Observers may forget what they like. `agreedWithin`: how long the others may take to agree on
+ * what there is when one is gone, which is a matter of their configuration.
+ */
+export function waiversOf(
+  schedule: readonly ScheduledFault[],
+  voters: readonly string[],
+  agreedWithin: Millis = AGREED_WITHIN,
+  tookEffect: (one: ScheduledFault) => boolean = () => true,
+): Waivers {
+  const givesUp: Waiver[] = [];
+  for (const one of schedule.filter(tookEffect)) {
+    const kind = kindOf(one.fault);
+    const told = kind.tell(one.fault);
+    const hosts = struckBy(one);
+    for (const cost of kind.costs?.(one.fault, schedule) ?? []) {
+      givesUp.push({ what: cost, because: `${BECAUSE[cost]}: ${told}`, hosts });
+      if (cost !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
+      if (!isSafeDataLoss(one, schedule, agreedWithin)) {
+        givesUp.push({
+          what: "durability",
+          because: `a quorum may have depended on a server that loses data: ${told}`,
+          hosts,
+        });
+      }
     }
   }
+  return { givesUp };
+}
 
-  ended(host: string): void {
-    if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
-    this.#wipes.check();
-    const { wasReplaced, lostSyncedData } = this.#diskOf(host);
-    if (wasReplaced || lostSyncedData) this.#loss.lost(host);
-  }
+/** Without the host that its trigger waits for. */
+function struckBy({ fault }: ScheduledFault): readonly string[] {
+  return kindOf(fault).hostsOf(fault);
+}
 
-  #noteCorrupt(fault: Rot | Misdirect, file: DiskFile | undefined): void {
-    if (file !== undefined) this.#corrupt.push({ fault, file });
-  }
+/** `of`: by that host; absent: by any. */
+export function isWaived(budget: Waivers, what: Waiver["what"], of?: string): boolean {
+  return budget.givesUp.some((one) => one.what === what && (of === undefined || one.hosts.includes(of)));
+}
 
-  #expose(host: string, name: string): void {
-    for (const { fault, file } of this.#corrupt) {
-      if (file !== this.#diskOf(host).file(name)) continue;
-      this.#exposed.add(fault);
-      if (name.includes("Epoch")) this.#loss.lost(host);
-    }
-  }
+/** Whether a server may lose by it what it has promised. */
+export function losesDurableData({ fault }: ScheduledFault, schedule: readonly ScheduledFault[]): boolean {
+  return kindOf(fault).costs?.(fault, schedule).includes("memory") ?? false;
+}
 
-  #tookEffect(fault: Fault): boolean {
-    if (!this.#struck.has(fault)) return false;
-    if (fault.kind === "rot" || fault.kind === "misdirect") return this.#exposed.has(fault);
-    if (fault.kind === "lyingSync") return this.#diskOf(fault.host).lostSyncedData;
-    return fault.kind !== "oldDisk" || this.#diskOf(fault.host).wasReplaced;
-  }
+/**
+ * The others are left alone, all of them, and have agreed on what there is before it comes back to vote. It forgets once: it
+ * may have been told again by one of them only.
+ */
+function isSafeDataLoss(forgets: ScheduledFault, schedule: readonly ScheduledFault[], agreedWithin: Millis): boolean {
+  const { fault } = forgets;
+  if (!("down" in fault) || fault.down < agreedWithin) return false;
+  const [host] = struckBy(forgets);
+  return schedule.every((other) => {
+    if (other === forgets) return true;
+    return !losesDurableData(other, schedule) && struckBy(other).every((name) => name === host);
+  });
 }

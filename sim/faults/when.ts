@@ -2,13 +2,13 @@ import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketType, packetName } from "../../core/protocol/quorum-packets.ts";
-import type { DiskVerb } from "../disk/disk.ts";
-import type { FactName } from "../kernel/facts.ts";
-import { FACT_NAMES } from "../kernel/facts.ts";
-import type { Traced } from "../kernel/trace.ts";
-import { TRACED } from "../kernel/trace.ts";
-import type { Schema } from "../scenario/schema.ts";
-import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../scenario/schema.ts";
+import type { DiskVerb } from "../world/disk/disk.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { FACT_NAMES } from "../world/host/facts.ts";
+import type { Traced } from "../world/kernel/trace.ts";
+import { TRACED } from "../world/kernel/trace.ts";
+import type { Schema } from "../base/schema.ts";
+import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/schema.ts";
 
 /** A fault's trigger: a time, or a protocol point. `nth` counts from when it is armed, across restarts. */
 export type When =
@@ -145,7 +145,7 @@ export const whenSchema: Schema<When> = chosenFrom(FORMS, (input) => {
 });
 
 /** For people: "at 1200 ms", "after the 3rd sync of log. on server2's disk". */
-export function tellWhen(when: When): string {
+export function formatWhen(when: When): string {
   if ("at" in when) return `at ${when.at} ms`;
   const nth = ordinal(when.nth);
   if ("says" in when) {

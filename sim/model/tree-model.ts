@@ -22,8 +22,7 @@ import { utf8Length } from "../../core/jute/utf8.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
-import { showZxid } from "../checkers/checker.ts";
-import { nameOf as sessionName } from "../checkers/session-name.ts";
+import { formatSession, formatZxid } from "../base/names.ts";
 import { dataOf } from "./quota-model.ts";
 
 export interface ModelNode {
@@ -175,15 +174,15 @@ export class TreeModel {
       const [timeout, expected] = [sessions.get(id), this.sessions.get(id)];
       if (timeout === expected) continue;
       if (timeout !== undefined && expected !== undefined)
-        return `the timeout of session ${sessionName(id)} is ${timeout}, not ${expected}`;
-      return `session ${sessionName(id)} ${timeout === undefined ? "is missing" : "should not exist"}`;
+        return `the timeout of session ${formatSession(id)} is ${timeout}, not ${expected}`;
+      return `session ${formatSession(id)} ${timeout === undefined ? "is missing" : "should not exist"}`;
     }
     return undefined;
   }
 
   #lastChangeOf(path: string): string {
     const zxid = this.#changedBy.get(path);
-    return zxid === undefined ? "" : ` (last changed by ${showZxid(zxid)})`;
+    return zxid === undefined ? "" : ` (last changed by ${formatZxid(zxid)})`;
   }
 
   /** A server keeps these metrics incrementally, so they are compared with a count from scratch. */
@@ -299,7 +298,7 @@ function describe(field: Field, value: Value): string {
   if (value instanceof Uint8Array) return `${value.length} bytes with the CRC ${crc32(value, 0, value.length)}`;
   if (typeof value === "object" && value !== null)
     return value.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(",");
-  return field.endsWith("zxid") ? showZxid(Number(value)) : String(value);
+  return field.endsWith("zxid") ? formatZxid(Number(value)) : String(value);
 }
 
 function nameOf(path: string): string {

@@ -17,7 +17,7 @@ import {
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { typeOf, writeBody } from "../workload/encode.ts";
 import type { Request } from "../workload/steps.ts";
-import { tellAct } from "../workload/steps.ts";
+import { formatAct } from "../workload/steps.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "./expect.ts";
 import type { ProbeHost } from "./host.ts";
 import type { Field } from "./jute.ts";
@@ -115,7 +115,7 @@ export class ProbeConnection {
     return r;
   }
   call(request: Request, expected: number = Code.OK): Reader {
-    return this.send(request).expectReply(tellAct(request), expected);
+    return this.send(request).expectReply(formatAct(request), expected);
   }
   /** The server must close the connection without sending anything more. */
   expectClosed(after: string, within: Millis = REPLY_WITHIN): void {

@@ -1,10 +1,10 @@
 /** The process that owns the probes' connections. */
 import type { Actor, ConnId, Millis } from "../../core/actor.ts";
-import { PORTS } from "../run/ensemble.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { SimHost } from "../host/host.ts";
-import type { Simulator } from "../kernel/simulator.ts";
-import { address } from "../kernel/simulator.ts";
+import { PORTS } from "../ensemble/ensemble.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { SimHost } from "../world/host/host.ts";
+import type { Simulator } from "../faults/simulator.ts";
+import { address } from "../world/world.ts";
 import { ProbeConnection, REPLY_WITHIN } from "./connection.ts";
 
 const EVENTS_MAX = 200_000;

@@ -1,7 +1,7 @@
 /** What a probe works with. */
 import type { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
-import type { RoleSeen } from "../run/ensemble.ts";
+import type { RoleSeen } from "../ensemble/ensemble.ts";
 import type { ProbeConnection } from "./connection.ts";
 import type { ProbeHost } from "./host.ts";
 

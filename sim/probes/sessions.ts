@@ -3,7 +3,7 @@ import type { Zxid } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { readStat } from "../../core/protocol/data.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
-import { pick } from "../faults/fault-kind.ts";
+import { pick } from "../base/random.ts";
 import type { ProbeContext } from "./probe.ts";
 import type { ProbeConnection } from "./connection.ts";
 import { expectEqual } from "./expect.ts";

@@ -3,7 +3,7 @@ import type { Actor, Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
 import { ensembleCheckers } from "../checkers/all.ts";
-import type { Blame } from "../checkers/checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { epochQuorums } from "../checkers/epoch-quorums.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
@@ -16,25 +16,24 @@ import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters, votersIn } from "../checkers/voters.ts";
 import type { ServerDatabase } from "../checkers/whole-state.ts";
 import { WholeState } from "../checkers/whole-state.ts";
-import { Waivers } from "../faults/waivers.ts";
-import { STEADY_CLOCK } from "../host/clock.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { Probes } from "../probes/run-probes.ts";
+import { WaiverTracker } from "../checkers/waivers/tracker.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 import { lateBy, patienceOf } from "../scenario/bounds.ts";
 import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
-import type { Scenario } from "../scenario/scenario.ts";
-import type { PhaseName } from "../scenario/scenario.ts";
-import { serversOf } from "../scenario/scenario.ts";
-import { DEFAULT_PHASES } from "../scenario/scenario.ts";
+import type { PhaseName, Scenario } from "../scenario/scenario.ts";
+import { DEFAULT_PHASES, serversOf } from "../scenario/scenario.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
-import { startClients } from "../workload/start-clients.ts";
-import { Ensemble } from "./ensemble.ts";
+import { startClients } from "./start-clients.ts";
+import { Ensemble } from "../ensemble/ensemble.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
+import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 
 const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
@@ -58,12 +57,12 @@ export class EnsembleRun {
   readonly terms: Terms = new Terms(() => this.ensemble.world.now);
   readonly admin: Admin = new Admin(() => this.ensemble.world);
   readonly premises: Map<string, number> = new Map();
-  readonly waivers: Waivers;
+  readonly waivers: WaiverTracker;
   readonly files: Files;
   readonly states: WholeState;
   readonly health: Health;
   readonly snapshots: SnapshotPace;
-  readonly probes: Probes;
+  readonly probes: ProbeRunner;
   readonly operator: Operator;
   readonly voters: Voters;
   /** The bound on electing a leader that all servers follow. */
@@ -76,13 +75,13 @@ export class EnsembleRun {
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
 
-  constructor(scenario: Scenario, options: RunOptions) {
+  constructor(scenario: Scenario, options: RunOptions, createProbes: CreateProbes) {
     this.scenario = scenario;
     const { mutants, brief = false } = options;
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
     this.patience = patienceOf(scenario);
     const names = serversOf(scenario);
-    this.waivers = new Waivers(scenario, (host) => this.ensemble.host(host).disk, options.budget);
+    this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
     const voters = (this.voters = new Voters(
       names.slice(0, scenario.voters),
       (zxid) => this.checkers.truth.payloads.get(zxid),
@@ -99,7 +98,7 @@ export class EnsembleRun {
     );
     this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, blame);
     const { truth } = this.checkers;
-    this.probes = new Probes(scenario, blame);
+    this.probes = createProbes(scenario, blame);
     this.snapshots = new SnapshotPace(scenario.config, blame);
     this.files = new Files(scenario.config, () => this.ensemble.world, truth, blame);
     this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), blame);
@@ -210,7 +209,7 @@ export class EnsembleRun {
     return world.run({ until: this.now + within, events: EVENTS_MAX, when });
   }
 
-  readonly blame: Blame = (invariant, what, when = this.ensemble.world.now) => {
+  readonly blame: ReportViolation = (invariant, what, when = this.ensemble.world.now) => {
     if (this.isOver || this.probes.provoked?.includes(invariant) || this.waivers.excuses(invariant, what)) return;
     this.violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
     if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;

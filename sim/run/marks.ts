@@ -12,8 +12,9 @@ import { REPAIR_FINISHED } from "../../core/server/repair.ts";
 import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import { TORN_TAIL_CUT } from "../../core/storage/torn-tail.ts";
 import { RESTORE_FINISHED } from "../../core/zab/restore.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 

@@ -6,15 +6,16 @@ import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { EXIT_DATA_DIRECTORY } from "../../core/exit-codes.ts";
 import { QuorumConfig } from "../../core/quorum/config.ts";
-import type { Blame } from "../checkers/checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
-import type { DiskRequest } from "../disk/disk.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Budget } from "../faults/budget.ts";
-import { hasGivenUp } from "../faults/budget.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import type { FactListener } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import type { Waivers } from "../faults/waivers.ts";
+import { isWaived } from "../faults/waivers.ts";
 import type { Fault } from "../faults/table.ts";
-import type { SimHost } from "../host/host.ts";
-import type { Exit } from "../host/types.ts";
+import type { SimHost } from "../world/host/host.ts";
+import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
 
 /** How a server names the place from which on a log cannot be read. */
@@ -27,10 +28,10 @@ export class Operator implements FactListener {
   /** Servers that rightly refuse to start on corrupt files. */
   readonly refusing: Set<string> = new Set();
   readonly #rotten: Set<string> = new Set();
-  readonly #budget: Budget;
+  readonly #budget: Waivers;
   readonly #truth: DiskTruth;
   readonly #marks: Marks;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   /** Who was asked to stop. */
   readonly #asked: Set<string> = new Set();
   /** Whose disk has failed since they started: true when it was at more than to write a snapshot, which can wait. */
@@ -41,7 +42,7 @@ export class Operator implements FactListener {
   /** Servers that have got past their start. */
   readonly #started: Set<string> = new Set();
 
-  constructor(budget: Budget, truth: DiskTruth, marks: Marks, blame: Blame) {
+  constructor(budget: Waivers, truth: DiskTruth, marks: Marks, blame: ReportViolation) {
     this.#budget = budget;
     this.#truth = truth;
     this.#marks = marks;
@@ -87,7 +88,7 @@ export class Operator implements FactListener {
     if (!host.name.startsWith("server")) return this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // One that may have forgotten nothing is not made to: it has promised things.
-    if (isDamaged && hasGivenUp(this.#budget, "memory", host.name)) return this.#startEmpty(host);
+    if (isDamaged && isWaived(this.#budget, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
       return this.#blame("R3", `${host.name} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
@@ -97,8 +98,7 @@ export class Operator implements FactListener {
     }
     const cut = isDamaged && this.#cutTail(host, exit.reason);
     // A tree that it is sent has to be written as well, or there is nothing to go on with.
-    const hasReason =
-      failed === true || (failed === false && isDamaged) || hasGivenUp(this.#budget, "memory", host.name);
+    const hasReason = failed === true || (failed === false && isDamaged) || isWaived(this.#budget, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
     this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);

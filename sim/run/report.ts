@@ -1,10 +1,9 @@
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
-import type { Budget } from "../faults/budget.ts";
-import type { FactListener } from "../kernel/facts.ts";
-import type { Simulator } from "../kernel/simulator.ts";
-import type { ProbeStart } from "../probes/run-probes.ts";
+import type { Waivers } from "../faults/waivers.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { ProbeStart } from "./probe-runner.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import type { Mark } from "./marks.ts";
 
@@ -29,7 +28,7 @@ export interface RunOptions {
   /** Skips the `idle` phase. */
   readonly brief?: boolean;
   /** The guarantees to waive. Default: those that the scenario's faults can break. */
-  readonly budget?: Budget;
+  readonly budget?: Waivers;
 }
 
 /** The result of {@link runScenario}. */
@@ -47,7 +46,7 @@ export interface Report {
   /** Branches of the protocol that were seen, and how often. */
   readonly marks: ReadonlyMap<Mark, number>;
   /** What the faults that took effect have waived. */
-  readonly waived?: Budget;
+  readonly waived?: Waivers;
   /** The conformance probes that ran. */
   readonly conformance?: readonly ProbeStart[];
 }

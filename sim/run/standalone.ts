@@ -7,13 +7,13 @@ import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { StandaloneServer } from "../../core/server/standalone.ts";
-import type { Blame } from "../checkers/checker.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
 import { DeadSessions } from "../checkers/dead-sessions.ts";
 import { DiskTruth } from "../checkers/disk-truth.ts";
 import { StandaloneLog } from "../checkers/standalone-log.ts";
-import { Ensemble } from "./ensemble.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import { STEADY_CLOCK } from "../host/clock.ts";
+import { Ensemble } from "../ensemble/ensemble.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { Marks } from "./marks.ts";
 import { Operator } from "./operator.ts";
 import type { Report, RunOptions, Violation } from "./report.ts";
@@ -26,30 +26,30 @@ import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
 import { lastSteps } from "../workload/last-steps.ts";
 import { Script } from "../workload/program.ts";
-import { startClients } from "../workload/start-clients.ts";
+import { startClients } from "./start-clients.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
-import { Waivers } from "../faults/waivers.ts";
-import { Probes } from "../probes/run-probes.ts";
+import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { featureSettings } from "../scenario/features.ts";
 import { checkSpins } from "../checkers/spins.ts";
+import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 
 const SERVER = "server1";
 const PATIENCE: Millis = 10_000;
 const EVENTS_MAX = 2_000_000;
 
-export function runStandalone(scenario: Scenario, options: RunOptions): Report {
+export function runStandalone(scenario: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   const { mutants, listeners = [] } = options;
-  const waivers: Waivers = new Waivers(scenario, (host) => world.host(host).disk, options.budget);
+  const waivers: WaiverTracker = new WaiverTracker(scenario, (host) => world.host(host).disk, options.budget);
 
   let violation: Violation | undefined;
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
-  const blame: Blame = (invariant, what) => {
+  const blame: ReportViolation = (invariant, what) => {
     if (invariant === "L1" && operator.refusing.size > 0 && scenario.strict !== true) return;
     if (!probes.provoked?.includes(invariant) && !waivers.excuses(invariant, what))
       violation ??= { invariant, what, at: now() };
   };
-  const probes: Probes = new Probes(scenario, blame);
+  const probes: ProbeRunner = createProbes(scenario, blame);
   const log = new StandaloneLog(SERVER, blame);
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
   const truth: DiskTruth = new DiskTruth(

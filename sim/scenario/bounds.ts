@@ -1,8 +1,8 @@
 /** How long everybody may take to come round once nothing goes wrong any more, by a scenario's settings. */
 import type { Millis } from "../../core/actor.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
-import type { Budget } from "../faults/budget.ts";
-import { budgetOf } from "../faults/budget.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import type { Waivers } from "../faults/waivers.ts";
+import { waiversOf } from "../faults/waivers.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { hostsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
@@ -27,13 +27,13 @@ function agreedWithin({ config, ensemble }: Pick<Scenario, "config" | "ensemble"
  * What an ensemble still owes under the faults of its scenario. Where a reconfiguration may give anybody a vote, or take it
  * away, every disk counts, and who the others are that agree without one nobody can say beforehand.
  */
-export function budgetFor(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean = () => true): Budget {
+export function waiversFor(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean = () => true): Waivers {
   const budget = budgetOfFaults(scenario, tookEffect);
   // A server may still exit when its disk fails: that waives no invariant.
   return scenario.strict === true ? { givesUp: budget.givesUp.filter(({ what }) => what === "uptime") } : budget;
 }
 
-function budgetOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean): Budget {
+function budgetOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean): Waivers {
   const { config, voters } = scenario;
   const faults = scenario.faults.filter((fault) => !isCalledOff(fault, scenario));
   const servers = serversOf(scenario);
@@ -41,10 +41,10 @@ function budgetOfFaults(scenario: Scenario, tookEffect: (one: ScheduledFault) =>
     const because = "a standalone server has no leader to repair corrupt files";
     return { givesUp: (["memory", "durability"] as const).map((what) => ({ what, because, hosts: servers })) };
   }
-  if (config.reconfigEnabled === true) return budgetOf(faults, servers, Infinity, tookEffect);
+  if (config.reconfigEnabled === true) return waiversOf(faults, servers, Infinity, tookEffect);
   // With weights, the other voters may be no quorum.
   const within = scenario.weights === undefined ? agreedWithin(scenario) : Infinity;
-  return budgetOf(faults, servers.slice(0, voters), within, tookEffect);
+  return waiversOf(faults, servers.slice(0, voters), within, tookEffect);
 }
 
 /** An old copy of a disk is not gone back to once everything has been healed. */

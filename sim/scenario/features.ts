@@ -5,7 +5,7 @@ import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { Peer } from "../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
-import { probeAuth, seededSasl } from "../probes/credentials.ts";
+import { probeAuth, seededSasl } from "./credentials.ts";
 import type { Scenario } from "./scenario.ts";
 
 /** `audit` receives the servers' audit events if the scenario has probes. */

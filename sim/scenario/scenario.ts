@@ -3,19 +3,20 @@ import type { Millis } from "../../core/actor.ts";
 import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import type { ClockProfile } from "../host/clock.ts";
-import { STEADY_CLOCK } from "../host/clock.ts";
-import type { DiskProfile } from "../disk/disk.ts";
-import { FAST_DISK } from "../disk/disk.ts";
-import { FAST_ELECTION, FAST_ENSEMBLE, nameOf } from "../run/ensemble.ts";
+import type { ClockProfile } from "../world/host/clock.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
+import type { DiskProfile } from "../world/disk/disk.ts";
+import { FAST_DISK } from "../world/disk/disk.ts";
+import { FAST_ELECTION, FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
+import { nameOf } from "../base/names.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { hostsOf, scheduledFaultSchema } from "../faults/table.ts";
 import { SERVER_ROLES } from "../faults/roles.ts";
 import { hostsOfWhen } from "../faults/when.ts";
-import { parseJson } from "./json.ts";
-import type { NetworkProfile } from "../network/network.ts";
-import { FAST_NETWORK } from "../network/network.ts";
-import type { Schema } from "./schema.ts";
+import { parseJson } from "../base/json.ts";
+import type { NetworkProfile } from "../world/network/network.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
+import type { Schema } from "../base/schema.ts";
 import {
   atMost,
   chosenFrom,
@@ -30,7 +31,7 @@ import {
   read,
   text,
   whole,
-} from "./schema.ts";
+} from "../base/schema.ts";
 import type { TroubleName } from "./troubles.ts";
 import { TROUBLE_NAMES } from "./troubles.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
@@ -38,10 +39,10 @@ import type { RecipePlan } from "../workload/recipes.ts";
 import { recipeSchema } from "../workload/recipes.ts";
 import type { Step } from "../workload/steps.ts";
 import { stepSchema } from "../workload/steps.ts";
-import type { Procedure } from "../procedures/steps.ts";
-import { complaintsAboutSteps, PROCEDURE_FAULTS, procedureSchema } from "../procedures/steps.ts";
-import type { ProbeName } from "../probes/run-probes.ts";
-import { allowsProbes, PROBE_NAMES } from "../probes/run-probes.ts";
+import type { Procedure } from "./procedure.ts";
+import { complaintsAboutSteps, PROCEDURE_FAULTS, procedureSchema } from "./procedure.ts";
+import type { ProbeName } from "./probe-names.ts";
+import { PROBE_NAMES } from "./probe-names.ts";
 
 /** One client of a {@link Scenario}. Clients are named `client1`, `client2`, … */
 export interface ClientPlan {
@@ -495,4 +496,22 @@ export function withoutDefaults(value: object, defaults: object): object {
     ([key, one]) => JSON.stringify(one, plain) !== JSON.stringify(known[key], plain),
   );
   return Object.fromEntries(kept);
+}
+
+const REFUSING_SETTINGS = [
+  "maxCnxns",
+  "maxClientCnxns",
+  "juteMaxBuffer",
+  "largeRequestMaxBytes",
+  "throttledOpWaitTime",
+  "sessionlessCnxnTimeout",
+] as const;
+
+/** False if a healthy server may refuse a correct client, or an epoch may run out of zxids. */
+export function allowsProbes({ config, ensemble, connectionTokens }: Scenario): boolean {
+  return (
+    connectionTokens === undefined &&
+    !ensemble.initialCounter &&
+    REFUSING_SETTINGS.every((name) => config[name] === undefined)
+  );
 }

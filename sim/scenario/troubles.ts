@@ -3,7 +3,7 @@
  * only when everything is well again forgives whoever stands still until then.
  */
 import type { Prng } from "../../core/base/prng.ts";
-import type { Electorate } from "../checkers/checker.ts";
+import type { Electorate } from "../ensemble/electorate.ts";
 import type { Fault } from "../faults/table.ts";
 
 /** Each leaves the server alive enough to take part in something, an election above all. */
@@ -25,7 +25,7 @@ const lasts = Infinity;
 export const TROUBLE_TAKES = 5000;
 
 const TROUBLES: Readonly<
-  Record<TroubleName, (host: string, others: readonly string[], dice: Prng) => readonly Fault[]>
+  Record<TroubleName, (host: string, others: readonly string[], prng: Prng) => readonly Fault[]>
 > = {
   mute: (host, others) => [{ kind: "partition", groups: [[host], others], oneWay: true, lasts }],
   deaf: (host, others) => [{ kind: "partition", groups: [others, [host]], oneWay: true, lasts }],
@@ -42,19 +42,19 @@ const TROUBLES: Readonly<
       { kind: "slow", from: other, to: host, by: 3000, lasts },
     ]),
   // A quorum may go on with it, or without somebody who misses only it.
-  "bad lines": (host, others, dice) => {
-    if (dice.chance(1, 4)) return [{ kind: "pause", host, lasts }];
+  "bad lines": (host, others, prng) => {
+    if (prng.chance(1, 4)) return [{ kind: "pause", host, lasts }];
     return others.flatMap((other): Fault[] => {
-      if (dice.chance(1, 2)) return [];
-      const groups = dice.chance(1, 2) ? [[host], [other]] : [[other], [host]];
-      return [{ kind: "partition", groups, oneWay: dice.chance(2, 3), lasts }];
+      if (prng.chance(1, 2)) return [];
+      const groups = prng.chance(1, 2) ? [[host], [other]] : [[other], [host]];
+      return [{ kind: "partition", groups, oneWay: prng.chance(2, 3), lasts }];
     });
   },
 };
 
 /** To be struck at once. */
-export function faultsOf(trouble: TroubleName, host: string, others: readonly string[], dice: Prng): readonly Fault[] {
-  return TROUBLES[trouble](host, others, dice);
+export function faultsOf(trouble: TroubleName, host: string, others: readonly string[], prng: Prng): readonly Fault[] {
+  return TROUBLES[trouble](host, others, prng);
 }
 
 /**
@@ -66,10 +66,10 @@ export function chooseFaulty(
   names: readonly string[],
   electorate: Electorate,
   leader: string,
-  dice: Prng,
+  prng: Prng,
 ): readonly string[] {
   const isPartial = trouble === "bad lines";
-  const first = isPartial ? electorate.voters.filter(() => dice.chance(1, 2)) : [leader];
+  const first = isPartial ? electorate.voters.filter(() => prng.chance(1, 2)) : [leader];
   const unwell = new Set<string>();
   for (const name of [...first, ...electorate.voters.toReversed()]) {
     const well = names.filter((other) => other !== name && !unwell.has(other));

@@ -1,5 +1,5 @@
 /** Fault-point coverage. It consists of sums, so the coverage of seeds and shards adds up. */
-import { grouped } from "../timeline/format.ts";
+import { grouped } from "../base/text.ts";
 
 /** By kind of point that a run passed, then by fault: how often it struck there. Zero if it was never tried. */
 export type Coverage = Record<string, Record<string, number>>;

@@ -1,10 +1,10 @@
 /** The faults that the planner places at a server's point. None of them may cost an acknowledged write. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { Survival } from "../disk/file-image.ts";
-import { pick } from "../faults/fault-kind.ts";
+import type { Survival } from "../world/disk/file-image.ts";
+import { pick } from "../base/random.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { FaultNames, ServerPoint } from "./server-points.ts";

@@ -1,14 +1,14 @@
 /** Reports the points that a scenario's servers pass while faults may strike: protocol steps, disk operations and messages. */
 import type { Millis } from "../../core/actor.ts";
-import type { DiskRequest, DiskVerb } from "../disk/disk.ts";
+import type { DiskRequest, DiskVerb } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ProtocolPoint } from "../faults/when.ts";
 import { tellWork } from "../faults/when.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
-import type { Simulator } from "../kernel/simulator.ts";
-import { PacketLog } from "../network/packet-log.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
+import { PacketLog } from "../wire/packet-log.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { FaultPoint } from "./planner.ts";
 import { messageKind } from "./message-kinds.ts";

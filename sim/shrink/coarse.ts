@@ -4,7 +4,7 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { hostsOf } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";

@@ -5,14 +5,14 @@
  */
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { complaintsAbout, readScenario, ScenarioError, writeScenario } from "../scenario/scenario.ts";
-import type { RunOptions, Violation } from "../run/run-scenario.ts";
-import { runScenario } from "../run/run-scenario.ts";
-import type { Simulator } from "../kernel/simulator.ts";
+import type { RunOptions, Violation } from "../run/report.ts";
+import { runScenario } from "../replay/run-scenario.ts";
+import type { Simulator } from "../faults/simulator.ts";
 
 /** What people have to read. */
 export interface Size {

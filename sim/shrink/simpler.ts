@@ -1,6 +1,6 @@
 /** Faults, requests and instants that say the same in fewer words. */
 import type { Millis } from "../../core/actor.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
 import type { When } from "../faults/when.ts";

@@ -1,12 +1,12 @@
 /** A failing scenario as a vitest test in TypeScript: it passes once the promise is kept. */
 import type { MutantName } from "../../core/mutants.ts";
-import { STEADY_CLOCK } from "../host/clock.ts";
-import { FAST_DISK } from "../disk/disk.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
+import { FAST_DISK } from "../world/disk/disk.ts";
 import { invariantOf } from "../checkers/invariants.ts";
-import { FAST_NETWORK } from "../network/network.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT, DEFAULT_SCENARIO, withoutDefaults } from "../scenario/scenario.ts";
-import type { Violation } from "../run/run-scenario.ts";
+import type { Violation } from "../run/report.ts";
 
 /** Profiles are written as what differs from one that has a name. */
 const PROFILES: Readonly<Record<string, readonly [name: string, value: object]>> = {

@@ -1,8 +1,8 @@
 /** Shortens a timeline: repetitions are collapsed, and a long one keeps its milestones and its end. */
-import type { Micros } from "../kernel/events.ts";
+import type { Micros } from "../base/time.ts";
 import type { Line } from "./interval.ts";
 import type { ServerStates } from "./server-states.ts";
-import { plural } from "./format.ts";
+import { plural } from "../base/text.ts";
 
 const LINES_MAX = 40;
 /** The last lines are always kept. */

@@ -2,12 +2,13 @@
 import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
-import type { Micros } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
+import type { Micros } from "../base/time.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
-import type { Exit } from "../host/types.ts";
-import type { Simulator } from "../kernel/simulator.ts";
+import type { Exit } from "../world/host/types.ts";
 import type { Call, ClientHistory, Connection, WatchTold } from "../workload/history.ts";
+import { OPERATOR } from "../base/names.ts";
 
 export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "fact"; readonly host: string; readonly name: FactName; readonly a: number; readonly b: number }
@@ -37,9 +38,6 @@ export interface ReusedZxid {
   readonly payload: Uint8Array;
   readonly since: Micros;
 }
-
-/** The host name under which a procedure logs its steps. */
-export const OPERATOR = "operator";
 
 /** Every server reports these for every txn; a timeline shows the commit instead. */
 const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOpened", "sessionClosed"]);

@@ -1,9 +1,9 @@
 /** Values in a scenario that the run changes or ignores. Earlier releases accepted them, so they are notes, not errors. */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
-import { FAST_ENSEMBLE } from "../run/ensemble.ts";
+import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
-import { list } from "./format.ts";
+import { list } from "../base/text.ts";
 
 /** A server keeps at least the default number. */
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;

@@ -2,14 +2,15 @@
  * The activity between two milestones of a run. A request that starts and ends within an interval is one clause; one
  * that a milestone interrupts is split across intervals.
  */
-import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../kernel/events.ts";
+import { formatZxid } from "../base/names.ts";
+import type { Micros } from "../base/time.ts";
 import type { Call, Connection, WatchTold } from "../workload/history.ts";
 import type { RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
 import { eventName } from "../workload/watches.ts";
-import { answerOf, errorOf } from "./operations.ts";
-import { byName, list, plural } from "./format.ts";
+import { answerOf } from "./operations.ts";
+import { errorOf } from "../workload/history.ts";
+import { byName, list, plural } from "../base/text.ts";
 
 /** What an abridged timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
@@ -141,7 +142,7 @@ function count(parts: readonly Part[], events: readonly Line[]): Line[] {
   const writes = calls.filter(({ operation }) => operation.writes);
   const zxids = writes.map(({ operation }) => operation.zxid).filter((zxid) => zxid > 0);
   const span =
-    zxids.length < 2 ? "" : ` (${showZxid(least(zxids))} to ${showZxid(zxids.reduce((a, b) => Math.max(a, b)))})`;
+    zxids.length < 2 ? "" : ` (${formatZxid(least(zxids))} to ${formatZxid(zxids.reduce((a, b) => Math.max(a, b)))})`;
   const reads = calls.length - writes.length;
   const requests = [
     ...(writes.length > 0 ? [`${plural(writes.length, "write")}${span}`] : []),
@@ -193,7 +194,7 @@ function lineOf(part: Part, weight: Weight = "minor", text: string = tell(part))
 function tell(part: Part): string {
   const { operation, asked, proposedBy, committedBy, answered } = part;
   const { call, what, zxid } = operation;
-  const as = zxid > 0 ? `, as ${showZxid(zxid)}` : "";
+  const as = zxid > 0 ? `, as ${formatZxid(zxid)}` : "";
   if (call !== undefined && asked && answered) return `${what}: ${answerOf(call)}${as}`;
   if (call === undefined && proposedBy !== "" && committedBy !== "") return `${what}${as}`;
   const clauses: string[] = [];
@@ -204,7 +205,7 @@ function tell(part: Part): string {
 }
 
 function protocol({ operation, asked, proposedBy, durable, acknowledged, committedBy }: Part): string[] {
-  const zxid = showZxid(operation.zxid);
+  const zxid = formatZxid(operation.zxid);
   let it = `${zxid} (${operation.what})`;
   const clauses: string[] = [];
   const say = (clause: (it: string) => string): void => {
@@ -224,6 +225,6 @@ function protocol({ operation, asked, proposedBy, durable, acknowledged, committ
 
 function tellAnswer(call: Call, { what, zxid }: Operation, named: boolean): string {
   if (!named && zxid === 0) return `${what}: ${answerOf(call)}`;
-  const it = named ? "it" : showZxid(zxid);
+  const it = named ? "it" : formatZxid(zxid);
   return `${call.client} receives ${answerOf(call)} for ${it}`;
 }

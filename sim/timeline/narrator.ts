@@ -2,19 +2,18 @@
  * Turns events into timeline lines. Faults, exits, restarts and new leaders are milestones: each gets a line and
  * ends the current interval.
  */
-import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../kernel/events.ts";
-import type { FactName } from "../kernel/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../kernel/facts.ts";
+import { formatZxid, OPERATOR } from "../base/names.ts";
+import type { Micros } from "../base/time.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import { kindOf } from "../faults/table.ts";
-import type { Exit } from "../host/types.ts";
+import type { Exit } from "../world/host/types.ts";
 import type { RunEvent } from "./event-log.ts";
-import { OPERATOR } from "./event-log.ts";
 import type { Operations } from "./operations.ts";
 import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval } from "./interval.ts";
-import { byName, list, plural } from "./format.ts";
+import { byName, list, plural } from "../base/text.ts";
 
 /** How a learner is brought up to date. */
 interface Sync {
@@ -147,7 +146,7 @@ export class Narrator {
     switch (name) {
       case "recovered":
         server.last = a;
-        if (a > 0) this.#turn(at, `${host} restarts with last zxid ${showZxid(a)}`);
+        if (a > 0) this.#turn(at, `${host} restarts with last zxid ${formatZxid(a)}`);
         return;
       case "elected":
         server.chosen = `server${a}`;
@@ -194,7 +193,7 @@ export class Narrator {
     const quorum = `quorum ${Math.floor(voters.length / 2) + 1} of ${voters.length}`;
     this.#interval.say(
       at,
-      `${host} activates configuration ${showZxid(version)}: voters {${voters.join(", ")}}, ${quorum}`,
+      `${host} activates configuration ${formatZxid(version)}: voters {${voters.join(", ")}}, ${quorum}`,
       "key",
     );
   }
@@ -233,7 +232,7 @@ export class Narrator {
   #tellNewEpoch(): void {
     if (this.#newEpoch === undefined) return;
     const { at, leader, epoch, tip, followers, more } = this.#newEpoch;
-    const having = tip > 0 ? ` with last zxid ${showZxid(tip)}` : "";
+    const having = tip > 0 ? ` with last zxid ${formatZxid(tip)}` : "";
     const clauses = [`${leader} leads epoch ${epoch}${having}`];
     if (followers.length > 0)
       clauses.push(`${list(followers.toSorted(byName))} follow${followers.length === 1 ? "s" : ""}`);
@@ -273,9 +272,9 @@ function newServer(): Server {
 
 function tellSyncing({ how, zxid, last }: Sync): string {
   if (how === SYNC_CODES.diff && zxid === last) return "receives an empty DIFF";
-  if (how === SYNC_CODES.trunc) return `receives TRUNC to ${showZxid(zxid)}`;
-  if (how === SYNC_CODES.snap) return `receives SNAP at ${showZxid(zxid)}`;
-  return `receives a DIFF after ${showZxid(last)}`;
+  if (how === SYNC_CODES.trunc) return `receives TRUNC to ${formatZxid(zxid)}`;
+  if (how === SYNC_CODES.snap) return `receives SNAP at ${formatZxid(zxid)}`;
+  return `receives a DIFF after ${formatZxid(last)}`;
 }
 
 function tellSynced(sync: Sync | undefined): string {
@@ -284,6 +283,6 @@ function tellSynced(sync: Sync | undefined): string {
   const txns = gained === 0 ? "" : plural(gained, "transaction");
   if (how === SYNC_CODES.diff) return gained === 0 ? "" : ` after a DIFF of ${txns}`;
   const and = gained === 0 ? "" : ` and ${txns}`;
-  if (how === SYNC_CODES.trunc) return ` after TRUNC to ${showZxid(zxid)}${and}`;
-  return ` after SNAP at ${showZxid(zxid)}${and}`;
+  if (how === SYNC_CODES.trunc) return ` after TRUNC to ${formatZxid(zxid)}${and}`;
+  return ` after SNAP at ${formatZxid(zxid)}${and}`;
 }

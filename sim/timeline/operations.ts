@@ -1,18 +1,16 @@
 /** Matches client requests with the transactions that they became. */
 import { Reader } from "../../core/jute/reader.ts";
-import { Code, codeName } from "../../core/protocol/codes.ts";
+import { codeName } from "../../core/protocol/codes.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
-import { readMultiResponse } from "../../core/protocol/multi.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import type { Micros } from "../kernel/events.ts";
-import { showZxid } from "../checkers/checker.ts";
+import type { Micros } from "../base/time.ts";
+import { formatSession, formatZxid } from "../base/names.ts";
 import { votersIn } from "../checkers/voters.ts";
-import { nameOf } from "../checkers/session-name.ts";
 import type { Call } from "../workload/history.ts";
-import { isWrite } from "../workload/history.ts";
-import { tellAct } from "../workload/steps.ts";
+import { errorOf, firstError, isWrite } from "../workload/history.ts";
+import { formatAct } from "../workload/steps.ts";
 import type { ClientEvents, ReusedZxid } from "./event-log.ts";
 
 export interface Operation {
@@ -105,7 +103,7 @@ export class Operations {
   /** "client1's session 2.0". */
   session(id: bigint): string {
     const owner = this.#owners.get(id);
-    return owner === undefined ? `session ${nameOf(id)}` : `${owner}'s session ${nameOf(id)}`;
+    return owner === undefined ? `session ${formatSession(id)}` : `${owner}'s session ${formatSession(id)}`;
   }
   /** Every client that has had a session. */
   get clients(): ReadonlySet<string> {
@@ -113,7 +111,7 @@ export class Operations {
   }
   /** By the name that reports give it. */
   ownerOf(name: string): string | undefined {
-    for (const [id, owner] of this.#owners) if (nameOf(id) === name) return owner;
+    for (const [id, owner] of this.#owners) if (formatSession(id) === name) return owner;
     return undefined;
   }
 
@@ -136,21 +134,7 @@ function callOf(zxid: number, candidates: readonly Call[], taken: ReadonlyMap<Ca
 }
 
 function clauseOf({ client, request }: Call): string {
-  return `${client} ${tellAct(request)}`;
-}
-
-/** Why a request failed. A failed multi has OK in its header and the error in its body. */
-export function errorOf({ request, err, body }: Pick<Call, "request" | "err" | "body">): string | undefined {
-  if (err !== Code.OK) return codeName(err);
-  if (body.length === 0) return undefined;
-  if (request.op !== "multi" && request.op !== "multiRead") return undefined;
-  const error = firstError(readMultiResponse(new Reader(body)) ?? []);
-  return error !== undefined && request.op === "multi" ? `${error}, nothing applied` : error;
-}
-
-function firstError(parts: readonly { readonly type: number; readonly err?: number }[]): string | undefined {
-  const index = parts.findIndex(({ type, err }) => type === OpCode.error && err !== Code.OK);
-  return index < 0 ? undefined : `${codeName(parts[index]!.err!)} in operation ${index + 1}`;
+  return `${client} ${formatAct(request)}`;
 }
 
 /** The reply in short: "OK", "NONODE", `"x", version 3`. */
@@ -159,7 +143,7 @@ export function answerOf(call: Call): string {
   const error = errorOf(call);
   if (error !== undefined) return error;
   const r = new Reader(body);
-  const asOf = `as of ${showZxid(zxid)}`;
+  const asOf = `as of ${formatZxid(zxid)}`;
   switch (request.op) {
     case "getData": {
       const data = r.buffer();

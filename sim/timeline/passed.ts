@@ -1,15 +1,15 @@
 /** The verdict of a run without a violation. It says what waivers have excused or left unchecked. */
-import type { Budget } from "../faults/budget.ts";
-import { isOwed, PER_SERVER } from "../faults/budget.ts";
+import type { Waivers } from "../faults/waivers.ts";
+import { mustHold, PER_SERVER } from "../checkers/waivers/must-hold.ts";
 import { INVARIANTS, labelOf } from "../checkers/invariants.ts";
-import { list, sentence } from "./format.ts";
+import { list, sentence } from "../base/text.ts";
 
 const LISTED_MAX = 3;
 
 /** `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged. */
-export function tellPassed(end: string, budget: Budget, stalled: boolean): string[] {
+export function tellPassed(end: string, budget: Waivers, stalled: boolean): string[] {
   const ids = INVARIANTS.map(({ id }) => id);
-  const waived = ids.filter((id) => !isOwed(budget, id));
+  const waived = ids.filter((id) => !mustHold(budget, id));
   if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`];
   const lost = [...new Set(budget.givesUp.flatMap(({ excused = [] }) => excused))];
   // What the ensemble lost comes before what one server did.
@@ -29,7 +29,7 @@ export function tellPassed(end: string, budget: Budget, stalled: boolean): strin
 }
 
 /** The faults that relax checks. */
-export function tellGivenUp({ givesUp }: Budget): string[] {
+export function tellGivenUp({ givesUp }: Waivers): string[] {
   const reasons = [...new Set(givesUp.map(({ because }) => because))];
   if (reasons.length === 0) return [];
   const more = reasons.length > LISTED_MAX ? [`${reasons.length - LISTED_MAX} more`] : [];

@@ -1,8 +1,8 @@
 /** What every server is at a event of a run, by what it said last. */
-import { showZxid } from "../checkers/checker.ts";
-import { ROLE_CODES } from "../kernel/facts.ts";
+import { formatZxid } from "../base/names.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
 import type { RunEvent } from "./event-log.ts";
-import { list } from "./format.ts";
+import { list } from "../base/text.ts";
 
 export interface ServerState {
   readonly server: string;
@@ -79,7 +79,7 @@ export class ServerStates {
   lines(): string[] {
     return this.all.map(({ server, is, epoch, last, committed }) => {
       const where = epoch > 0 ? ` in epoch ${epoch}` : "";
-      const has = is === "down" ? "" : `has ${showZxid(last)}, committed ${showZxid(committed)}`;
+      const has = is === "down" ? "" : `has ${formatZxid(last)}, committed ${formatZxid(committed)}`;
       return `${server.padEnd(9)} ${`${is}${where}`.padEnd(24)} ${has}`.trimEnd();
     });
   }

@@ -1,12 +1,11 @@
 import type { MutantName } from "../../core/pipeline/state.ts";
-import { budgetFor } from "../scenario/bounds.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { waiversFor } from "../scenario/bounds.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ScheduledFault } from "../faults/table.ts";
 import { formatFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
-import type { Report, RunOptions, Violation } from "../run/run-scenario.ts";
-import { runScenario } from "../run/run-scenario.ts";
+import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { abridge } from "./abridge.ts";
 import type { RunEvent } from "./event-log.ts";
 import { EventLog } from "./event-log.ts";
@@ -14,13 +13,12 @@ import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
 import { Narrator } from "./narrator.ts";
-import { tellIneffective } from "./ineffective.ts";
 import { tellGivenUp, tellPassed } from "./passed.ts";
 import { Subjects, tellVerdict } from "./verdict.ts";
-import { plural, seconds, sentence, wrap } from "./format.ts";
+import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Act } from "../workload/steps.ts";
-import { isConformance } from "../probes/conformance/table.ts";
-import type { ProbeStart } from "../probes/run-probes.ts";
+import { isConformance } from "../scenario/probe-names.ts";
+import type { ProbeStart } from "../run/probe-runner.ts";
 
 /** Options of {@link timelineOf}. */
 export interface TimelineOptions extends RunOptions {
@@ -52,33 +50,6 @@ const WIDTH = 110;
 const REASONS_MAX = 3;
 const TOLD_MAX = 5;
 
-/**
- * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
- * set, a long one keeps only its milestones, the operations that the violation names, and its end.
- */
-export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
-  const log = new EventLog();
-  const report = runScenario(scenario, {
-    ...options,
-    attach(world, history, truth) {
-      log.attach(world, history, truth);
-      options.attach?.(world, history, truth);
-    },
-    listeners: [...(options.listeners ?? []), log],
-  });
-  const { violation, events, lasted, conformance = [] } = report;
-  const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
-  const missed = missedOf(scenario.faults, log);
-  const stalled = report.marks.has("too many damaged to repair");
-  const story = buildTimeline(
-    scenario,
-    log,
-    { violation, end, missed, conformance, stalled },
-    { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
-  );
-  return { report, ...story, opening: [...story.opening, ...tellIneffective(scenario)] };
-}
-
 export interface Ending {
   readonly violation: Violation | undefined;
   /** The size of the run, printed when all invariants held. */
@@ -99,7 +70,7 @@ export function buildTimeline(
   { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length }: Ending,
   options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Timeline, "report"> {
-  const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = budgetFor(scenario) } = options;
+  const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = waiversFor(scenario) } = options;
   const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isTrial?.(event) !== true);
   const operations = new Operations(log.history, log.truth.payloads, log.reusedZxids());

@@ -1,8 +1,8 @@
 /** The full transcript of a run: every event with its effects, every packet, or both. */
-import type { Audible } from "../network/packet-log.ts";
-import { PacketLog } from "../network/packet-log.ts";
-import type { Micros } from "../kernel/events.ts";
-import type { Trace } from "../kernel/trace.ts";
+import type { Audible } from "../wire/packet-log.ts";
+import { PacketLog } from "../wire/packet-log.ts";
+import type { Micros } from "../base/time.ts";
+import type { Trace } from "../world/kernel/trace.ts";
 
 export interface TranscriptLine {
   readonly at: Micros;

@@ -1,12 +1,12 @@
 /** The end of a timeline: the violation, and the history of each transaction that it names. */
-import { showZxid } from "../checkers/checker.ts";
-import type { Micros } from "../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../kernel/events.ts";
+import { formatZxid } from "../base/names.ts";
+import type { Micros } from "../base/time.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
-import type { Violation } from "../run/run-scenario.ts";
+import type { Violation } from "../run/report.ts";
 import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation, Operations } from "./operations.ts";
-import { list, seconds, sentence } from "./format.ts";
+import { list, seconds, sentence } from "../base/text.ts";
 
 /** A zxid as reports write it; not a session with its timeout. */
 const ZXID = /(?<![.\w])([0-9a-f]+):([0-9a-f]+)\b/g;
@@ -76,7 +76,7 @@ export function tellVerdict(
   for (const operation of subjects.operations) {
     const holders = servers.filter((server) => truth.holds(server, operation.zxid));
     const disks = holders.length === 0 ? "It is not durable on any server." : `It is now durable on ${list(holders)}.`;
-    lines.push(`${showZxid(operation.zxid)}: ${operation.what}. ${historyOf(operation, events)}${disks}`);
+    lines.push(`${formatZxid(operation.zxid)}: ${operation.what}. ${historyOf(operation, events)}${disks}`);
   }
   return lines;
 }

@@ -11,9 +11,9 @@ import type { Image } from "../../core/storage/restore-files.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import { SnapshotStreamReader, SnapshotStreamWriter } from "../../core/storage/snapshot-stream.ts";
 import type { RestoreOutcome } from "../../core/zab/restore.ts";
-import type { Micros } from "../kernel/events.ts";
-import type { FactListener, FactName } from "../kernel/facts.ts";
-import type { Simulator } from "../kernel/simulator.ts";
+import type { Micros } from "../base/time.ts";
+import type { FactListener, Simulator } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
 
 /** One restore, as its caller and its server's disk saw it. */
 export interface RestoreCall {

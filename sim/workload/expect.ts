@@ -1,10 +1,10 @@
 /** Compares the result of a step with its `expect`. */
 import { Reader } from "../../core/jute/reader.ts";
 import { readStat, readStringVector } from "../../core/protocol/data.ts";
-import { errorOf } from "../timeline/operations.ts";
+import { errorOf } from "./history.ts";
 import type { Call } from "./history.ts";
 import type { ExpectedReply, Step } from "./steps.ts";
-import { tellAct } from "./steps.ts";
+import { formatAct } from "./steps.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 
@@ -22,7 +22,7 @@ export function unmetExpectation(call: StepResult): string | undefined {
   const show = (result: string | ExpectedReply): string =>
     typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  return `${tellAct(call.request)} and gets ${show(got)}, but the step expects ${allowed.map(show).join(" or ")}`;
+  return `${formatAct(call.request)} and gets ${show(got)}, but the step expects ${allowed.map(show).join(" or ")}`;
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

@@ -5,10 +5,13 @@
 import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
-import { Code } from "../../core/protocol/codes.ts";
-import type { Micros } from "../kernel/events.ts";
+import { Code, codeName } from "../../core/protocol/codes.ts";
+import type { Micros } from "../base/time.ts";
 import type { CallerLog } from "./library/caller-log.ts";
 import type { Request } from "./steps.ts";
+import { OpCode } from "../../core/protocol/op-codes.ts";
+import { Reader } from "../../core/jute/reader.ts";
+import { readMultiResponse } from "../../core/protocol/multi.ts";
 
 /** One request. Fields that an answer fills stay as they are when none comes: then it happened once or not at all. */
 export interface Call {
@@ -188,4 +191,18 @@ export function isWrite(request: Request): boolean {
     default:
       return false;
   }
+}
+
+/** Why a request failed. A failed multi has OK in its header and the error in its body. */
+export function errorOf({ request, err, body }: Pick<Call, "request" | "err" | "body">): string | undefined {
+  if (err !== Code.OK) return codeName(err);
+  if (body.length === 0) return undefined;
+  if (request.op !== "multi" && request.op !== "multiRead") return undefined;
+  const error = firstError(readMultiResponse(new Reader(body)) ?? []);
+  return error !== undefined && request.op === "multi" ? `${error}, nothing applied` : error;
+}
+
+export function firstError(parts: readonly { readonly type: number; readonly err?: number }[]): string | undefined {
+  const index = parts.findIndex(({ type, err }) => type === OpCode.error && err !== Code.OK);
+  return index < 0 ? undefined : `${codeName(parts[index]!.err!)} in operation ${index + 1}`;
 }

@@ -6,8 +6,8 @@
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import type { Schema } from "../scenario/schema.ts";
-import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../scenario/schema.ts";
+import type { Schema } from "../base/schema.ts";
+import { atMost, chosenFrom, exactly, flag, int32, millis, natural, oneOf, text } from "../base/schema.ts";
 
 export const CREATE_MODES = [
   "persistent",
@@ -222,7 +222,7 @@ const READS = {
 } as const;
 
 /** For people: `creates /a (ephemeral)`. */
-export function tellAct(act: Act | MultiStep): string {
+export function formatAct(act: Act | MultiStep): string {
   switch (act.op) {
     case "create": {
       const { path, mode = "persistent", acl = "open" } = act;
@@ -237,7 +237,7 @@ export function tellAct(act: Act | MultiStep): string {
       return `${verb} ${act.path}${act.version === undefined ? "" : ` if it has version ${act.version}`}`;
     }
     case "multi":
-      return `runs multi [${act.ops.map(tellAct).join("; ")}]`;
+      return `runs multi [${act.ops.map(formatAct).join("; ")}]`;
     case "multiRead":
       return `runs multiRead on ${act.children === true ? "the children of " : ""}${act.paths.join(", ")}`;
     case "getData":

@@ -5,7 +5,7 @@ import type { ScenariosOptions } from "../../cli/scenarios.ts";
 import { showScenarios } from "../../cli/scenarios.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { readScenario } from "../../sim/scenario/scenario.ts";
-import { runScenario } from "../../sim/run/run-scenario.ts";
+import { runScenario } from "../../sim/replay/run-scenario.ts";
 
 let out: string;
 let err: string;

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { writeScenario } from "../../sim/index.ts";
-import { readFailure } from "../../sim/scenario/failure-file.ts";
+import { readFailure } from "../../sim/explore/failure-file.ts";
 import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { COMMAND } from "../support/project.ts";
 

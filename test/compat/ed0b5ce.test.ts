@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { formatSchedule, readSchedule } from "../../real/chaos/schedule.ts";
-import { readFailure } from "../../sim/scenario/failure-file.ts";
+import { readFailure } from "../../sim/explore/failure-file.ts";
 import { writeScenario } from "../../sim/index.ts";
 import { ADMIN, eventually, leaderFirst, Site, threeSites } from "../net/site.ts";
 import { COMMAND } from "../support/project.ts";

@@ -1,5 +1,5 @@
 /** What a record may consist of, read off its schema: "`host`, `how` (reset/half), `again?`". */
-import type { Schema } from "../../sim/scenario/schema.ts";
+import type { Schema } from "../../sim/base/schema.ts";
 
 /** As much of valibot's schemas as is looked at. */
 interface Shape {

@@ -6,7 +6,7 @@ import type { KeyGroup, KeyRow } from "../../net/config/rows.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../../sim/scenario/scenario.ts";
-import { plain } from "../../sim/scenario/schema.ts";
+import { plain } from "../../sim/base/schema.ts";
 import { STEP_SCHEMAS } from "../../sim/workload/steps.ts";
 import { THEMES } from "../../scenarios/catalogue.ts";
 import { MODES } from "../../torture/modes.ts";

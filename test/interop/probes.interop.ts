@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { MessageChannel, Worker } from "node:worker_threads";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { ServerConfig } from "../../core/config.ts";
-import { ENSEMBLE_NAME, SASL_USER, SUPER_USER } from "../../sim/probes/credentials.ts";
+import { ENSEMBLE_NAME, SASL_USER, SUPER_USER } from "../../sim/scenario/credentials.ts";
 import { digestIdOf } from "../../sim/workload/encode.ts";
 import type { Order, Outcome, ProbeName, ThreadData } from "./support/probe-thread.ts";
 import { temporaryDirectory } from "./support/processes.ts";

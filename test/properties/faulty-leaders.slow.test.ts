@@ -3,9 +3,9 @@ import { Prng } from "../../core/base/prng.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { ROUND_MAX } from "../../core/election/messenger.ts";
 import { Peer } from "../../core/server/peer.ts";
-import type { EnsembleOptions } from "../../sim/run/ensemble.ts";
-import { Ensemble } from "../../sim/run/ensemble.ts";
-import { FAST_NETWORK } from "../../sim/network/network.ts";
+import type { EnsembleOptions } from "../../sim/ensemble/ensemble.ts";
+import { Ensemble } from "../../sim/ensemble/ensemble.ts";
+import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
 import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 

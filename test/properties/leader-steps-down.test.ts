@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
-import { FAST_NETWORK } from "../../sim/network/network.ts";
-import { Ensemble } from "../../sim/run/ensemble.ts";
+import { FAST_NETWORK } from "../../sim/world/network/network.ts";
+import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 /** Crashes and restarts all followers, and ends the leader's role when the first of them has chosen it again. Virtual time. */
 function millisWithoutLeader(servers: number, seed: number): number {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Peer } from "../../core/server/peer.ts";
-import { Ensemble } from "../../sim/run/ensemble.ts";
+import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const HOUR = 3_600_000;
 

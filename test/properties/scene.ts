@@ -10,12 +10,12 @@ import { NO_MUTANTS } from "../../core/pipeline/state.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
-import { majorityOf } from "../../sim/checkers/checker.ts";
-import { PacketLog } from "../../sim/network/packet-log.ts";
-import type { Port } from "../../sim/network/packet-log.ts";
-import { Ensemble, clientAddressOf } from "../../sim/run/ensemble.ts";
+import { majorityOf } from "../../sim/ensemble/electorate.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
+import type { Port } from "../../sim/wire/packet-log.ts";
+import { Ensemble, clientAddressOf } from "../../sim/ensemble/ensemble.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
-import { FAST_NETWORK } from "../../sim/network/network.ts";
+import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 
 export interface SceneOptions {
   readonly servers?: number;

@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
-import type { PacketLog } from "../../sim/network/packet-log.ts";
+import type { PacketLog } from "../../sim/wire/packet-log.ts";
 import { Scene } from "./scene.ts";
 
 async function matches(name: string, { lines }: PacketLog): Promise<void> {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import { packZxid } from "../../core/base/zxid.ts";
-import { nameOf } from "../../sim/run/ensemble.ts";
+import { nameOf } from "../../sim/base/names.ts";
 import { Scene } from "./scene.ts";
 
 test("a leader that is cut off commits nothing (Q1, ZOOKEEPER-1675), and steps down by itself", () => {

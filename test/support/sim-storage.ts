@@ -7,11 +7,11 @@ import type { ConnId, Context, DirectoryName, DiskOp, DiskOutcome, FileName } fr
 import { Prng } from "../../core/base/prng.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
-import { Disk, FAST_DISK } from "../../sim/disk/disk.ts";
-import type { DiskVerb } from "../../sim/disk/disk.ts";
-import type { DiskFault } from "../../sim/disk/faults.ts";
-import type { Survival } from "../../sim/disk/file-image.ts";
-import { Agenda } from "../../sim/kernel/events.ts";
+import { Disk, FAST_DISK } from "../../sim/world/disk/disk.ts";
+import type { DiskVerb } from "../../sim/world/disk/disk.ts";
+import type { DiskFault } from "../../sim/world/disk/faults.ts";
+import type { Survival } from "../../sim/world/disk/file-image.ts";
+import { Agenda } from "../../sim/world/kernel/agenda.ts";
 
 export type Files = ReadonlyMap<string, Uint8Array>;
 interface User {

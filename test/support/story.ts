@@ -6,10 +6,10 @@ import { Writer } from "../../core/jute/writer.ts";
 import { ENTRY_END, logHeader } from "../../core/storage/formats.ts";
 import type { EnsembleCheckers } from "../../sim/checkers/all.ts";
 import { ensembleCheckers } from "../../sim/checkers/all.ts";
-import { majorityOf } from "../../sim/checkers/checker.ts";
-import type { DiskRequest, DiskVerb } from "../../sim/disk/disk.ts";
-import type { FactName } from "../../sim/kernel/facts.ts";
-import { ROLE_CODES } from "../../sim/kernel/facts.ts";
+import { majorityOf } from "../../sim/ensemble/electorate.ts";
+import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
+import type { FactName } from "../../sim/world/host/facts.ts";
+import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 
 export const SERVERS = ["a", "b", "c"] as const;
 export type Name = (typeof SERVERS)[number];

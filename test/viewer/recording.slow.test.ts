@@ -4,7 +4,7 @@ import { SCENARIOS } from "../../scenarios/catalogue.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import type { Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
-import { recordScenario } from "../../viewer/record/run.ts";
+import { recordScenario } from "../../viewer/record/scenario.ts";
 import { windowed } from "../../viewer/recording.ts";
 
 const record = (...clients: Step[][]) =>

@@ -1,8 +1,8 @@
 /** What a run executes on: servers, hosts for processes, a network and a clock. Either simulated.ts or real.ts. */
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { Audible } from "../../sim/network/packet-log.ts";
-import type { Micros } from "../../sim/kernel/events.ts";
+import type { Audible } from "../../sim/wire/packet-log.ts";
+import type { Micros } from "../../sim/base/time.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Link, LinkEvents } from "../runtime/link.ts";

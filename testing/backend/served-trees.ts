@@ -3,8 +3,9 @@
  * truncated. While none serves, the last served tree stands.
  */
 import type { DataTree } from "../../core/tree/data-tree.ts";
-import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
-import { ROLE_CODES } from "../../sim/kernel/facts.ts";
+import type { FactListener } from "../../sim/faults/simulator.ts";
+import type { FactName } from "../../sim/world/host/facts.ts";
+import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import type { NodeSeen } from "../tree.ts";
 import { isBelow, seeNodes } from "../tree.ts";
 

@@ -1,5 +1,6 @@
 /** Which sessions the simulated servers have opened, closed and expired. Unlike their own tables, it outlives crashes. */
-import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
+import type { FactListener } from "../../sim/faults/simulator.ts";
+import type { FactName } from "../../sim/world/host/facts.ts";
 
 export class SessionLog implements FactListener {
   struck: NonNullable<FactListener["struck"]> = () => {};

@@ -5,16 +5,15 @@ import { stripVTControlCharacters } from "node:util";
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { DiskTruth } from "../../sim/checkers/disk-truth.ts";
-import type { FactListener } from "../../sim/kernel/facts.ts";
+import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
-import type { Simulator } from "../../sim/kernel/simulator.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Weight } from "../../sim/timeline/interval.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf } from "../../sim/timeline/operations.ts";
 import { formatTimeline, missedOf, buildTimeline } from "../../sim/timeline/timeline.ts";
 import { ClientHistory } from "../../sim/workload/history.ts";
-import { tellAct } from "../../sim/workload/steps.ts";
+import { formatAct } from "../../sim/workload/steps.ts";
 import { renderPage } from "../../viewer/html.ts";
 import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
@@ -99,7 +98,7 @@ export class Recorder implements RunObserver {
     const node = "path" in request ? this.#world!.backend.tree(request.path).get(request.path) : undefined;
     const isOwn = connections.some(({ client, session }) => client === process && session === node?.ephemeralOwner);
     const owner = isOwn ? `, and the node is ${process}'s own` : "";
-    return [`Last reply to ${process}: ${process} ${tellAct(request)}: ${answerOf(call)}${owner}.`];
+    return [`Last reply to ${process}: ${process} ${formatAct(request)}: ${answerOf(call)}${owner}.`];
   }
 }
 

@@ -7,12 +7,13 @@ import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { VERSION } from "../../real/version.ts";
-import { runScenario } from "../../sim/run/run-scenario.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
-import { parseJson } from "../../sim/scenario/json.ts";
+import { parseJson } from "../../sim/base/json.ts";
 import { plannedFaultSchema } from "../options.ts";
 import type { Outcome } from "../run.ts";
-import { exactly, millis, plain, read, text, whole } from "../../sim/scenario/schema.ts";
+import { exactly, millis, plain, read, text, whole } from "../../sim/base/schema.ts";
+import { execute } from "../../sim/run/execute.ts";
+import { noProbes } from "../../sim/run/probe-runner.ts";
 
 export interface SavedRun {
   /** Absent in format 1, whose runs did not wait for daemons. Before format 3, runs removed no containers. */
@@ -66,8 +67,10 @@ let fingerprint: string | undefined;
 function build(): string {
   const crash: ScheduledFault = { when: { at: 200 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } };
   const steps = [100, 400].map((at) => ({ at, op: "create", path: `/${at}` }) as const);
-  fingerprint ??= runScenario(
+  fingerprint ??= execute(
     scenario({ clients: [{ steps }], faults: [crash], calmAt: 500, phases: [] }),
+    {},
+    noProbes,
   ).hash.toString(16);
   return `${VERSION}+${fingerprint}`;
 }

@@ -1,4 +1,4 @@
-import { PacketLog } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
 import type { Adapter, Session } from "../adapter.ts";
 import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";

@@ -1,4 +1,4 @@
-import { PacketLog } from "../../sim/network/packet-log.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";

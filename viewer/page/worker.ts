@@ -3,11 +3,11 @@ import { MUTANT_NAMES, MUTANTS } from "../../core/mutants.ts";
 import type { MutantRow } from "../../core/mutants.ts";
 import { THEMES } from "../../scenarios/catalogue.ts";
 import { scenarioOf } from "../../sim/explore/explore-seed.ts";
-import { findFailingSeed, writeFailure } from "../../sim/scenario/failure-file.ts";
+import { findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
-import { runScenario } from "../../sim/run/run-scenario.ts";
+import { runScenario } from "../../sim/replay/run-scenario.ts";
 import { readScenario, writeScenario } from "../../sim/scenario/scenario.ts";
-import { recordScenario } from "../record/run.ts";
+import { recordScenario } from "../record/scenario.ts";
 import type { Experiment, PageData } from "../recording.ts";
 import { windowed } from "../recording.ts";
 

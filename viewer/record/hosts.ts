@@ -1,9 +1,8 @@
 /** Turns an event log into roles, fault bands, critical sections and protocol events. Open intervals end at Infinity. */
-import { showZxid } from "../../sim/checkers/checker.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/kernel/facts.ts";
+import { formatSession, formatZxid } from "../../sim/base/names.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import { kindOf } from "../../sim/faults/table.ts";
-import { nameOf } from "../../sim/checkers/session-name.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import type { Operations } from "../../sim/timeline/operations.ts";
 import type { Item, Tone } from "../recording.ts";
@@ -51,7 +50,7 @@ export class HostItems {
         const { client, server, session } = event.connection;
         if (this.#sessions.get(client) === session) this.#point(client, at, `reconnects to ${server}`);
         this.#sessions.set(client, session);
-        return this.#role(client, at, `session ${nameOf(session)} via ${server}`, "idle");
+        return this.#role(client, at, `session ${formatSession(session)} via ${server}`, "idle");
       }
       case "ended": {
         const { host, exit } = event;
@@ -81,7 +80,7 @@ export class HostItems {
       }
       case "recovered":
         this.#role(host, at, this.#standalone ? "standalone" : "looking", this.#standalone ? "leader" : "idle");
-        return a < 0 ? undefined : point(`starts with last zxid ${showZxid(a)}`);
+        return a < 0 ? undefined : point(`starts with last zxid ${formatZxid(a)}`);
       case "elected":
         return point(`elects server${a}`);
       case "promised":
@@ -91,10 +90,10 @@ export class HostItems {
         this.#epochs.set(host + name, a);
         return point(`writes ${name === "promised" ? "acceptedEpoch" : "currentEpoch"} ${a}`);
       case "established":
-        return point(`establishes epoch ${a} with last zxid ${showZxid(b)}`);
+        return point(`establishes epoch ${a} with last zxid ${formatZxid(b)}`);
       case "synced":
         return point(
-          `receives ${a === SYNC_CODES.diff ? "DIFF up to" : a === SYNC_CODES.trunc ? "TRUNC to" : "SNAP at"} ${showZxid(b)}`,
+          `receives ${a === SYNC_CODES.diff ? "DIFF up to" : a === SYNC_CODES.trunc ? "TRUNC to" : "SNAP at"} ${formatZxid(b)}`,
         );
       case "activated": {
         const voters = this.#operations.ofZxid(a)?.voters;
@@ -105,7 +104,7 @@ export class HostItems {
         this.#committed.add(a);
         const { what = "", ends = "", closes } = this.#operations.ofZxid(a, { host, at }) ?? {};
         for (const [client, session] of this.#sessions) if (session === closes) close(this.#roles.get(client), at);
-        return point(ends === "" ? `commits ${showZxid(a)}` : `commits ${showZxid(a)}: ${what}`, a);
+        return point(ends === "" ? `commits ${formatZxid(a)}` : `commits ${formatZxid(a)}: ${what}`, a);
       }
       default:
     }
@@ -158,7 +157,7 @@ export class HostItems {
   }
 
   #point(lane: string, at: number, label: string, zxid?: number): void {
-    this.items.push({ kind: "event", lane, at, label, ...(zxid && { zxid: showZxid(zxid) }) });
+    this.items.push({ kind: "event", lane, at, label, ...(zxid && { zxid: formatZxid(zxid) }) });
   }
 }
 

@@ -1,9 +1,9 @@
 /** Records every packet of a simulation with the times at which it was sent and read. */
-import type { Side } from "../../sim/network/endpoint.ts";
-import type { Hear } from "../../sim/network/packet-log.ts";
-import { PacketLog } from "../../sim/network/packet-log.ts";
-import type { Pipe } from "../../sim/network/pipe.ts";
-import type { Simulator } from "../../sim/kernel/simulator.ts";
+import type { Side } from "../../sim/world/network/endpoint.ts";
+import type { Hear } from "../../sim/wire/packet-log.ts";
+import { PacketLog } from "../../sim/wire/packet-log.ts";
+import type { Pipe } from "../../sim/world/network/pipe.ts";
+import type { Simulator } from "../../sim/faults/simulator.ts";
 import { eventName } from "../../sim/workload/watches.ts";
 import type { Item } from "../recording.ts";
 

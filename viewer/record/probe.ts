@@ -9,12 +9,11 @@ import type { SessionTracker } from "../../core/session/tracker.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import { crc32 } from "../../core/base/checksums.ts";
 import { NO_NODE } from "../../core/tree/node-table.ts";
-import { showZxid } from "../../sim/checkers/checker.ts";
+import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import type { DiskTruth } from "../../sim/checkers/disk-truth.ts";
-import type { FactListener, FactName } from "../../sim/kernel/facts.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../sim/kernel/facts.ts";
-import { nameOf } from "../../sim/checkers/session-name.ts";
-import type { Simulator } from "../../sim/kernel/simulator.ts";
+import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
+import type { FactName } from "../../sim/world/host/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import { showData } from "../../sim/timeline/operations.ts";
 import type { Item, StateChange, Table } from "../recording.ts";
 import { recordMessages } from "./messages.ts";
@@ -68,7 +67,7 @@ export class Probe implements FactListener {
     if (name === "role" && a === ROLE_CODES.looking) server.incoming = undefined;
     if (name === "logged" || name === "adopted") this.#installSnapshot(server);
     if (name === "logged") {
-      const id = showZxid(zxid);
+      const id = formatZxid(zxid);
       const item: Item = {
         kind: "disk",
         lane: host,
@@ -108,7 +107,7 @@ export class Probe implements FactListener {
       if (epoch >= 0) this.#set(server, "status", file, String(epoch));
     }
     const snapshot = this.#truth.snapshotOf(host);
-    this.#set(server, "status", "snapshot", snapshot > 0 ? showZxid(snapshot) : null);
+    this.#set(server, "status", "snapshot", snapshot > 0 ? formatZxid(snapshot) : null);
   }
 
   ended(host: string): void {
@@ -151,7 +150,7 @@ export class Probe implements FactListener {
       server,
       "status",
       "last applied",
-      tree && tree.lastProcessedZxid >= 0 ? showZxid(tree.lastProcessedZxid) : null,
+      tree && tree.lastProcessedZxid >= 0 ? formatZxid(tree.lastProcessedZxid) : null,
     );
     const open = new Map(Array.from(sessions?.committed() ?? [], ([id, timeout]) => [String(id), `${timeout} ms`]));
     for (const id of new Set([...server.sessions.keys(), ...open.keys()]))
@@ -204,10 +203,10 @@ function describeNode(tree: DataTree, path: string): string | null {
   const data = tree.data(node);
   const shown = showData(data);
   return [
-    `v${tree.version(node)} at ${showZxid(tree.mzxid(node))}`,
+    `v${tree.version(node)} at ${formatZxid(tree.mzxid(node))}`,
     data?.length && (shown.startsWith('"') ? shown : `${shown} #${(crc32(data, 0, data.length) >>> 16).toString(16)}`),
     tree.aversion(node) > 0 && `ACL v${tree.aversion(node)}`,
-    tree.isSessionEphemeral(node) && `owner ${nameOf(tree.owner(node))}`,
+    tree.isSessionEphemeral(node) && `owner ${formatSession(tree.owner(node))}`,
   ]
     .filter(Boolean)
     .join(", ");

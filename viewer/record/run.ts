@@ -1,18 +1,15 @@
 /** Makes the recording of a run, simulated or real, from its event log. */
-import type { Mutants } from "../../core/mutants.ts";
 import { EventType } from "../../core/protocol/headers.ts";
-import { showZxid } from "../../sim/checkers/checker.ts";
+import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/checkers/invariants.ts";
-import type { Violation } from "../../sim/run/run-scenario.ts";
-import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
+import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
-import { answerOf, errorOf, Operations } from "../../sim/timeline/operations.ts";
+import { answerOf, Operations } from "../../sim/timeline/operations.ts";
+import { errorOf } from "../../sim/workload/history.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
-import { timelineOf } from "../../sim/timeline/timeline.ts";
-import { tellAct } from "../../sim/workload/steps.ts";
-import type { Item, PageData, Recording, StateChange } from "../recording.ts";
+import { formatAct } from "../../sim/workload/steps.ts";
+import type { Item, Recording, StateChange } from "../recording.ts";
 import { lanesIn, markCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
 import { Probe } from "./probe.ts";
@@ -28,31 +25,6 @@ export interface Run {
   readonly violation: Violation | undefined;
   /** Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
-}
-
-/** Runs a scenario and records it. */
-export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
-  const log = new EventLog();
-  let probe: Probe | undefined;
-  const story = timelineOf(scenario, {
-    mutants,
-    full: true,
-    listeners: [log],
-    attach(world, history, truth) {
-      log.attach(world, history, truth);
-      probe = new Probe(world, truth);
-    },
-  });
-  const { violation, hash } = story.report;
-  const hosts = {
-    servers: serversOf(scenario),
-    clients: clientsOf(scenario),
-    standalone: scenario.standalone === true,
-  };
-  return {
-    recording: { ...recordRun({ ...hosts, log, story, violation, probe }), hash: hash.toString(16) },
-    experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
-  };
 }
 
 export function recordRun({ servers, clients, standalone = false, log, story, violation, probe }: Run): Recording {
@@ -119,7 +91,7 @@ function nameDeletedNodes(items: readonly Item[], changes: readonly Change[]): v
   for (const item of items) {
     if (item.zxid === undefined || !item.label.endsWith(" expires")) continue;
     const deleted = changes.filter(
-      ({ at, type, zxid }) => at <= item.at && type === EventType.nodeDeleted && showZxid(zxid) === item.zxid,
+      ({ at, type, zxid }) => at <= item.at && type === EventType.nodeDeleted && formatZxid(zxid) === item.zxid,
     );
     if (deleted.length > 0)
       item.label += `, deleting ${deleted.length > 2 ? `${deleted.length} nodes` : deleted.map(({ path }) => path).join(", ")}`;
@@ -130,8 +102,9 @@ function operationItems({ history }: EventLog, operations: Operations): Item[] {
   return history.calls.map((call): Item => {
     const { client: lane, asked: at, answered, request } = call;
     const { zxid } = operations.ofCall(call);
-    const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: showZxid(zxid) }) } as const;
-    const label = (result: string): string => `${tellAct(request)}: ${result}${zxid > 0 ? ` (${showZxid(zxid)})` : ""}`;
+    const base = { kind: "operation", lane, at, ...(zxid > 0 && { zxid: formatZxid(zxid) }) } as const;
+    const label = (result: string): string =>
+      `${formatAct(request)}: ${result}${zxid > 0 ? ` (${formatZxid(zxid)})` : ""}`;
     if (answered !== Infinity)
       return { ...base, end: answered, label: label(answerOf(call)), ...(errorOf(call) && { tone: "idle" }) };
     const end = history.connections.find(({ client, began }) => client === lane && began > at)?.began ?? Infinity;
@@ -153,7 +126,7 @@ function statesOf(items: readonly Item[], changes: readonly StateChange[], opera
       at,
       lane,
       table,
-      `${showZxid(Number(key))} ${operations.ofZxid(Number(key), { host: lane, at })?.what ?? ""}`,
+      `${formatZxid(Number(key))} ${operations.ofZxid(Number(key), { host: lane, at })?.what ?? ""}`,
       value,
     ];
   });

@@ -4,7 +4,7 @@ import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { showZxid } from "../../sim/checkers/checker.ts";
+import { formatZxid } from "../../sim/base/names.ts";
 import { parentOf, TreeModel } from "../../sim/model/tree-model.ts";
 import type { Connection } from "../../sim/workload/history.ts";
 import type { Watch } from "../../sim/workload/watches.ts";
@@ -77,7 +77,7 @@ export function watchItems(connections: readonly Connection[], { changes, closed
       const { at, zxid } = one;
       if (one.kind === "event") {
         const label = `receives ${eventName(one.type)} ${one.path}`;
-        items.push({ kind: "watch", lane, at, label, ...(zxid > 0 && { zxid: showZxid(zxid) }) });
+        items.push({ kind: "watch", lane, at, label, ...(zxid > 0 && { zxid: formatZxid(zxid) }) });
         for (const watch of watches.values()) {
           if (!watch.armed || !triggers(watch, one)) continue;
           watch.delivered.add(zxid);
@@ -131,7 +131,7 @@ function unseenBy(watch: Registration, changes: readonly Change[]): Item[] {
     .filter(({ zxid }) => !watch.delivered.has(zxid))
     .map(({ at, zxid, type, path }) => {
       const why = zxid > fired ? "the one-shot watch had fired" : "no event arrived";
-      const label = `never saw ${eventName(type)} ${path} (${showZxid(zxid)}): ${why}`;
-      return { kind: "watch", lane: watch.item.lane, at, label, tone: "bad", zxid: showZxid(zxid) };
+      const label = `never saw ${eventName(type)} ${path} (${formatZxid(zxid)}): ${why}`;
+      return { kind: "watch", lane: watch.item.lane, at, label, tone: "bad", zxid: formatZxid(zxid) };
     });
 }

@@ -8,12 +8,11 @@ import { epochOf } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatSession, formatZxid } from "../../base/names.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
-import { nameOf } from "../session-name.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 import { searchForOrder } from "./linearizable.ts";
 import { ReadsAndWatches } from "./reads-and-watches.ts";
@@ -42,7 +41,7 @@ export interface HistoryOptions extends Rules {
   readonly firstCounter: number;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
-  readonly blame: Blame;
+  readonly blame: ReportViolation;
 }
 
 export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<HistoryOptions, "blame"> {
@@ -96,16 +95,16 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     ({ zxid } = header);
     if (header.type === OpCode.createSession) begun.add(header.clientId);
     if (isFromClosedSession(entry, model) && !isLocal(header.clientId)) {
-      blame("E1", `${showZxid(zxid)} belongs to closed session ${nameOf(header.clientId)}`);
+      blame("E1", `${formatZxid(zxid)} belongs to closed session ${formatSession(header.clientId)}`);
     }
     writes.before(entry);
     if (entry.txn.type === OpCode.deleteContainer) {
       count("removal by servers");
       const early = explainReaping(entry.txn.path, header.time, model, options);
-      if (early !== undefined) blame("data model", `${showZxid(zxid)} removes ${entry.txn.path}, which ${early}`);
+      if (early !== undefined) blame("data model", `${formatZxid(zxid)} removes ${entry.txn.path}, which ${early}`);
     }
     const wrong = model.apply(entry);
-    if (wrong !== undefined) blame("E1", `the history is inconsistent at ${showZxid(zxid)}: ${wrong}`);
+    if (wrong !== undefined) blame("E1", `the history is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
     writes.after(entry);
   }
   advanceTo(Infinity);

@@ -8,12 +8,12 @@ import { epochOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
-import type { Micros } from "../../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../kernel/events.ts";
-import type { FactListener, FactName } from "../../kernel/facts.ts";
-import { nameOf } from "../session-name.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatSession, formatZxid } from "../../base/names.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { FactName } from "../../world/host/facts.ts";
 import { paceOf, touchReportOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
@@ -42,7 +42,7 @@ export function checkExpiry(
   { leaders, proposed }: Terms,
   health: Health,
   scenario: Scenario,
-  blame: Blame,
+  blame: ReportViolation,
 ): number {
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
   const pace = paceOf(scenario);
@@ -83,7 +83,7 @@ export function checkExpiry(
     }
     const had = ((at - heard) / MICROS_PER_MILLI) * pace;
     if (Math.ceil(had) >= session.timeout) continue;
-    const what = `session ${nameOf(clientId)} with a timeout of ${session.timeout} ms expired (${showZxid(zxid)})`;
+    const what = `session ${formatSession(clientId)} with a timeout of ${session.timeout} ms expired (${formatZxid(zxid)})`;
     blame("E2", `${what} only ${Math.floor(had)} ms after ${leader.host} became leader or last heard from it`, at);
   }
   return expired;

@@ -10,7 +10,7 @@ import { readStat } from "../../../core/protocol/data.ts";
 import type { MultiResult } from "../../../core/protocol/multi.ts";
 import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import type { Blame } from "../checker.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { MultiStep } from "../../workload/steps.ts";
 import type { Count } from "./txns.ts";
@@ -21,7 +21,7 @@ type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
 /** Times the model is asked; most histories take a few hundred. What takes more stays undecided. */
 const STEPS_MAX = 20_000;
 
-export function searchForOrder(history: Calls, blame: Blame, count: Count): void {
+export function searchForOrder(history: Calls, blame: ReportViolation, count: Count): void {
   const writes = writesOf(history);
   if (writes === undefined) return;
   const verdict = findOrder(writes, zookeeper, { steps: STEPS_MAX });

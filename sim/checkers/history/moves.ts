@@ -2,20 +2,24 @@
  * A leader refuses a write as SESSIONMOVED only if the session may have moved on from the write's connection. The server
  * then closes that connection instead of replying (E3).
  */
-import { nameOf } from "../session-name.ts";
+import { formatSession, formatZxid } from "../../base/names.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Terms } from "./expiry.ts";
 import { isEnded, isSessionRefusal } from "./txns.ts";
 
-export function checkMoves(txns: readonly TxnEntry[], history: ClientHistory, { proposed }: Terms, blame: Blame): void {
+export function checkMoves(
+  txns: readonly TxnEntry[],
+  history: ClientHistory,
+  { proposed }: Terms,
+  blame: ReportViolation,
+): void {
   for (const entry of txns) {
     const { clientId, cxid, zxid } = entry.header;
     const at = proposed.get(zxid);
     if (!isSessionRefusal(entry) || isEnded(entry) || at === undefined) continue;
-    const refuses = `${showZxid(zxid)} refuses session ${nameOf(clientId)} as moved`;
+    const refuses = `${formatZxid(zxid)} refuses session ${formatSession(clientId)} as moved`;
     const calls = history.calls.filter(
       ({ session, xid, asked }) => session === clientId && xid === cxid && asked <= at,
     );

@@ -2,10 +2,11 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
-import type { Micros } from "../../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../kernel/events.ts";
-import type { Blame, Electorate } from "../checker.ts";
-import { showZxid } from "../checker.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Electorate } from "../../ensemble/electorate.ts";
+import { formatZxid } from "../../base/names.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
 
@@ -18,7 +19,7 @@ export function checkProgress(
   committed: ReadonlyMap<number, Micros>,
   health: Health,
   electorates: readonly Electorate[],
-  blame: Blame,
+  blame: ReportViolation,
 ): number {
   const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
   for (const [zxid, proposedAt] of proposed) {
@@ -30,7 +31,7 @@ export function checkProgress(
     const healthy = servers.filter((host) => health.isHealthy(host, leader, epoch, period, true));
     if (!healthy.includes(leader) || !electorates.every((voters) => voters.isQuorum(new Set(healthy)))) continue;
     const quorum = `although no fault affected ${healthy.join(", ")}`;
-    blame("L7", `${leader} did not commit ${showZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
+    blame("L7", `${leader} did not commit ${formatZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
   }
   return proposed.size;
 }

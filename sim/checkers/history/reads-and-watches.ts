@@ -7,9 +7,9 @@ import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
-import type { Micros } from "../../kernel/events.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatZxid } from "../../base/names.ts";
+import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
 import type { OwedEvent } from "../../model/watch-model.ts";
@@ -36,7 +36,7 @@ export class ReadsAndWatches {
   readonly #cursors: ClientCursor[] = [];
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #count: Count;
 
   constructor(connections: readonly Connection[], model: TreeModel, options: HistoryOptions, count: Count) {
@@ -136,7 +136,7 @@ export class ReadsAndWatches {
     if (err !== Code.OK && err !== Code.NONODE && err !== Code.NOAUTH) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
-    const what = `${client}'s ${request.op} ${path} at ${server} as of ${showZxid(zxid)}`;
+    const what = `${client}'s ${request.op} ${path} at ${server} as of ${formatZxid(zxid)}`;
     if (zxid !== this.#model.lastZxid && !this.#beginsEpoch(zxid)) {
       return this.#blame("C4", `${what} read a state that is not in the history`, call.answered);
     }
@@ -194,7 +194,7 @@ export class ReadsAndWatches {
     const context = describeWatches(cursor, (watch) => triggers(watch, first));
     this.#blame(
       "W2",
-      `${client} received ${told} as of ${showZxid(zxid)} before the event ${tell(first)}${context}`,
+      `${client} received ${told} as of ${formatZxid(zxid)} before the event ${tell(first)}${context}`,
       at,
     );
     watches.owed.length = 0;
@@ -220,5 +220,5 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
 }
 
 function tell({ type, path, zxid }: OwedEvent): string {
-  return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${showZxid(zxid)})`}`;
+  return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
 }

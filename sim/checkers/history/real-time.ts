@@ -2,15 +2,15 @@
  * Writes are linearizable, by the order that their zxids claim (C1): what was asked after something had been answered
  * comes after it. The search of check/ looks at the same writes and trusts no zxid.
  */
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatZxid } from "../../base/names.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
 
 export function checkRealTime(
   calls: readonly Call[],
   zxidOf: (call: Call) => number | undefined,
-  blame: Blame,
+  blame: ReportViolation,
   count: Count,
 ): void {
   // Calls stand in the order in which they were asked.
@@ -24,7 +24,7 @@ export function checkRealTime(
     if (zxid === undefined || newest === 0) continue;
     count("C1");
     if (zxid > newest) continue;
-    const what = `xid ${call.xid} of ${call.client} was sent after ${showZxid(newest)} was acknowledged`;
-    blame("C1", `${what}, but was ordered as ${showZxid(zxid)}`, call.answered);
+    const what = `xid ${call.xid} of ${call.client} was sent after ${formatZxid(newest)} was acknowledged`;
+    blame("C1", `${what}, but was ordered as ${formatZxid(zxid)}`, call.answered);
   }
 }

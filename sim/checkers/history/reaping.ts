@@ -3,9 +3,9 @@ import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { CONTAINER_OWNER } from "../../../core/tree/owner.ts";
-import type { Blame } from "../checker.ts";
-import type { Micros } from "../../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../kernel/events.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ModelNode, TreeModel } from "../../model/tree-model.ts";
 
 /** For a txn to be committed. */
@@ -23,7 +23,12 @@ export interface EndOfRun {
   readonly wall: Millis;
 }
 
-export function checkReaping(model: TreeModel, end: EndOfRun, config: Partial<ServerConfig>, blame: Blame): void {
+export function checkReaping(
+  model: TreeModel,
+  end: EndOfRun,
+  config: Partial<ServerConfig>,
+  blame: ReportViolation,
+): void {
   const { removed, committed, since, now, wall } = end;
   const { containerCheckInterval, containerMaxPerMinute, containerMaxNeverUsedInterval } = {
     ...DEFAULT_SERVER_CONFIG,

@@ -3,11 +3,12 @@
  * committed has to notice that it is cut off, and to stop answering. Nothing else forbids it to show the past for ever.
  */
 import type { Millis } from "../../../core/actor.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
-import type { Micros } from "../../kernel/events.ts";
-import { MICROS_PER_MILLI } from "../../kernel/events.ts";
-import type { FactListener, FactName } from "../../kernel/facts.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatZxid } from "../../base/names.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { FactName } from "../../world/host/facts.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Request } from "../../workload/steps.ts";
 
@@ -42,7 +43,7 @@ export function checkTimeliness(
   history: readonly number[],
   committed: ReadonlyMap<number, Micros>,
   within: Millis,
-  blame: Blame,
+  blame: ReportViolation,
 ): number {
   let missing = 0;
   for (const { request, client, server, asked, answered, zxid } of calls) {
@@ -53,7 +54,7 @@ export function checkTimeliness(
     missing++;
     const late = Math.floor((asked - since) / MICROS_PER_MILLI);
     if (late <= within) continue;
-    const what = `${server} served ${client} a stale read without ${showZxid(missed!)}`;
+    const what = `${server} served ${client} a stale read without ${formatZxid(missed!)}`;
     blame("C8", `${what}, committed ${late} ms before the request`, answered);
   }
   return missing;

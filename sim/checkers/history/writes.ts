@@ -5,15 +5,14 @@
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
-import { showZxid } from "../checker.ts";
-import type { Blame } from "../checker.ts";
-import type { Micros } from "../../kernel/events.ts";
+import { formatSession, formatZxid } from "../../base/names.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Micros } from "../../base/time.ts";
 import { explainMultiReply, explainWriteReply } from "../../model/reply-model.ts";
 import { explainWrite } from "../../model/request-model.ts";
 import type { TreeModel } from "../../model/tree-model.ts";
 import type { Call } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
-import { nameOf } from "../session-name.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
@@ -37,7 +36,7 @@ interface Session {
 export class Writes {
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
-  readonly #blame: Blame;
+  readonly #blame: ReportViolation;
   readonly #count: Count;
   readonly #sessions: Map<bigint, Session> = new Map();
   readonly #zxids: Map<Call, number> = new Map();
@@ -76,7 +75,7 @@ export class Writes {
     const { zxid } = entry.header;
     const found = this.#zxids.get(call);
     if (found !== undefined) {
-      const twice = `${tell(call)} happened twice, as ${showZxid(found)} and ${showZxid(zxid)}`;
+      const twice = `${tell(call)} happened twice, as ${formatZxid(found)} and ${formatZxid(zxid)}`;
       this.#blame("C7", twice, momentOf(call));
     }
     this.#zxids.set(call, zxid);
@@ -87,7 +86,7 @@ export class Writes {
     this.#count("data model");
     const wrong = explainWrite(call.request, entry, this.#model, call.users, this.#options);
     if (wrong === undefined) return;
-    this.#blame("data model", `${tell(call)}, logged as ${showZxid(zxid)}, ${wrong}`, momentOf(call));
+    this.#blame("data model", `${tell(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
   }
 
   /** And after it. */
@@ -100,13 +99,13 @@ export class Writes {
     if (isEnded(entry)) this.#sessions.get(call.session)!.refused ??= call;
     const err = txn.type === OpCode.error ? txn.err : Code.OK;
     const blame = (otherwise: string): void => this.#blame("C7", `${tell(call)}${otherwise}`, call.answered);
-    const told = ` returned ${codeName(call.err)} as of ${showZxid(call.zxid)}`;
-    if (call.zxid !== header.zxid) blame(`${told}; in the history it is ${showZxid(header.zxid)}`);
+    const told = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
+    if (call.zxid !== header.zxid) blame(`${told}; in the history it is ${formatZxid(header.zxid)}`);
     if (call.err !== err && txn.type !== OpCode.multi) blame(`${told}; the history says ${codeName(err)}`);
     const path = "path" in txn ? txn.path : undefined;
     const wrong =
       txn.type === OpCode.multi ? explainMultiReply(call, txn.txns) : explainWriteReply(call, path, this.#model);
-    if (wrong !== undefined) blame(`, ${showZxid(header.zxid)}, ${wrong}`);
+    if (wrong !== undefined) blame(`, ${formatZxid(header.zxid)}, ${wrong}`);
   }
 
   /**
@@ -126,7 +125,7 @@ export class Writes {
         }
         if (this.#zxids.has(call)) continue;
         if (call.request.op === "closeSession" && this.#isLocal(call.session)) continue;
-        const told = `${tell(call)} was acknowledged as ${showZxid(call.zxid)} and is not in the history`;
+        const told = `${tell(call)} was acknowledged as ${formatZxid(call.zxid)} and is not in the history`;
         this.#blame("C7", told, call.answered);
       }
     }
@@ -155,5 +154,5 @@ function momentOf({ asked, answered }: Call): Micros {
 }
 
 function tell({ client, xid, request, session }: Call): string {
-  return `${client}'s ${request.op}${"path" in request ? ` ${request.path}` : ""} (xid ${xid} of session ${nameOf(session)})`;
+  return `${client}'s ${request.op}${"path" in request ? ` ${request.path}` : ""} (xid ${xid} of session ${formatSession(session)})`;
 }

@@ -11,8 +11,8 @@ import { mayDo } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
 import { eventName, isPersistent, tellWatch, triggers } from "../../workload/watches.ts";
-import type { Blame } from "../checker.ts";
-import { showZxid } from "../checker.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { formatZxid } from "../../base/names.ts";
 
 /** An event that the history gives to the watchers that `acl` lets read. */
 interface Change {
@@ -25,7 +25,7 @@ interface Change {
 export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
   /** The zxid of the first restore, or Infinity. A restore changes the tree without events, so the check ends there. */
   readonly restoredAt: number;
-  readonly blame: Blame;
+  readonly blame: ReportViolation;
 }
 
 const TYPES = { created: EventType.nodeCreated, changed: EventType.nodeDataChanged, deleted: EventType.nodeDeleted };
@@ -82,20 +82,20 @@ function checkListener(
   /** Since the last result, there was a time at which no server had the watch. */
   let hasGap = false;
   /** A change that the caller may not read uses up a one-shot watch without an event. */
-  let isOwed = true;
+  let mustHold = true;
   for (const one of observations) {
     if (one.kind === "disconnected") hasGap ||= listener.kind === "exists";
     else if (one.kind === "result") {
       let due = untold.filter(({ zxid }) => zxid <= one.zxid);
       untold = untold.slice(due.length);
       // As in Java, an exists watch misses a node that comes and goes meanwhile. A persistent one misses everything.
-      if (hasGap && !isPersistent(listener)) isOwed &&= due.every(isVisible);
+      if (hasGap && !isPersistent(listener)) mustHold &&= due.every(isVisible);
       if (hasGap) due = isPersistent(listener) || due.at(-1)?.type === EventType.nodeDeleted ? [] : due;
       hasGap = false;
-      if (!isPersistent(listener) && due[0] !== undefined) isOwed &&= isVisible(due[0]);
-      const missed = isOwed ? due.find(isVisible) : undefined;
+      if (!isPersistent(listener) && due[0] !== undefined) mustHold &&= isVisible(due[0]);
+      const missed = mustHold ? due.find(isVisible) : undefined;
       if (missed === undefined) continue;
-      return blame("K2", `did not get ${tell(missed)} before a result as of ${showZxid(one.zxid)}`, one.at);
+      return blame("K2", `did not get ${tell(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
     } else if (one.listener !== listener) continue;
     else if (one.kind === "gap") hasGap = true;
     else if (one.kind !== "event") return;
@@ -109,10 +109,10 @@ function checkListener(
         change.path === one.path && (change.zxid > listener.since || !isVisible(change));
       const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;
       if (!isReal)
-        return blame("K2", `got ${tell(one)}, which is not a new change since ${showZxid(listener.since)}`, one.at);
+        return blame("K2", `got ${tell(one)}, which is not a new change since ${formatZxid(listener.since)}`, one.at);
       if (one.zxid === undefined && isPersistent(listener)) continue;
       const skipped = untold.filter(({ zxid }) => zxid < (one.zxid ?? 0));
-      const mayMiss = hasGap || !isOwed || (!isPersistent(listener) && !skipped.every(isVisible));
+      const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
       const missed = mayMiss ? undefined : skipped.find(isVisible);
       if (missed !== undefined) return blame("K2", `did not get ${tell(missed)} before ${tell(one)}`, one.at);
       if (!isPersistent(listener)) return;
@@ -122,5 +122,5 @@ function checkListener(
 }
 
 function tell({ type, path, zxid }: Change | ListenerCall): string {
-  return `${eventName(type)} ${path}${zxid === undefined ? "" : ` (${showZxid(zxid)})`}`;
+  return `${eventName(type)} ${path}${zxid === undefined ? "" : ` (${formatZxid(zxid)})`}`;
 }

@@ -4,7 +4,7 @@ import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
-import { nameOf } from "../../run/ensemble.ts";
+import { nameOf } from "../../base/names.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectEqual } from "../expect.ts";

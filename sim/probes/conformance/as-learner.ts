@@ -4,7 +4,7 @@ import { epochOf, packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectBetween, expectEqual } from "../expect.ts";

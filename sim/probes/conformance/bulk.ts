@@ -2,7 +2,7 @@
 import { Reader } from "../../../core/jute/reader.ts";
 import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
 import { bytesOf } from "../../workload/encode.ts";
 import type { MultiStep } from "../../workload/steps.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "../expect.ts";

@@ -5,7 +5,7 @@ import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { REPAIR_STARTED } from "../../../core/server/repair.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { TORN_TAIL_CUT } from "../../../core/storage/torn-tail.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";

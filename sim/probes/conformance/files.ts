@@ -1,7 +1,7 @@
 /** When a server syncs, rolls its log and takes snapshots, and the formats that Apache's server relies on. */
 import { Reader } from "../../../core/jute/reader.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
 import { expectBetween, expectBytes, expectEqual } from "../expect.ts";
 import { jute } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";

@@ -1,7 +1,8 @@
 /** Sessions that move between servers, and local sessions, which cannot until they are upgraded. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
-import { pick, pickOther } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { pickOther } from "../../faults/fault-kind.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";

@@ -10,7 +10,7 @@ import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
 import { jute, sized } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { pick } from "../../base/random.ts";
 
 /** The least and the most, or the exact value. */
 type Expected = number | readonly [number, number];

@@ -2,8 +2,9 @@
 import { Reader } from "../../../core/jute/reader.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { PacketType, packetName } from "../../../core/protocol/quorum-packets.ts";
-import { PORTS, nameOf } from "../../run/ensemble.ts";
-import { address } from "../../kernel/simulator.ts";
+import { PORTS } from "../../ensemble/ensemble.ts";
+import { nameOf } from "../../base/names.ts";
+import { address } from "../../world/world.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectBytes, expectEqual } from "../expect.ts";

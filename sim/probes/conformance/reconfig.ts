@@ -2,8 +2,8 @@
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { memberLine } from "../../run/ensemble.ts";
-import { pick } from "../../faults/fault-kind.ts";
+import { memberLine } from "../../ensemble/ensemble.ts";
+import { pick } from "../../base/random.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute } from "../jute.ts";

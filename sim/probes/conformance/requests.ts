@@ -2,7 +2,7 @@
 import { Code } from "../../../core/protocol/codes.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
-import { nameOf } from "../../run/ensemble.ts";
+import { nameOf } from "../../base/names.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { OPEN_ACL, jute, restOf, showFields, sized } from "../jute.ts";

@@ -7,7 +7,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { PacketType } from "../../../core/protocol/quorum-packets.ts";
 import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
-import { SASL_USER } from "../credentials.ts";
+import { SASL_USER } from "../../scenario/credentials.ts";
 import { expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
 import { jute, sized } from "../jute.ts";

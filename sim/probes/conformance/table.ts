@@ -2,7 +2,7 @@
  * Conformance probes. Each has the servers to itself, with an empty tree and settings of its own, so it can predict exact
  * counts, times and packets.
  */
-import { FAST_NETWORK } from "../../network/network.ts";
+import { FAST_NETWORK } from "../../world/network/network.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { probeAsLeader } from "./as-leader.ts";
 import { probeAsLearner } from "./as-learner.ts";
@@ -22,27 +22,7 @@ import { probeRequests } from "./requests.ts";
 import type { Testbed } from "./testbed.ts";
 import { probeAsFollowers } from "./as-followers.ts";
 import { probeSasl } from "./sasl.ts";
-
-export const CONFORMANCE_NAMES = [
-  "requests",
-  "identities",
-  "sasl",
-  "limits",
-  "handover",
-  "quotas",
-  "bulk",
-  "metrics",
-  "reports",
-  "files",
-  "damage",
-  "isolation",
-  "reconfig",
-  "voter",
-  "leader",
-  "learner",
-  "followers",
-] as const;
-export type ConformanceName = (typeof CONFORMANCE_NAMES)[number];
+import type { ConformanceName } from "../../scenario/probe-names.ts";
 
 interface Conformance {
   readonly run: (bed: Testbed) => void;
@@ -76,10 +56,6 @@ export const CONFORMANCE: Readonly<Record<ConformanceName, Conformance>> = {
   followers: { run: probeAsFollowers, fits: admitsPeers, provokes: ["Q1", "Q2", "D1"] },
   learner: { run: probeAsLearner, fits: admitsPeers, provokes: ["L4"] },
 };
-
-export function isConformance(name: string): name is ConformanceName {
-  return name in CONFORMANCE;
-}
 
 export function conformanceFits(name: ConformanceName, scenario: Scenario): boolean {
   // Their time limits leave no room for a slow network or a slow disk.

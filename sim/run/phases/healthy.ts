@@ -1,10 +1,10 @@
 /** Phases without faults, in which sessions expire, files are purged, and no server leaves its role. */
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
-import { nameOf } from "../../checkers/session-name.ts";
-import { joinedOn } from "../../faults/wipes.ts";
+import { joinedOn } from "../../checkers/waivers/wipes.ts";
 import { expiryOf, silenceOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
+import { formatSession } from "../../base/names.ts";
 
 const IDLE_UNTIL: Millis = 30_000;
 const SNAPSHOT_WITHIN: Millis = 10_000;
@@ -77,7 +77,7 @@ function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound
     const database = leader === undefined ? undefined : run.databaseOf(leader);
     if (database === undefined) return false;
     const found = Array.from(database.sessions.committed(), ([session]) => session).find(isDead);
-    if (found !== undefined) left = `session ${nameOf(found)}`;
+    if (found !== undefined) left = `session ${formatSession(found)}`;
     return found === undefined;
   };
   // A new leader gives every session its whole timeout again.

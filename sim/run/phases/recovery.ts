@@ -1,6 +1,6 @@
 /** The phases that every run has after its faults: recovery first, and convergence last. */
-import { isOwed } from "../../faults/budget.ts";
-import { ROLE_CODES } from "../../kernel/facts.ts";
+import { mustHold } from "../../checkers/waivers/must-hold.ts";
+import { ROLE_CODES } from "../../world/host/facts.ts";
 import { clientsOf, DONE_WITHIN, serversOf } from "../../scenario/scenario.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
@@ -11,7 +11,7 @@ export function recover(run: EnsembleRun): void {
   if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
   run.expect("L1", "no leader that all servers follow", patience, () => ensemble.united());
-  if (!isOwed(run.waivers, "L1")) return;
+  if (!mustHold(run.waivers, "L1")) return;
   const longest = Math.max(0, ...scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
   run.expect("L1", "clients do not finish", patience + 4 * longest + DONE_WITHIN, () => run.isServed());
 }

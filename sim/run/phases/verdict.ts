@@ -2,7 +2,8 @@
 import { Reader } from "../../../core/jute/reader.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
-import { majorityOf, showZxid } from "../../checkers/checker.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import { formatZxid } from "../../base/names.ts";
 import { checkHistory, rulesOf } from "../../checkers/history/check-history.ts";
 import { checkExpiry } from "../../checkers/history/expiry.ts";
 import { checkMoves } from "../../checkers/history/moves.ts";
@@ -26,7 +27,7 @@ export function judge(run: EnsembleRun): void {
   const tip = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
   const chain = run.checkers.agreement.historyUpTo(tip, run.checkers.truth.payloads);
   if (chain !== undefined) checkChain(run, chain, stalled === undefined);
-  else if (stalled === undefined) run.blame("I6", `the history up to ${showZxid(tip)} cannot be reconstructed`);
+  else if (stalled === undefined) run.blame("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
   run.violation ??= stalled;
 }
 

@@ -1,5 +1,5 @@
 /** What the caller of one library session saw, in order. The verdict checks its listeners against the history. */
-import type { Micros } from "../../kernel/events.ts";
+import type { Micros } from "../../base/time.ts";
 import type { Watch } from "../watches.ts";
 
 /** A watch with a listener of its own. */

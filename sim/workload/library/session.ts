@@ -12,13 +12,13 @@ import type { ClientState } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { explainOutcome } from "../../checkers/library/results.ts";
+import { explainOutcome } from "./results.ts";
 import { credentialsOf } from "../encode.ts";
 import type { StepResult } from "../expect.ts";
 import { EXPECTED_RESULT, unmetExpectation } from "../expect.ts";
 import type { Call } from "../history.ts";
 import type { Request } from "../steps.ts";
-import { tellAct } from "../steps.ts";
+import { formatAct } from "../steps.ts";
 import { watchOf } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import { Listeners } from "./listeners.ts";
@@ -255,7 +255,7 @@ export class LibrarySession {
   }
 
   #blameCall(request: Request, what: string): void {
-    this.#caller.blame("K1", `${tellAct(request)}, and ${what}`);
+    this.#caller.blame("K1", `${formatAct(request)}, and ${what}`);
   }
 
   /** A client uses no other part of its context. */

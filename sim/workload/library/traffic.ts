@@ -27,7 +27,7 @@ import {
 import { typeOf, writeBody } from "../encode.ts";
 import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../history.ts";
 import type { Request } from "../steps.ts";
-import { tellAct, WATCHER_TYPES } from "../steps.ts";
+import { formatAct, WATCHER_TYPES } from "../steps.ts";
 
 /** A call of the library that has not settled. */
 export interface PendingCall {
@@ -109,7 +109,7 @@ export class Traffic {
         const next = this.#pending.find(({ sent }) => sent === undefined);
         const request = next && asSent(next.request, type, packet.subarray(r.offset));
         if (request !== undefined) return void this.#inFlight.push((next!.sent = ask(request)));
-        const due = next === undefined ? "no call is waiting" : `its next call ${tellAct(next.request)}`;
+        const due = next === undefined ? "no call is waiting" : `its next call ${formatAct(next.request)}`;
         this.#caller.blame("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
       }
     }

@@ -1,8 +1,8 @@
 /** One seed of the damage campaign: a default scenario whose only data loss is detectable, and on a minority. */
 import { Prng } from "../../../core/base/prng.ts";
-import { majorityOf } from "../../../sim/checkers/checker.ts";
-import { pick } from "../../../sim/faults/fault-kind.ts";
-import { LOSABLE } from "../../../sim/faults/lose-files.ts";
+import { majorityOf } from "../../../sim/ensemble/electorate.ts";
+import { pick } from "../../../sim/base/random.ts";
+import { LOSABLE } from "../../../sim/faults/kinds/lose-files.ts";
 import { corruptAndRestart } from "../../../sim/faults/patterns.ts";
 import type { Fault, Scenario, ScheduledFault } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";

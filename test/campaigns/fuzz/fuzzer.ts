@@ -153,11 +153,11 @@ class Episode {
 
   #act(): void {
     const prng = this.#prng;
-    const dice = prng.below(1000);
-    if (dice < 20) this.#meet();
-    else if (dice < 26) this.#measure(() => this.#bench.pass(prng.below(prng.chance(1, 4) ? 15_000 : 1000)));
-    else if (dice < 60) this.#hold();
-    else if (dice < 66) this.#change(this.#any());
+    const roll = prng.below(1000);
+    if (roll < 20) this.#meet();
+    else if (roll < 26) this.#measure(() => this.#bench.pass(prng.below(prng.chance(1, 4) ? 15_000 : 1000)));
+    else if (roll < 60) this.#hold();
+    else if (roll < 66) this.#change(this.#any());
     else this.#speak(this.#any());
     this.#hostiles = this.#hostiles.filter((hostile) => !this.#isDone(hostile));
   }
@@ -240,11 +240,11 @@ class Episode {
   #greeting(): Uint8Array {
     const prng = this.#prng;
     const timeout = prng.below(8) * 2000;
-    const dice = prng.below(20);
-    if (dice === 0) return prng.bytes(prng.below(100));
-    if (dice === 1)
+    const roll = prng.below(20);
+    if (roll === 0) return prng.bytes(prng.below(100));
+    if (roll === 1)
       return joined(bytesOf(FOUR_LETTER_WORDS[prng.below(FOUR_LETTER_WORDS.length)]!), prng.bytes(prng.below(12)));
-    if (dice < 5) {
+    if (roll < 5) {
       return framed(
         prng,
         mutate(prng, connectFrame({ timeout }).subarray(4), this.#lastPayload),
@@ -252,7 +252,7 @@ class Episode {
         1000,
       );
     }
-    if (dice < 10 && this.#sessions.length > 0) {
+    if (roll < 10 && this.#sessions.length > 0) {
       const { id, passwd } = this.#sessions[prng.below(this.#sessions.length)]!;
       const wrong = prng.chance(1, 6);
       return connectFrame({ timeout, sessionId: id as SessionId, passwd: wrong ? prng.bytes(16) : passwd });
@@ -297,7 +297,7 @@ class Episode {
     if (!bench.running) this.#blame(`the server ended: ${bench.halted}`);
     for (const hostile of this.#hostiles) this.#listen(hostile);
     // Small limits and a flush delay let requests through a few at a time.
-    for (let round = 0; round < ROUNDS_MAX && this.#hostiles.some(isOwed); round++) {
+    for (let round = 0; round < ROUNDS_MAX && this.#hostiles.some(awaitsReply); round++) {
       this.#measure(() => bench.pass(1 + bench.patience));
       for (const hostile of this.#hostiles) this.#listen(hostile);
     }
@@ -409,7 +409,7 @@ class Episode {
   }
 }
 
-function isOwed({ peer, oracle, reading }: Hostile): boolean {
+function awaitsReply({ peer, oracle, reading }: Hostile): boolean {
   return reading && !peer.closed && (oracle.unanswered !== undefined || oracle.closeDue !== undefined);
 }
 

@@ -3,7 +3,7 @@ import type { MutantName } from "../../../core/mutants.ts";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import type { Scenario, ScheduledFault, When } from "../../../sim/index.ts";
 import { scenario } from "../../../sim/index.ts";
-import { memberLine } from "../../../sim/run/ensemble.ts";
+import { memberLine } from "../../../sim/ensemble/ensemble.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 
 type Said = Parameters<typeof scenario>[0];

@@ -10,8 +10,8 @@ import type { Operation } from "../../../core/client/operations.ts";
 import { submitRepeatedly } from "../../../core/client/repeating.ts";
 import type { Repeater } from "../../../core/client/repeating.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
-import type { EnsembleOptions } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
+import type { EnsembleOptions } from "../../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../../sim/index.ts";
 import type { Fault, NetworkProfile, ScheduledFault } from "../../../sim/index.ts";
 

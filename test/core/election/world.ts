@@ -3,7 +3,8 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../../core/config.ts";
 import type { QuorumConfig } from "../../../core/quorum/config.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble, nameOf } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
+import { nameOf } from "../../../sim/base/names.ts";
 
 /** What a server's vote says of its history, until it has an epoch of its own. */
 export type Disk = { zxid: Zxid; epoch: number };

@@ -12,7 +12,7 @@ import type { SaslExchange } from "../../../core/protocol/sasl.ts";
 import { Peer } from "../../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../../core/server/quorum-auth/authenticated-peer.ts";
 import { DIGEST_TOOLS } from "../../../net/sasl/digest-tools.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 
 /** The steps of a rolling upgrade, and a server with the wrong password. */
 type Stage = "off" | "accepts" | "sends" | "requires" | "wrong";

@@ -8,7 +8,7 @@ import { readMultiResponse, writeMultiRequest } from "../../../core/protocol/mul
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { CreateMode, writeCreateTtlRequest, writePathRequest } from "../../../core/protocol/requests.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../../sim/index.ts";
 import { createBody } from "../../support/raw-client.ts";
 import { WireClient } from "../../support/wire-client.ts";

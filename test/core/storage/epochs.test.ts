@@ -5,7 +5,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import type { DiskIo } from "../../../core/storage/disk-runner.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
 import { Epochs } from "../../../core/storage/epochs.ts";
-import type { Survival } from "../../../sim/disk/file-image.ts";
+import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { MemoryDisk } from "../../support/memory-disk.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { EventHost } from "../../support/disk-jobs.ts";

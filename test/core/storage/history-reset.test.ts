@@ -3,7 +3,7 @@ import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { resetHistory } from "../../../core/storage/history-rewrite.ts";
 import { snapshotFileName } from "../../../core/storage/files.ts";
-import type { Survival } from "../../../sim/disk/file-image.ts";
+import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";

@@ -6,7 +6,7 @@ import { DamageError } from "../../../core/storage/damage.ts";
 import { REWRITE_NOTE } from "../../../core/storage/files.ts";
 import { finishRewrite, truncateHistory } from "../../../core/storage/history-rewrite.ts";
 import { TxnLog } from "../../../core/storage/txn-log.ts";
-import type { Survival } from "../../../sim/disk/file-image.ts";
+import type { Survival } from "../../../sim/world/disk/file-image.ts";
 import { runJob } from "../../support/disk-jobs.ts";
 import { SimStorage } from "../../support/sim-storage.ts";
 import type { Files } from "../../support/sim-storage.ts";

@@ -7,8 +7,8 @@ import type { Actor, Address, Context } from "../../../core/actor.ts";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { QuorumTls } from "../../../net/tls/quorum.ts";
-import type { SimHost } from "../../../sim/host/host.ts";
-import { Simulator } from "../../../sim/kernel/simulator.ts";
+import type { SimHost } from "../../../sim/world/host/host.ts";
+import { Simulator } from "../../../sim/faults/simulator.ts";
 import { Probe } from "./probe.ts";
 import type { Script } from "./probe.ts";
 

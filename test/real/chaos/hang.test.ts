@@ -6,7 +6,7 @@ import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { describeWaiting } from "../../../real/chaos/hang.ts";
 import { Watches } from "../../../real/chaos/watches.ts";
-import type { Audible, TappedEnd } from "../../../sim/network/packet-log.ts";
+import type { Audible, TappedEnd } from "../../../sim/wire/packet-log.ts";
 
 /** A connection after its handshake. A frame is given as its fields. */
 function connection() {

@@ -10,7 +10,7 @@ import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { StepLog } from "../../../real/chaos/steps.ts";
 import type { Struck } from "../../../real/control/injector.ts";
 import { plannedSchema } from "../../../real/control/records.ts";
-import { read } from "../../../sim/scenario/schema.ts";
+import { read } from "../../../sim/base/schema.ts";
 
 type Program = (random: Prng) => readonly string[];
 const SESSION = "session 1.0 for 2000 ms";

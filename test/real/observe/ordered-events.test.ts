@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { Logs } from "../../../real/observe/txn-logs.ts";
 import { slowed } from "../../../real/pace.ts";
 import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
-import type { FactName } from "../../../sim/kernel/facts.ts";
+import type { FactName } from "../../../sim/world/host/facts.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { ClientHistory } from "../../../sim/workload/history.ts";
 

@@ -1,7 +1,7 @@
 /** Each checker lets a right run pass and names a wrong one; what is wrong in each is what a bug would make of it. */
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { ROLE_CODES, SYNC_CODES } from "../../../sim/kernel/facts.ts";
+import { ROLE_CODES, SYNC_CODES } from "../../../sim/world/host/facts.ts";
 import { Timeline } from "../../support/story.ts";
 
 const z = packZxid;

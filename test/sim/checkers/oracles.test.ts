@@ -19,11 +19,11 @@ import { DigestLog } from "../../../core/tree/digest-log.ts";
 import { CommittedLog } from "../../../core/zab/committed-log.ts";
 import { LeaderLink } from "../../../core/zab/learner/leader-link.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
-import type { ConformanceName } from "../../../sim/probes/conformance/table.ts";
-import { CONFORMANCE_NAMES } from "../../../sim/probes/conformance/table.ts";
-import { timelineOf } from "../../../sim/timeline/timeline.ts";
+import type { ConformanceName } from "../../../sim/scenario/probe-names.ts";
+import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
+import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import { ClientAuth } from "../../../core/server/clients/auth.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
 

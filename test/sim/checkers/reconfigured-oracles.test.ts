@@ -7,7 +7,7 @@ import { Discovery } from "../../../core/zab/leader/discovery.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
-import { memberLine } from "../../../sim/run/ensemble.ts";
+import { memberLine } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault } from "../../../sim/faults/table.ts";
 
 afterEach(() => vi.restoreAllMocks());

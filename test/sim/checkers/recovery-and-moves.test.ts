@@ -6,7 +6,7 @@ import { clientAt } from "../../../scenarios/client-at.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { RunOptions, Scenario } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
-import { HostFacts } from "../../../sim/kernel/facts.ts";
+import { HostFacts } from "../../../sim/world/host/facts.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

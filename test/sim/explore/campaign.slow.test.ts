@@ -9,7 +9,7 @@ import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { changeSince, FINGERPRINT_SEEDS, newReport, readReport } from "../../../sim/explore/report.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { Tally } from "../../../sim/explore/tally.ts";
-import { tellCampaign, writeJunit } from "../../../sim/explore/tell-campaign.ts";
+import { tellCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
 import { MARKS, SAID } from "../../../sim/run/marks.ts";

@@ -5,7 +5,7 @@ import { exploreSeed, scenarioOf, scenarioToReplay } from "../../../sim/explore/
 import { OPERATIONS } from "../../../sim/explore/operations.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
-import { CONFORMANCE_NAMES } from "../../../sim/probes/conformance/table.ts";
+import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import type { Mark } from "../../../sim/run/marks.ts";
 import { tellIneffective } from "../../../sim/timeline/ineffective.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";

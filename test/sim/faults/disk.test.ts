@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../support/idle-actor.ts";

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import * as zk from "../../../core/client/operations.ts";
-import { plain } from "../../../sim/scenario/schema.ts";
+import { plain } from "../../../sim/base/schema.ts";
 import type { Fault, ScheduledFault, When } from "../../../sim/index.ts";
 import { scheduledFaultSchema, formatFault } from "../../../sim/faults/table.ts";
 import { Scene } from "../../properties/scene.ts";

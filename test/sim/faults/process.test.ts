@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Actor, FileName, Millis } from "../../../core/actor.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/run/ensemble.ts";
+import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault } from "../../../sim/index.ts";
 import { runScenario, scenario, Simulator } from "../../../sim/index.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Stage } from "../../../sim/faults/fault-kind.ts";
-import { plain } from "../../../sim/scenario/schema.ts";
+import { plain } from "../../../sim/base/schema.ts";
 import type { ScheduledFault } from "../../../sim/faults/table.ts";
 import { FAULT_KINDS, hostsOf, kindOf, scheduledFaultSchema, formatFault } from "../../../sim/faults/table.ts";
 
@@ -11,7 +11,7 @@ const STAGE: Stage = {
   servers: ["server1", "server2", "server3", "server4"],
   voters: ["server1", "server2", "server3"],
   clients: ["client1", "client2"],
-  moment: (dice) => dice.below(1000),
+  moment: (prng) => prng.below(1000),
 };
 
 function throughJson(scheduled: ScheduledFault): ScheduledFault {
@@ -29,12 +29,12 @@ test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
     const example = { when: { at: 100 }, fault: kind.example } as ScheduledFault;
     expect(throughJson(example)).toEqual(example);
     expect(formatFault(example)).toMatch(/^at 100 ms, [^"[\]]+$/);
-    const dice = new Prng(1);
+    const prng = new Prng(1);
     const seen = new Set<string>();
     for (let i = 0; i < 50; i++) {
       // Some stages are empty of clients.
       const stage = i < 40 ? STAGE : { ...STAGE, clients: [] };
-      for (const { fault, when = { at: 5 } } of kind.draw?.(dice, stage) ?? []) {
+      for (const { fault, when = { at: 5 } } of kind.draw?.(prng, stage) ?? []) {
         const scheduled = { fault, when } as ScheduledFault;
         expect(throughJson(scheduled)).toEqual(scheduled);
         expect(hostsOf(scheduled).every((name) => [...STAGE.servers, ...STAGE.clients].includes(name))).toBe(true);

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
-import { Waivers } from "../../../sim/faults/waivers.ts";
-import { PROBE_NAMES } from "../../../sim/probes/run-probes.ts";
+import { WaiverTracker } from "../../../sim/checkers/waivers/tracker.ts";
+import { PROBE_NAMES } from "../../../sim/scenario/probe-names.ts";
 
 const brief = true;
 const sizes = { bytes: 200, nodes: 1, txns: 2 };
@@ -47,7 +47,7 @@ test.each([
 
 test("an observer's lost disk excuses that observer only", () => {
   const loss = at(0, { kind: "loseDisk", host: "server4", down: 1 });
-  const waivers = new Waivers(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
+  const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
   waivers.struck(loss.fault);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(true);

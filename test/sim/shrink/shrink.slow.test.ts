@@ -7,7 +7,7 @@ import type { MutantName } from "../../../core/mutants.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import type { Scenario } from "../../../sim/scenario/scenario.ts";
 import { readScenario, scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
-import { runScenario } from "../../../sim/run/run-scenario.ts";
+import { runScenario } from "../../../sim/replay/run-scenario.ts";
 import type { Failure } from "../../../sim/shrink/search.ts";
 import { drop } from "../../../sim/shrink/drop.ts";
 import { merged, withoutClient, withoutServer } from "../../../sim/shrink/hosts.ts";
@@ -177,7 +177,7 @@ test("a saved failure fails as it did, and nothing that it is read and run by kn
     expect(violation?.invariant, name).toBe(invariant);
     expect(runScenario(found).violation, name).toBeUndefined();
   }
-  const reached = new Set(["sim/scenario/scenario.ts", "sim/run/run-scenario.ts"]);
+  const reached = new Set(["sim/scenario/scenario.ts", "sim/replay/run-scenario.ts"]);
   for (const file of reached) {
     for (const target of importsOf(readFileSync(join(ROOT, file), "utf8"))) {
       if (target.startsWith(".")) reached.add(normalize(join(dirname(file), target)));

@@ -4,8 +4,9 @@ import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import type { Scenario } from "../../../sim/scenario/scenario.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
 import { Transcript } from "../../../sim/timeline/transcript.ts";
-import { formatTimeline, timelineOf } from "../../../sim/timeline/timeline.ts";
-import { list, plural, seconds, sentence, wrap } from "../../../sim/timeline/format.ts";
+import { formatTimeline } from "../../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../../sim/replay/timeline-of.ts";
+import { list, plural, seconds, sentence, wrap } from "../../../sim/base/text.ts";
 
 const ALONE: Scenario = scenario({
   name: "alone",

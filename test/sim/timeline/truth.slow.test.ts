@@ -6,7 +6,7 @@ import { codeName } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
 import { findScenario } from "../../../scenarios/catalogue.ts";
-import { showZxid } from "../../../sim/checkers/checker.ts";
+import { formatZxid } from "../../../sim/base/names.ts";
 import type { FactListener, RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
 
@@ -34,7 +34,7 @@ test("every write's outcome, watch event, leader and reconfiguration is narrated
 
     for (const [zxid, payload] of payloads) {
       const { header, txn } = readTxnEntry(new Reader(payload))!;
-      const id = showZxid(zxid);
+      const id = formatZxid(zxid);
       if (txn.type === OpCode.reconfig && activated.has(zxid)) {
         const voters = new TextDecoder().decode(txn.data!).match(/server\d(?=:\d+:\d+:participant)/g)!;
         expect(text).toContain(

@@ -13,7 +13,7 @@ import { withOwnClient } from "../../../sim/explore/draw-own-client.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { readScenario, writeScenario } from "../../../sim/scenario/scenario.ts";
-import { timelineOf } from "../../../sim/timeline/timeline.ts";
+import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
 
 afterEach(() => vi.restoreAllMocks());

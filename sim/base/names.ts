@@ -1,0 +1,20 @@
+/** How servers, sessions and zxids are written in scenarios, timelines and violations. */
+
+/** The host name of the server with this id: `server1`. */
+export function nameOf(id: number): string {
+  return `server${id}`;
+}
+
+/** `server.counter`. The timestamp in a session id is left out, because these two parts identify it. */
+export function formatSession(session: bigint): string {
+  const id = BigInt.asUintN(64, session);
+  return `${id >> 56n}.${id & 0xffffn}`;
+}
+
+/** `epoch:counter`, in hexadecimal. */
+export function formatZxid(zxid: number): string {
+  return `${Math.floor(zxid / 0x1_0000_0000).toString(16)}:${(zxid % 0x1_0000_0000).toString(16)}`;
+}
+
+/** The name under which a procedure logs its steps. */
+export const OPERATOR = "operator";

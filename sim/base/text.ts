@@ -1,0 +1,50 @@
+/** Text helpers for timelines and reports. */
+import type { Micros } from "./time.ts";
+
+/** Seconds since the world began, to the millisecond. */
+export function seconds(at: Micros): string {
+  const millis = Math.floor(at / 1000);
+  return `${Math.floor(millis / 1000)}.${String(millis % 1000).padStart(3, "0")}`;
+}
+
+/** "server1", "server1 and server2", "server1, server2 and server3". */
+export function list(names: readonly string[]): string {
+  if (names.length < 2) return names[0] ?? "none";
+  return `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}
+
+export function byName(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** 4711 as "4,711". */
+export function grouped(value: number): string {
+  return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** "1 write", "3 writes". */
+export function plural(count: number, noun: string): string {
+  return `${grouped(count)} ${noun}${count === 1 ? "" : noun.endsWith("ch") ? "es" : "s"}`;
+}
+
+/** A clause as a sentence. Hosts and `names` keep their letter case, and errors their own full stop. */
+export function sentence(clause: string, names: readonly string[] = []): string {
+  const isName =
+    /^(server|client)\d/.test(clause) ||
+    names.some((name) => clause.startsWith(name) && !/\w/.test(clause.charAt(name.length)));
+  const end = /[.!?]$/.test(clause) ? "" : ".";
+  return `${isName ? clause : clause.charAt(0).toUpperCase() + clause.slice(1)}${end}`;
+}
+
+/** Broken between words into lines of `width` characters at most, where words allow it. */
+export function wrap(text: string, width: number): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const word of text.split(" ")) {
+    if (line !== "" && line.length + 1 + word.length > width) {
+      lines.push(line);
+      line = word;
+    } else line += line === "" ? word : ` ${word}`;
+  }
+  return [...lines, line];
+}

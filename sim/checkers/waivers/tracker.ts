@@ -1,0 +1,180 @@
+/**
+ * The part of a schedule's budget that a run has used so far. A fault waives nothing until its damage can matter: a
+ * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced. Durability is
+ * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
+ */
+import type { Millis } from "../../../core/actor.ts";
+import { waiversFor } from "../../scenario/bounds.ts";
+import type { Disk, DiskRequest } from "../../world/disk/disk.ts";
+import type { DiskFile } from "../../world/disk/file-image.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import type { FactName } from "../../world/host/facts.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import { serversOf } from "../../scenario/scenario.ts";
+import type { Waivers, WaivedViolation, Waiver } from "../../faults/waivers.ts";
+import { isWaived, losesDurableData } from "../../faults/waivers.ts";
+import { mustHold, PER_SERVER } from "./must-hold.ts";
+import type { Misdirect } from "../../faults/kinds/misdirect.ts";
+import { namesRole } from "../../faults/roles.ts";
+import type { Rot } from "../../faults/kinds/rot.ts";
+import type { Fault, ScheduledFault } from "../../faults/table.ts";
+import { TOO_FEW_COPIES } from "../commits.ts";
+import { majorityOf } from "../../ensemble/electorate.ts";
+import { Wipes } from "./wipes.ts";
+import { DataLoss } from "./data-loss.ts";
+
+/** The ways in which a forked or shortened history first shows. A commit with too few copies is not one yet. */
+function showsLostHistory(invariant: string, violation: string): boolean {
+  return (
+    ["I1", "I2", "I4", "I6", "D8"].includes(invariant) || (invariant === "D1" && !violation.endsWith(TOO_FEW_COPIES))
+  );
+}
+
+export class WaiverTracker implements Waivers, FactListener {
+  readonly hears: readonly FactName[] = [
+    "elected",
+    "promised",
+    "established",
+    "recovered",
+    "synced",
+    "role",
+    "adopted",
+  ];
+  readonly #isStrict: boolean;
+  readonly #written: readonly ScheduledFault[];
+  /** A fault that names a role is in its schedule only once it has struck, with the hosts that it struck. */
+  #scenario: Scenario;
+  readonly #diskOf: (host: string) => Disk;
+  readonly #fixed: Waivers | undefined;
+  readonly #struck = new Set<Fault>();
+  /** Misdirections that wait for an append. */
+  readonly #armed = new Set<Misdirect>();
+  readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
+  readonly #exposed = new Set<Fault>();
+  readonly #loss = new DataLoss();
+  readonly #wipes: Wipes;
+  readonly #excused = new Map<string, WaivedViolation>();
+  #isHistoryLost = false;
+
+  /** `fixed`: a caller's budget, which applies from the start instead. */
+  constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Waivers | undefined) {
+    this.#isStrict = scenario.strict === true;
+    this.#written = scenario.faults;
+    this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
+    this.#diskOf = diskOf;
+    this.#fixed = fixed;
+    this.#wipes = new Wipes(majorityOf(serversOf({ ...scenario, observers: 0 }), scenario.weights), diskOf);
+  }
+
+  get givesUp(): readonly Waiver[] {
+    // The operator still has to know which servers may exit.
+    if (this.#isStrict) return this.#inForce.filter(({ what }) => what === "uptime" || what === "memory");
+    return this.#inForce.map((one) => {
+      const excused = [...this.#excused.values()].filter(({ invariant }) => !mustHold({ givesUp: [one] }, invariant));
+      return excused.length === 0 ? one : { ...one, excused };
+    });
+  }
+
+  /**
+   * In a strict run, a violation of one server's own disk counts only if nothing else fails: it merely shows the fault, and
+   * would hide what the ensemble loses by it. `at`: the end of the run.
+   */
+  deferredViolation(at: Millis): (WaivedViolation & { readonly at: Millis }) | undefined {
+    const [first] = this.#excused.values();
+    return this.#isStrict && first !== undefined ? { ...first, at } : undefined;
+  }
+
+  get #inForce(): readonly Waiver[] {
+    if (this.#fixed !== undefined) return this.#fixed.givesUp;
+    const { givesUp } = waiversFor(this.#scenario, ({ fault }) => this.#tookEffect(fault));
+    if (this.#onlyDetectableWipes) return givesUp.filter(({ what }) => what !== "durability");
+    // A server with an undetected gap misleads its own clients. A single voter has no other history to differ from.
+    const { voters, config } = this.#scenario;
+    const isAlone = voters === 1 || config.reconfigEnabled === true;
+    if (this.#isHistoryLost || isAlone || isWaived({ givesUp }, "agreement")) return givesUp;
+    return givesUp.filter(({ what }) => what !== "durability");
+  }
+
+  /** Nothing has been lost but whole disks of voters that the others know. */
+  get #onlyDetectableWipes(): boolean {
+    const { voters, config, faults } = this.#scenario;
+    if (voters === 1 || config.reconfigEnabled === true || this.#wipes.isUndetectable) return false;
+    const others = faults.filter((one) => one.fault.kind !== "loseDisk" && this.#tookEffect(one.fault));
+    return !others.some((one) => losesDurableData(one, faults));
+  }
+
+  /** Whether a violation is waived. If so, the verdict names it. */
+  excuses(invariant: string, what: string): boolean {
+    if (this.#isStrict && !PER_SERVER.has(invariant)) return invariant === "R4" && !this.#onlyDetectableWipes;
+    const waived = this.#waives(invariant, what);
+    if (waived && !this.#excused.has(invariant)) this.#excused.set(invariant, { invariant, what });
+    return waived;
+  }
+
+  /** One server's data loss excuses no other server's disk, and an observer's excuses no quorum. */
+  #waives(invariant: string, violation: string): boolean {
+    if (this.#fixed !== undefined) return !mustHold(this.#fixed, invariant);
+    const voters = serversOf({ voters: this.#scenario.voters, observers: 0 });
+    if (invariant === "R4" && !this.#onlyDetectableWipes) return true;
+    this.#isHistoryLost ||=
+      showsLostHistory(invariant, violation) && voters.some((host) => this.#loss.counted.has(host));
+    const isConcerned = (host: string): boolean =>
+      PER_SERVER.has(invariant)
+        ? violation.startsWith(`${host} `)
+        : voters.includes(host) && (invariant === "Q2" || !this.#onlyDetectableWipes);
+    const givesUp = this.#inForce.filter(({ what, hosts }) => what !== "memory" || hosts.some(isConcerned));
+    return !mustHold({ givesUp }, invariant);
+  }
+
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    this.#loss.fact(host, name, Number(a), b);
+    if (name === "adopted" && a > 0) this.#wipes.adopted(host);
+  }
+
+  struck(fault: Fault, scheduled: Fault = fault): void {
+    const entry = scheduled === fault ? undefined : this.#written.find((one) => one.fault === scheduled);
+    if (entry !== undefined)
+      this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
+    this.#struck.add(fault);
+    if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
+    if (fault.kind === "misdirect") this.#armed.add(fault);
+    if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
+  }
+
+  did(host: string, { verb, name }: DiskRequest): void {
+    if (verb === "readAt") this.#expose(host, name);
+    if (verb !== "append" || this.#armed.size === 0) return;
+    for (const fault of this.#armed) {
+      if (fault.host !== host || !name.includes(fault.name)) continue;
+      this.#noteCorrupt(fault, this.#diskOf(host).file(name));
+      // Another disk fault may have taken this append instead.
+      if (!this.#diskOf(host).misdirects) this.#armed.delete(fault);
+    }
+  }
+
+  ended(host: string): void {
+    if (this.#corrupt.length > 0) for (const name of this.#diskOf(host).names()) this.#expose(host, name);
+    this.#wipes.check();
+    const { wasReplaced, lostSyncedData } = this.#diskOf(host);
+    if (wasReplaced || lostSyncedData) this.#loss.lost(host);
+  }
+
+  #noteCorrupt(fault: Rot | Misdirect, file: DiskFile | undefined): void {
+    if (file !== undefined) this.#corrupt.push({ fault, file });
+  }
+
+  #expose(host: string, name: string): void {
+    for (const { fault, file } of this.#corrupt) {
+      if (file !== this.#diskOf(host).file(name)) continue;
+      this.#exposed.add(fault);
+      if (name.includes("Epoch")) this.#loss.lost(host);
+    }
+  }
+
+  #tookEffect(fault: Fault): boolean {
+    if (!this.#struck.has(fault)) return false;
+    if (fault.kind === "rot" || fault.kind === "misdirect") return this.#exposed.has(fault);
+    if (fault.kind === "lyingSync") return this.#diskOf(fault.host).lostSyncedData;
+    return fault.kind !== "oldDisk" || this.#diskOf(fault.host).wasReplaced;
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Whether the other members can tell that a voter has lost its disk (docs/repair.md). They can if every quorum includes a
+ * voter whose disk lists it as joined. Such a loss waives nothing but what the voter's own disk has promised.
+ */
+import { decodeUtf8 } from "../../../core/jute/utf8.ts";
+import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";
+import type { Electorate } from "../../ensemble/electorate.ts";
+import type { Disk } from "../../world/disk/disk.ts";
+import { nameOf } from "../../base/names.ts";
+
+/** The servers that `disk` lists as joined. */
+export function joinedOn(disk: Disk): string[] {
+  const file = disk.file(JOINED_MEMBERS);
+  const bytes = file?.read(0, file.filled) ?? new Uint8Array(0);
+  return (decodeUtf8(bytes, 0, bytes.length).match(/\d+/g) ?? []).map((id) => nameOf(Number(id)));
+}
+
+export class Wipes {
+  /** A voter was empty while a quorum did not know that it had ever joined. */
+  isUndetectable = false;
+  readonly #electorate: Electorate;
+  readonly #diskOf: (host: string) => Disk;
+  /** Voters that have adopted no epoch since they lost their disks. */
+  readonly #empty = new Set<string>();
+
+  constructor(electorate: Electorate, diskOf: (host: string) => Disk) {
+    this.#electorate = electorate;
+    this.#diskOf = diskOf;
+  }
+
+  wiped(host: string): void {
+    if (this.#electorate.voters.includes(host)) this.#empty.add(host);
+  }
+
+  adopted(host: string): void {
+    this.#empty.delete(host);
+  }
+
+  /** Call it whenever a disk may have lost something. */
+  check(): void {
+    for (const host of this.#empty) {
+      const unaware = this.#electorate.voters.filter((voter) => !joinedOn(this.#diskOf(voter)).includes(host));
+      this.isUndetectable ||= this.#electorate.isQuorum(new Set([host, ...unaware]));
+    }
+  }
+}

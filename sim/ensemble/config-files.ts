@@ -1,0 +1,35 @@
+/**
+ * What a server that is started finds of its ensemble on its disk, as net reads it: the members that the static file leads
+ * to, and those that were proposed last. Only reconfigurations change them.
+ */
+import type { EnsembleConfig } from "../../core/config.ts";
+import { decodeUtf8, encodeUtf8 } from "../../core/jute/utf8.ts";
+import { QuorumConfig } from "../../core/quorum/config.ts";
+import { nextFileName } from "../../core/server/dynamic-config.ts";
+import type { Disk } from "../world/disk/disk.ts";
+
+const STATIC_FILE = "zoo.cfg";
+const DYNAMIC_FILE = /^dynamicConfigFile=(.*\.dynamic\.([0-9a-f]+))$/m;
+
+/** `first`: what an administrator wrote there, and what there is without any file. */
+export function configOnDisk(disk: Disk, id: number, first: EnsembleConfig): EnsembleConfig {
+  if (disk.file(pathOf(STATIC_FILE)) === undefined) disk.put(pathOf(STATIC_FILE), encodeUtf8("# members\n"));
+  const found = DYNAMIC_FILE.exec(read(disk, STATIC_FILE) ?? "");
+  const lines = found === null ? undefined : read(disk, found[1]!);
+  const members = lines === undefined ? undefined : `${lines}version=${found![2]}`;
+  const proposedMembers = read(disk, nextFileName(STATIC_FILE));
+  const more = { configFile: STATIC_FILE, ...(proposedMembers !== undefined && { proposedMembers }) };
+  if (members === undefined) return { ...first, ...more };
+  const config = QuorumConfig.parse(members);
+  // Nobody starts with a list that it is not in: an operator brings such a server back with the one it had first.
+  if ("error" in config || !config.has(id)) return { ...first, ...more, proposedMembers: proposedMembers ?? members };
+  return { ...first, ...more, members, peerType: config.members.get(id)!.role };
+}
+
+function read(disk: Disk, name: string): string | undefined {
+  const file = disk.file(pathOf(name));
+  return file === undefined ? undefined : decodeUtf8(file.read(0, file.size), 0, file.size);
+}
+function pathOf(name: string): string {
+  return `conf/${name}`;
+}

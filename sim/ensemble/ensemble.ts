@@ -1,0 +1,269 @@
+import type { Actor, Address, Millis } from "../../core/actor.ts";
+import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
+import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
+import type { ClockProfile } from "../world/host/clock.ts";
+import { configOnDisk } from "./config-files.ts";
+import type { Survival } from "../world/disk/file-image.ts";
+import type { DiskProfile } from "../world/disk/disk.ts";
+import type { FactListener, SimulatorOptions } from "../faults/simulator.ts";
+import type { FactName } from "../world/host/facts.ts";
+import { ROLE_CODES } from "../world/host/facts.ts";
+import { serversInRole } from "../faults/roles.ts";
+import type { Fault } from "../faults/table.ts";
+import type { SimHost } from "../world/host/host.ts";
+import { address } from "../world/world.ts";
+import { Simulator } from "../faults/simulator.ts";
+import { nameOf } from "../base/names.ts";
+
+/** Options of an {@link Ensemble}. */
+export interface EnsembleOptions extends SimulatorOptions {
+  /** The number of voters. */
+  readonly servers: number;
+  /** The number of observers, whose ids follow the voters'. Default 0. */
+  readonly observers?: number;
+  /** The voters' weights, by id from 1; 1 beyond the list. */
+  readonly weights?: readonly number[];
+  /** Creates a server's actor at each start. `config.serverId` says which server. */
+  readonly boot: (config: ServerConfig, seed: number, run: number, host: string) => Actor;
+  /** Overrides of the server settings. */
+  readonly config?: Partial<ServerConfig>;
+  /** Overrides of the ensemble settings. */
+  readonly ensemble?: Partial<EnsembleConfig>;
+  /** Default: {@link FAST_DISK}. */
+  readonly disk?: DiskProfile;
+  /** Each server's clock. Default: {@link STEADY_CLOCK}. */
+  readonly clockOf?: (id: number) => ClockProfile;
+  /** dataLogDir is not set. */
+  readonly oneVolume?: boolean;
+}
+
+/**
+ * Ticks are short enough that a fail-over takes well under a second of virtual time, and long enough for the slow disks of
+ * plans. Logs are made longer by little: zeros that are reserved are read again after every crash.
+ */
+export const FAST_ENSEMBLE: Readonly<
+  Pick<ServerConfig, "tickTime" | "minSessionTimeout" | "maxSessionTimeout" | "preAllocSize">
+> = {
+  tickTime: 100,
+  minSessionTimeout: 200,
+  maxSessionTimeout: 2000,
+  preAllocSize: 4096,
+};
+export const FAST_ELECTION: Partial<EnsembleConfig> = Object.freeze({
+  electionConnectTimeout: 300,
+  finalizeWait: 20,
+  minNotificationInterval: 50,
+  maxNotificationInterval: 400,
+  observerElectionDelay: 20,
+  leaderConnectRetryDelay: 30,
+});
+
+/** Where every server listens, on a host of its own. */
+export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
+
+/** Configured servers on hosts of a {@link Simulator}, without clients or checkers. Call `start`, then `settle`. */
+export class Ensemble {
+  /** The simulator that the servers run in. */
+  readonly world: Simulator;
+  /** The servers' host names in order of id, observers last. */
+  readonly names: readonly string[];
+  /** The host names of the initial voters. */
+  readonly voters: readonly string[];
+  /** Each server's last reported role and epoch. */
+  readonly roles: Roles = new Roles();
+  /** The initial configuration. */
+  readonly members: string;
+  /** What all servers have in common. */
+  #config!: ServerConfig;
+  #ensemble!: EnsembleConfig;
+  /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
+  readonly #lostPower = new Set<string>();
+
+  constructor(options: EnsembleOptions) {
+    const { servers, observers = 0 } = options;
+    const ids = Array.from({ length: servers + observers }, (_, index) => index + 1);
+    this.names = ids.map(nameOf);
+    this.voters = this.names.slice(0, servers);
+    this.members = [
+      ...ids.map((id) => memberLine(id, id <= servers)),
+      ...weightLines(ids.slice(0, servers), options.weights),
+    ].join("\n");
+    this.configure(options);
+    const powerLosses: FactListener = {
+      hears: ["recovered"],
+      ended: (host, power) => void (power && this.#lostPower.add(host)),
+      fact: (host, name) => void (name === "recovered" && this.#lostPower.delete(host)),
+    };
+    this.world = new Simulator({
+      ...options,
+      listeners: [this.roles, powerLosses, ...(options.listeners ?? [])],
+      hostsInRole: (role) =>
+        serversInRole(role, this.names, this.leader(), (name) => this.roles.of(name).code === ROLE_CODES.following),
+    });
+    for (const id of ids) this.#addServer(options, id, id <= servers);
+  }
+
+  /** Replaces the settings for all later starts. */
+  configure({ config, ensemble }: Pick<EnsembleOptions, "config" | "ensemble">): void {
+    this.#config = { ...DEFAULT_SERVER_CONFIG, ...FAST_ENSEMBLE, ...config };
+    this.#ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, ...FAST_ELECTION, ...ensemble, members: this.members };
+  }
+
+  /** The servers' client addresses, in order of id. */
+  get clientAddresses(): readonly Address[] {
+    return this.names.map(clientAddressOf);
+  }
+
+  /** The host with this name. Throws a RangeError if there is none. */
+  host(name: string): SimHost {
+    return this.world.host(name);
+  }
+  /** Starts the named servers, by default all, unless they are running. */
+  start(...names: readonly string[]): void {
+    for (const name of names.length === 0 ? this.names : names) {
+      if (!this.host(name).running) this.host(name).start();
+    }
+  }
+  /** SIGTERM. */
+  stop(name: string): void {
+    this.strike({ kind: "stop", host: name });
+  }
+  /** Kills a server, which stays down. With `power`, unsynced writes may be lost too. */
+  crash(name: string, power?: Survival): void {
+    this.strike({ kind: "crash", host: name, seed: this.world.seed, down: Infinity, ...(power && { power }) });
+  }
+  /** Cuts the network between the groups, by default until `heal`. */
+  partition(groups: readonly (readonly string[])[], lasts: Millis = Infinity, oneWay = false): void {
+    this.strike({ kind: "partition", groups, oneWay, lasts });
+  }
+  /** Partitions a server from all other servers. Clients still reach it. */
+  isolate(name: string, lasts: Millis = Infinity): void {
+    this.partition([[name], this.names.filter((other) => other !== name)], lasts);
+  }
+  /** Ends all faults. */
+  heal(): void {
+    this.strike({ kind: "heal" });
+  }
+  /** Injects a fault now. */
+  strike(fault: Fault): void {
+    this.world.strike(fault);
+  }
+
+  /** The running leader of the latest epoch, if any. */
+  leader(): string | undefined {
+    const leading = this.names.filter(
+      (name) => this.host(name).running && this.roles.of(name).code === ROLE_CODES.leading,
+    );
+    leading.sort((a, b) => this.roles.of(b).epoch - this.roles.of(a).epoch);
+    return leading[0];
+  }
+  /** The leader and the servers that serve in its epoch; empty if there is no leader. */
+  led(): readonly string[] {
+    const leader = this.leader();
+    if (leader === undefined) return [];
+    const { epoch } = this.roles.of(leader);
+    return this.names.filter((name) => {
+      const role = this.roles.of(name);
+      // A read-only server reports its last epoch, but follows no leader.
+      return this.host(name).running && role.epoch === epoch && role.code !== ROLE_CODES.readonly;
+    });
+  }
+  /** Whether there is a leader and `names` (default: all) serve in its epoch. */
+  united(names: readonly string[] = this.names): boolean {
+    const led = this.led();
+    return led.length > 0 && names.every((name) => led.includes(name));
+  }
+  /** The running servers whose last reported role serves clients. */
+  serving(): string[] {
+    return this.names.filter((name) => this.host(name).running && this.roles.of(name).code !== ROLE_CODES.looking);
+  }
+
+  /** Runs until `condition` holds; false when it does not within `within` milliseconds. */
+  until(condition: () => boolean, within: Millis): boolean {
+    const now = Math.ceil(this.world.now / 1000);
+    return this.world.run({ until: now + within, when: condition }) === "when";
+  }
+  /** Runs until {@link united}; false if that takes longer than `within` milliseconds. */
+  settle(within: Millis, names: readonly string[] = this.names): boolean {
+    return this.until(() => this.united(names), within);
+  }
+
+  #addServer(options: EnsembleOptions, id: number, votes: boolean): void {
+    const name = nameOf(id);
+    const configFor = (alias: number): EnsembleConfig => {
+      const ensemble: EnsembleConfig = { ...this.#ensemble, peerType: votes ? "participant" : "observer" };
+      return this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, alias, ensemble) : ensemble;
+    };
+    const lostPower = (): boolean => this.#lostPower.has(name);
+    this.world.addHost({
+      name,
+      boot: (seed, run, alias = id) =>
+        options.boot(
+          {
+            ...this.#config,
+            description: {
+              lostPower,
+              hasTwoDirectories: () => options.oneVolume !== true,
+              ...this.#config.description,
+            },
+            serverId: alias,
+            ensemble: configFor(alias),
+          },
+          seed,
+          run,
+          name,
+        ),
+      listens: [
+        { address: clientAddressOf(name), port: "client" },
+        { address: address(`${name}:${PORTS.quorum}`), port: "quorum" },
+        { address: address(`${name}:${PORTS.election}`), port: "election" },
+      ],
+      ...(options.disk && { disk: options.disk }),
+      ...(options.clockOf && { clock: options.clockOf(id) }),
+      oneVolume: options.oneVolume ?? false,
+    });
+  }
+}
+
+export interface RoleSeen {
+  /** One of {@link ROLE_CODES}. */
+  readonly code: number;
+  /** The epoch it serves in; 0 while it looks for a leader. */
+  readonly epoch: number;
+}
+
+const LOOKING: RoleSeen = { code: ROLE_CODES.looking, epoch: 0 };
+
+/** What each server said last that it is. */
+export class Roles implements FactListener {
+  readonly hears: readonly FactName[] = ["role"];
+  readonly #roles: Map<string, RoleSeen> = new Map();
+
+  of(host: string): RoleSeen {
+    return this.#roles.get(host) ?? LOOKING;
+  }
+  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+    // A role has its epoch from the moment it serves; until then the server is nobody's leader or follower yet.
+    if (name === "role") this.#roles.set(host, b > 0 ? { code: Number(a), epoch: b } : LOOKING);
+  }
+  ended(host: string): void {
+    this.#roles.delete(host);
+  }
+}
+
+/** A server's client address: `server1:2181`. */
+export function clientAddressOf(name: string): Address {
+  return address(`${name}:${PORTS.client}`);
+}
+
+function weightLines(voters: readonly number[], weights: readonly number[] | undefined): string[] {
+  if (weights === undefined) return [];
+  return [`group.1=${voters.join(":")}`, ...voters.map((id) => `weight.${id}=${weights[id - 1] ?? 1}`)];
+}
+
+/** As a configuration has it: `server.1=server1:2888:3888:participant;server1:2181`. */
+export function memberLine(id: number, votes: boolean): string {
+  const name = nameOf(id);
+  const role = votes ? "participant" : "observer";
+  return `server.${id}=${name}:${PORTS.quorum}:${PORTS.election}:${role};${name}:${PORTS.client}`;
+}

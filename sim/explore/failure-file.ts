@@ -1,0 +1,110 @@
+/** A failure file is a scenario file that also records the failure, so that a replay can tell whether it reproduced. */
+import * as v from "valibot";
+import type { MutantName, Mutants } from "../../core/mutants.ts";
+import { MUTANT_NAMES } from "../../core/mutants.ts";
+import { fingerprint } from "./report.ts";
+import { labelOf } from "../checkers/invariants.ts";
+import { parseJson } from "../base/json.ts";
+import type { Report, Violation } from "../run/report.ts";
+import { runScenario } from "../replay/run-scenario.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { FORMAT_VERSION, readScenario, ScenarioError, writeScenario } from "../scenario/scenario.ts";
+import { exactly, millis, oneOf, read, text } from "../base/schema.ts";
+import { Trace } from "../world/kernel/trace.ts";
+
+export interface RecordedFailure {
+  /** The package's version and, after "+", the build's fingerprint as in report.json. */
+  readonly build: string;
+  readonly mutants: readonly MutantName[];
+  readonly violation: Violation;
+  /** The trace hash. */
+  readonly hash: string;
+  /** Tells an edited scenario from a changed build. */
+  readonly scenarioHash: string;
+}
+
+const FILE = v.object({
+  failure: v.optional(
+    exactly({
+      build: text,
+      mutants: v.array(oneOf(MUTANT_NAMES)),
+      violation: exactly({ invariant: text, what: text, at: millis }),
+      hash: text,
+      scenarioHash: text,
+    }),
+  ),
+});
+
+export function writeFailure(
+  scenario: Scenario,
+  mutants: Mutants,
+  { violation, hash }: Pick<Report, "violation" | "hash">,
+  version: string,
+): string {
+  const written = writeScenario(scenario);
+  if (violation === undefined) return written;
+  const failure: RecordedFailure = {
+    build: `${version}+${fingerprint()}`,
+    mutants: [...mutants],
+    violation,
+    hash: hash.toString(16),
+    scenarioHash: hashOf(scenario),
+  };
+  const head = JSON.stringify({ version: FORMAT_VERSION, failure }, undefined, 2).slice(0, -2);
+  return `${head}${written.includes('"') ? "," : ""}${written.slice(1)}`;
+}
+
+/** Reads any scenario file. Throws a {@link ScenarioError}. */
+export function readFailure(json: string): { scenario: Scenario; failure?: RecordedFailure | undefined } {
+  return { scenario: readScenario(json), ...read(FILE, parseJson(json), (message) => new ScenarioError(message)) };
+}
+
+/** Says whether the recorded failure reproduced, and whether and why the run differs from the recorded one. */
+export function compareWithRecord(
+  recorded: RecordedFailure,
+  scenario: Scenario,
+  mutants: Mutants,
+  { violation, hash }: Report,
+  version: string,
+): string[] {
+  const { invariant, at } = recorded.violation;
+  const instead = violation === undefined ? "" : ` ${labelOf(violation.invariant)} was violated instead.`;
+  const outcome =
+    violation?.invariant === invariant
+      ? `The recorded failure reproduced: ${labelOf(invariant)}.`
+      : `The recorded failure did NOT reproduce: ${labelOf(invariant)} at ${at} ms.${instead}`;
+  if (hash.toString(16) === recorded.hash)
+    return [outcome, `The run is identical to the recorded one (trace hash ${recorded.hash}).`];
+  const bugs = (names: Iterable<string>): string => [...names].sort((a, b) => (a < b ? -1 : 1)).join(", ") || "none";
+  const build = `${version}+${fingerprint()}`;
+  const reasons = [
+    hashOf(scenario) !== recorded.scenarioHash && "the scenario or its seed was changed",
+    bugs(mutants) !== bugs(recorded.mutants) &&
+      `the planted bug is ${bugs(mutants)}, recorded with ${bugs(recorded.mutants)}`,
+    build !== recorded.build && `this is build ${build}, recorded with ${recorded.build}`,
+  ].filter(Boolean);
+  const why =
+    reasons.join("; ") || "scenario and planted bug are the same, so the server or simulator code has changed";
+  return [
+    outcome,
+    `The run differs from the recorded one (trace hash ${hash.toString(16)}, recorded ${recorded.hash}): ${why}.`,
+  ];
+}
+
+/** Runs a schedule with its own seed and `count` others, which changes only latencies and other random choices. Returns the first that fails. */
+export function findFailingSeed(scenario: Scenario, mutants: Mutants, count: number): Scenario | undefined {
+  for (let i = 0; i <= count; i++) {
+    const other = { ...scenario, seed: scenario.seed + i };
+    if (runScenario(other, { mutants }).violation !== undefined) return other;
+  }
+  return undefined;
+}
+
+/** Ignores the name, the description and the order of keys. */
+function hashOf(scenario: Scenario): string {
+  const sorted = (_key: string, value: unknown): unknown =>
+    value?.constructor === Object ? Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)) : value;
+  const trace = new Trace();
+  trace.text(JSON.stringify(JSON.parse(writeScenario({ ...scenario, name: "", about: "" })), sorted));
+  return trace.hash.toString(16);
+}

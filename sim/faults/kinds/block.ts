@@ -1,0 +1,36 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { drawDuration, pickClient, pickOther, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { exactly, lasting, text } from "../../base/schema.ts";
+
+/** Nothing passes from one host to the other; TCP repeats it later. */
+export interface Block {
+  readonly kind: "block";
+  readonly from: string;
+  readonly to: string;
+  readonly lasts: Millis;
+}
+
+export const block: RealFaultKind<Block> = {
+  kind: "block",
+  about: "traffic from one host to another is blocked, in one direction only",
+  schema: exactly({ kind: v.literal("block"), from: text, to: text, lasts: lasting }),
+  example: { kind: "block", from: "server1", to: "server2", lasts: 300 },
+  real: "proxy",
+  hostsOf: ({ from, to }) => [from, to],
+  strike(world, { from, to, lasts }) {
+    const { network } = world;
+    network.block(from, to);
+    world.after(lasts, () => network.unblock(from, to));
+  },
+  tell: ({ from, to, lasts }) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts)}`,
+  draw: (prng, stage) => {
+    const { servers } = stage;
+    const one = pick(prng, servers);
+    const other = prng.chance(1, 4) ? pickClient(prng, stage, one) : pickOther(prng, servers, one);
+    const [from, to] = prng.chance(1, 2) ? [one, other] : [other, one];
+    return [{ fault: { kind: "block", from, to, lasts: drawDuration(prng) } satisfies Block }];
+  },
+};

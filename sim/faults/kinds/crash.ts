@@ -1,0 +1,81 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { Survival } from "../../world/disk/file-image.ts";
+import { SURVIVALS } from "../../world/disk/file-image.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { restart } from "../fault-kind.ts";
+import { count, exactly, lasting, oneOf, text, whole } from "../../base/schema.ts";
+
+/**
+ * The process ends. With `power`, what was not synced survives as it says. It starts again after `down`, and with `again`
+ * it dies the same way after so many events, most often while it recovers; then it is left alone.
+ */
+export interface Crash {
+  readonly kind: "crash";
+  readonly host: string;
+  readonly power?: Survival;
+  /** Decides what survives, so that a crash does the same after the rest of the schedule was edited. */
+  readonly seed: number;
+  /** Infinity: not before somebody starts it. */
+  readonly down: Millis;
+  readonly again?: number;
+}
+
+export const crash: RealFaultKind<Crash> = {
+  kind: "crash",
+  about: "a process is killed or its machine loses power; unsynced writes are lost, kept or torn",
+  schema: exactly({
+    kind: v.literal("crash"),
+    host: text,
+    power: v.exactOptional(oneOf(SURVIVALS)),
+    seed: v.optional(whole, 0),
+    down: lasting,
+    again: v.exactOptional(count),
+  }),
+  example: { kind: "crash", host: "server1", power: "prefix", seed: 7, down: 200 },
+  real: "SIGKILL",
+  hostsOf: ({ host }) => [host],
+  strike(world, fault) {
+    const { host, power, seed, down } = fault;
+    restart(world.host(host), power, seed, down);
+    const { again, ...once } = fault;
+    // What happens to a host from here on is the next run's.
+    if (again !== undefined) world.arm({ when: { host, nth: again }, fault: once });
+  },
+  tell({ host, power, down, again }) {
+    const how = power === undefined ? `${host} is killed` : `${host} loses power (${TOLD[power]})`;
+    const back = down === Infinity ? how : `${how} and restarts after ${down} ms`;
+    return again === undefined
+      ? back
+      : `${back}, then crashes again after ${again} ${again === 1 ? "event" : "events"}`;
+  },
+  draw: (prng, { servers }) => [{ fault: drawCrash(prng, pick(prng, servers)) }],
+  *simpler(fault) {
+    const { again, ...once } = fault;
+    if (again !== undefined) yield once;
+    const { power, ...killed } = fault;
+    if (power !== undefined) yield killed;
+    if (power !== undefined && power !== "nothing") yield { ...fault, power: "nothing" };
+    if (fault.down > 100) yield { ...fault, down: 100 };
+    if (fault.seed !== 0) yield { ...fault, seed: 0 };
+  },
+};
+
+const TOLD: Readonly<Record<Survival, string>> = {
+  nothing: "unsynced writes are lost",
+  everything: "unsynced writes survive",
+  prefix: "a prefix of the unsynced writes survives",
+  suffix: "a suffix of the unsynced writes survives",
+  sectors: "some unsynced sectors survive",
+  mixed: "some unsynced writes survive",
+};
+
+export function drawCrash(prng: Prng, host: string): Crash {
+  const down = 1 + prng.below(prng.chance(1, 3) ? 3000 : 200);
+  const killed: Crash = { kind: "crash", host, seed: prng.next(), down };
+  const once = prng.chance(1, 3) ? killed : { ...killed, power: pick(prng, LIKELY) };
+  return prng.chance(1, 6) ? { ...once, again: 1 + prng.below(60) } : once;
+}
+const LIKELY: readonly Survival[] = ["nothing", "nothing", "everything", "prefix", "suffix", "sectors", "mixed"];

@@ -1,0 +1,36 @@
+import * as v from "valibot";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { pickClient, pickOther } from "../fault-kind.ts";
+import { exactly, oneOf, text } from "../../base/schema.ts";
+
+/** Connections between two hosts break. `half`: `from` sees a reset, `to` is not told. */
+export interface Cut {
+  readonly kind: "cut";
+  readonly from: string;
+  readonly to: string;
+  readonly how: "reset" | "half";
+}
+
+export const cut: RealFaultKind<Cut> = {
+  kind: "cut",
+  about: "connections between two hosts are reset or left half-open",
+  schema: exactly({ kind: v.literal("cut"), from: text, to: text, how: oneOf(["reset", "half"]) }),
+  example: { kind: "cut", from: "client1", to: "server2", how: "half" },
+  real: "proxy",
+  hostsOf: ({ from, to }) => [from, to],
+  strike: (world, { from, to, how }) => void world.network.cut(from, to, how),
+  tell: ({ from, to, how }) =>
+    how === "reset"
+      ? `connections between ${from} and ${to} are reset`
+      : `${from} drops its connections to ${to}, leaving them half-open`,
+  draw: (prng, stage) => {
+    const { servers } = stage;
+    const to = pick(prng, servers);
+    const from = prng.chance(1, 2) ? pickClient(prng, stage, to) : pickOther(prng, servers, to);
+    return [{ fault: { kind: "cut", from, to, how: prng.chance(1, 2) ? "reset" : "half" } satisfies Cut }];
+  },
+  *simpler(fault) {
+    if (fault.how === "half") yield { ...fault, how: "reset" };
+  },
+};

@@ -1,0 +1,64 @@
+import * as v from "valibot";
+import type { DiskError as ErrorCode } from "../../../core/actor.ts";
+import type { DiskVerb } from "../../world/disk/disk.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { count, exactly, oneOf, text } from "../../base/schema.ts";
+import { DISK_VERBS, tellWork } from "../when.ts";
+
+/** The next `times` operations of a kind, on files whose names contain `name`, fail. */
+export interface DiskError {
+  readonly kind: "diskError";
+  readonly host: string;
+  readonly verb: DiskVerb;
+  readonly name: string;
+  readonly error: ErrorCode;
+  readonly times: number;
+}
+
+/** A failed sync of the log is not among them: what it covered may vanish later even where all goes well from then on. */
+const LIKELY: readonly (readonly [DiskVerb, string])[] = [
+  ["append", "/log."],
+  ["append", "/log."],
+  ["append", "Epoch"],
+  ["sync", "Epoch"],
+  ["rename", "Epoch"],
+  ["append", "snapshot."],
+  ["sync", "snapshot."],
+  ["rename", "snapshot."],
+  ["syncDirectory", ""],
+  ["readAt", "/log."],
+  ["readAt", "snapshot."],
+  ["list", ""],
+];
+
+export const diskError: FaultKind<DiskError> = {
+  kind: "diskError",
+  about: "a disk operation fails (EIO)",
+  schema: exactly({
+    kind: v.literal("diskError"),
+    host: text,
+    verb: oneOf(DISK_VERBS),
+    name: text,
+    error: oneOf(["missing", "full", "io"]),
+    times: count,
+  }),
+  example: { kind: "diskError", host: "server1", verb: "sync", name: "snapshot.", error: "io", times: 1 },
+  // A kernel calls later syncs of such a file a success and may have dropped what the first one was to write.
+  costs: ({ verb, name }) =>
+    verb === "sync" && "log/version-2/log.".includes(name) ? ["uptime", "memory"] : ["uptime"],
+  hostsOf: ({ host }) => [host],
+  strike: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
+  tell: ({ host, verb, name, error, times }) => {
+    const what = tellWork(verb, name);
+    return `${host}'s disk fails (${error}) at the next ${times === 1 ? what : `${times} of ${what}`}`;
+  },
+  draw: (prng, { servers }) => {
+    const [verb, name] = pick(prng, LIKELY);
+    return [
+      {
+        fault: { kind: "diskError", host: pick(prng, servers), verb, name, error: "io", times: 1 } satisfies DiskError,
+      },
+    ];
+  },
+};

@@ -1,0 +1,36 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { drawDuration, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { exactly, lasting, text, whole } from "../../base/schema.ts";
+
+/** Only `room` more bytes fit on a disk. */
+export interface DiskFull {
+  readonly kind: "diskFull";
+  readonly host: string;
+  readonly room: number;
+  readonly lasts: Millis;
+}
+
+export const diskFull: FaultKind<DiskFull> = {
+  kind: "diskFull",
+  about: "a disk fills up (ENOSPC) after a given number of bytes",
+  schema: exactly({ kind: v.literal("diskFull"), host: text, room: whole, lasts: lasting }),
+  example: { kind: "diskFull", host: "server1", room: 2000, lasts: 500 },
+  costs: () => ["uptime"],
+  hostsOf: ({ host }) => [host],
+  strike(world, { host, room, lasts }) {
+    world.after(lasts, world.host(host).disk.fill(room));
+  },
+  tell: ({ host, room, lasts }) => `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts)}`,
+  draw: (prng, { servers }) => {
+    const fault: DiskFull = {
+      kind: "diskFull",
+      host: pick(prng, servers),
+      room: prng.below(4000),
+      lasts: drawDuration(prng),
+    };
+    return [{ fault }];
+  },
+};

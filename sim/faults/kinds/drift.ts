@@ -1,0 +1,43 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { exactly, lasting, text, whole } from "../../base/schema.ts";
+
+/** Both clocks of a machine run fast or slow: its ticks and timeouts are not those of the others. */
+export interface Drift {
+  readonly kind: "drift";
+  readonly host: string;
+  /** How many milliseconds it gains in a thousand; negative: loses. */
+  readonly permille: number;
+  readonly lasts: Millis;
+}
+
+const MILLIONTHS = 1000;
+
+export const drift: FaultKind<Drift> = {
+  kind: "drift",
+  about: "the clocks of a server or a client run fast or slow",
+  schema: exactly({
+    kind: v.literal("drift"),
+    host: text,
+    permille: v.pipe(whole, v.minValue(-900, "expected -900 or more: a clock goes on")),
+    lasts: lasting,
+  }),
+  example: { kind: "drift", host: "client1", permille: 50, lasts: 3000 },
+  hostsOf: ({ host }) => [host],
+  strike(world, { host: name, permille, lasts }) {
+    const host = world.host(name);
+    host.drift(permille * MILLIONTHS);
+    world.after(lasts, () => host.drift(-permille * MILLIONTHS));
+  },
+  tell: ({ host, permille, lasts }) =>
+    `${host}'s clocks ${permille < 0 ? "lose" : "gain"} ${Math.abs(permille)} ms in a second ${formatDuration(lasts)}`,
+  draw: (prng, stage) => {
+    const host = prng.chance(1, 3) ? pickClient(prng, stage) : pick(prng, stage.servers);
+    const most = prng.chance(1, 4) ? 300 : 30;
+    const permille = (1 + prng.below(most)) * (prng.chance(1, 2) ? 1 : -1);
+    return [{ fault: { kind: "drift", host, permille, lasts: 4 * drawDuration(prng) } satisfies Drift }];
+  },
+};

@@ -1,0 +1,49 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import { exactly, lasting, oneOf, text } from "../../base/schema.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { restart } from "../fault-kind.ts";
+
+/** What the names of the files contain. */
+const NAMES = {
+  logs: ["log."],
+  newestLog: ["log."],
+  snapshots: ["snapshot."],
+  history: ["log.", "snapshot."],
+} as const;
+const TOLD = { logs: "logs", newestLog: "newest log", snapshots: "snapshots", history: "logs and snapshots" } as const;
+export const LOSABLE = Object.keys(NAMES) as readonly (keyof typeof NAMES)[];
+
+/** A server is killed, and returns without some of its files: a lost volume, a changed dataLogDir, a careless cleanup. */
+export interface LoseFiles {
+  readonly kind: "loseFiles";
+  readonly host: string;
+  readonly files: keyof typeof NAMES;
+  readonly down: Millis;
+}
+
+export const loseFiles: FaultKind<LoseFiles> = {
+  kind: "loseFiles",
+  about: "a server restarts without its logs or snapshots",
+  schema: exactly({ kind: v.literal("loseFiles"), host: text, files: oneOf(LOSABLE), down: lasting }),
+  example: { kind: "loseFiles", host: "server1", files: "logs", down: 500 },
+  hostsOf: ({ host }) => [host],
+  strike(world, { host: name, files, down }) {
+    const host = world.host(name);
+    const { disk } = host;
+    restart(host, "everything", 0, down);
+    const isLost = (file: string): boolean =>
+      NAMES[files].some((part) => file.includes(`version-2/${part}`)) &&
+      (files !== "newestLog" || disk.file(file) === disk.newest("/log."));
+    for (const file of disk.names().filter(isLost)) disk.put(file, undefined);
+    // The checkers read the disk again whenever a host ends.
+    restart(host, "everything", 0, down);
+  },
+  tell: ({ host, files, down }) =>
+    `${host} loses its ${TOLD[files]}${down === Infinity ? "" : ` and restarts after ${down} ms`}`,
+  draw: (prng, { servers }) => {
+    const [host, files, down] = [pick(prng, servers), pick(prng, LOSABLE), 1 + prng.below(1000)];
+    return [{ fault: { kind: "loseFiles", host, files, down } satisfies LoseFiles }];
+  },
+};

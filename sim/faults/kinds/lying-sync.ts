@@ -1,0 +1,44 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import { exactly, lasting, text } from "../../base/schema.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { drawDuration, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+
+/**
+ * A disk says that it has synced and keeps it all in a cache that does not outlive a loss of power. Once it is over, the
+ * cache is written.
+ */
+export interface LyingSync {
+  readonly kind: "lyingSync";
+  readonly host: string;
+  readonly lasts: Millis;
+}
+
+export const lyingSync: FaultKind<LyingSync> = {
+  kind: "lyingSync",
+  about: "fsync succeeds without making data durable",
+  schema: exactly({ kind: v.literal("lyingSync"), host: text, lasts: lasting }),
+  example: { kind: "lyingSync", host: "server1", lasts: 2000 },
+  costs({ host }, schedule) {
+    const losesPower = schedule.some(({ fault }) => fault.kind === "crash" && fault.host === host && fault.power);
+    return losesPower ? ["memory"] : [];
+  },
+  hostsOf: ({ host }) => [host],
+  strike(world, { host, lasts }) {
+    const { disk } = world.host(host);
+    const ends = (["sync", "syncDirectory"] as const).map((verb) =>
+      disk.fail({ verb, name: "", error: "lost", times: Infinity }),
+    );
+    world.after(lasts, () => {
+      for (const end of ends) end();
+      disk.settleUp();
+    });
+  },
+  tell: ({ host, lasts }) => `${host}'s disk ignores fsync ${formatDuration(lasts)}`,
+  draw: (prng, { servers }) => {
+    return [
+      { fault: { kind: "lyingSync", host: pick(prng, servers), lasts: 2 * drawDuration(prng) } satisfies LyingSync },
+    ];
+  },
+};

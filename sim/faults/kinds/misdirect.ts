@@ -1,0 +1,38 @@
+import * as v from "valibot";
+import { exactly, text, whole } from "../../base/schema.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { tellFile } from "../when.ts";
+
+/** The next append to a file whose name contains `name` lands on older bytes of it, and leaves zeros where it belongs. */
+export interface Misdirect {
+  readonly kind: "misdirect";
+  readonly host: string;
+  readonly name: string;
+  /** Counted round and round. */
+  readonly to: number;
+}
+
+export const misdirect: FaultKind<Misdirect> = {
+  kind: "misdirect",
+  about: "a write lands at the wrong offset of its file",
+  schema: exactly({
+    kind: v.literal("misdirect"),
+    host: text,
+    name: text,
+    to: v.pipe(whole, v.minValue(0, "expected a byte that is not before the first")),
+  }),
+  example: { kind: "misdirect", host: "server1", name: "/log.", to: 300 },
+  // Zeros in the middle of a log look like its end.
+  costs: () => ["uptime", "memory", "agreement"],
+  hostsOf: ({ host }) => [host],
+  strike: (world, { host, name, to }) =>
+    void world.host(host).disk.fail({ verb: "append", name, error: "astray", to, times: 1 }),
+  tell: ({ host, name, to }) => `${host}'s disk misdirects the next append to ${tellFile(name)} to offset ${to}`,
+  draw: (prng, { servers }) => {
+    const name = pick(prng, ["/log.", "/log.", "/snapshot."]);
+    return [
+      { fault: { kind: "misdirect", host: pick(prng, servers), name, to: prng.below(1 << 20) } satisfies Misdirect },
+    ];
+  },
+};

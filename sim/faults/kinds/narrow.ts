@@ -1,0 +1,34 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { count, exactly, lasting, text } from "../../base/schema.ts";
+
+/** Between two hosts only so many bytes pass in a millisecond, over all their connections; the rest waits its turn. */
+export interface Narrow {
+  readonly kind: "narrow";
+  readonly from: string;
+  readonly to: string;
+  readonly bytesPerMilli: number;
+  readonly lasts: Millis;
+}
+
+export const narrow: RealFaultKind<Narrow> = {
+  kind: "narrow",
+  about: "bandwidth from one host to another is limited",
+  schema: exactly({ kind: v.literal("narrow"), from: text, to: text, bytesPerMilli: count, lasts: lasting }),
+  example: { kind: "narrow", from: "server1", to: "server2", bytesPerMilli: 5, lasts: 1000 },
+  real: "proxy",
+  hostsOf: ({ from, to }) => [from, to],
+  strike: (world, { from, to, bytesPerMilli, lasts }) =>
+    world.after(lasts, world.network.impair(from, to, { bytesPerMilli })),
+  tell: ({ from, to, bytesPerMilli, lasts }) =>
+    `bandwidth from ${from} to ${to} is limited to ${bytesPerMilli} bytes/ms ${formatDuration(lasts)}`,
+  draw: (prng, { servers }) => {
+    const to = pick(prng, servers);
+    const from = pickOther(prng, servers, to);
+    const bytesPerMilli = 1 + prng.below(prng.chance(1, 2) ? 50 : 5);
+    return [{ fault: { kind: "narrow", from, to, bytesPerMilli, lasts: 3 * drawDuration(prng) } satisfies Narrow }];
+  },
+};

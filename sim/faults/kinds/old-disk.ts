@@ -1,0 +1,43 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import { exactly, millis, text } from "../../base/schema.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { restart } from "../fault-kind.ts";
+
+/**
+ * A disk is copied, and after `age` the server dies and goes on with the copy: a backup, a virtual machine's snapshot. Not
+ * if everything is healed before that.
+ */
+export interface OldDisk {
+  readonly kind: "oldDisk";
+  readonly host: string;
+  readonly age: Millis;
+  readonly down: Millis;
+}
+
+export const oldDisk: RealFaultKind<OldDisk> = {
+  kind: "oldDisk",
+  about: "a server restarts from an old copy of its disk",
+  schema: exactly({ kind: v.literal("oldDisk"), host: text, age: millis, down: millis }),
+  example: { kind: "oldDisk", host: "server1", age: 800, down: 100 },
+  costs: () => ["memory"],
+  real: "SIGKILL, files",
+  hostsOf: ({ host }) => [host],
+  strike(world, { host: name, age, down }) {
+    const host = world.host(name);
+    const copy = host.disk.copy();
+    world.after(age, () => {
+      host.disk.replace(copy);
+      restart(host, "nothing", 0, down);
+    });
+  },
+  tell: ({ host, age, down }) =>
+    `${host}'s disk is copied; ${age} ms later it is killed, and restarts from the copy after ${down} ms`,
+  draw: (prng, { servers }) => {
+    const age = 1 + prng.below(prng.chance(1, 2) ? 3000 : 300);
+    return [
+      { fault: { kind: "oldDisk", host: pick(prng, servers), age, down: 1 + prng.below(500) } satisfies OldDisk },
+    ];
+  },
+};

@@ -1,0 +1,92 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { RealFaultKind, Stage } from "../fault-kind.ts";
+import { drawDuration, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { exactly, flag, lasting, text } from "../../base/schema.ts";
+
+/**
+ * Hosts that have no group in common do not reach each other; hosts of no group reach everybody. A host of two groups is a
+ * bridge, and in a ring of pairs everybody reaches a majority, and no two the same.
+ * `oneWay`: only what an earlier group sends to a later one is held back.
+ */
+export interface Partition {
+  readonly kind: "partition";
+  readonly groups: readonly (readonly string[])[];
+  readonly oneWay?: boolean;
+  readonly lasts: Millis;
+}
+
+export const partition: RealFaultKind<Partition> = {
+  kind: "partition",
+  about: "a network partition, one-way or two-way: an isolated host, two halves, a bridge or a ring",
+  schema: exactly({
+    kind: v.literal("partition"),
+    groups: v.pipe(v.array(v.array(text)), v.minLength(2, "expected two groups of hosts or more")),
+    oneWay: v.exactOptional(flag),
+    lasts: lasting,
+  }),
+  example: { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: false, lasts: 800 },
+  real: "proxy",
+  hostsOf: ({ groups }) => groups.flat(),
+  strike(world, fault) {
+    const { network } = world;
+    const pairs = separatedPairs(fault);
+    for (const [from, to] of pairs) network.block(from, to);
+    world.after(fault.lasts, () => {
+      for (const [from, to] of pairs) network.unblock(from, to);
+    });
+  },
+  tell({ groups, oneWay, lasts }) {
+    const sides = groups.map((group) => `{${group.join(", ")}}`);
+    const how = oneWay ? `one-way partition ${sides.join(" -/-> ")}` : `partition ${sides.join(" | ")}`;
+    return `${how} ${formatDuration(lasts)}`;
+  },
+  draw(prng, stage) {
+    const oneWay = prng.chance(1, 5);
+    const fault: Partition = { kind: "partition", groups: drawGroups(prng, stage), oneWay, lasts: drawDuration(prng) };
+    return [{ fault }];
+  },
+  *simpler(fault) {
+    if (fault.oneWay) yield { ...fault, oneWay: false };
+    for (const [i, group] of fault.groups.entries()) {
+      if (group.length < 2) continue;
+      for (const name of group)
+        yield {
+          ...fault,
+          groups: fault.groups.with(
+            i,
+            group.filter((one) => one !== name),
+          ),
+        };
+    }
+  },
+};
+
+/** One alone, halves, halves and a bridge, a ring, clients without servers. */
+function drawGroups(prng: Prng, { servers, clients }: Stage): string[][] {
+  const shape = prng.below(10);
+  if (shape === 0 && servers.length > 3) return servers.map((name, i) => [name, servers[(i + 1) % servers.length]!]);
+  if (shape === 1) return [[...clients], [...servers]];
+  const alone = pick(prng, servers);
+  const others = servers.filter((name) => name !== alone);
+  const groups: [string[], string[]] = [[alone], others];
+  if (shape < 5) for (const name of others.splice(0)) groups[prng.below(2)]!.push(name);
+  else if (shape < 7 && others.length > 1) others.splice(prng.below(others.length), 1);
+  if (others.length === 0) others.push(groups[0].pop()!);
+  return prng.chance(1, 2) ? groups : [groups[1], groups[0]];
+}
+
+/** Every ordered pair of hosts that a partition keeps apart. */
+function separatedPairs({ groups, oneWay }: Partition): (readonly [string, string])[] {
+  const pairs: (readonly [string, string])[] = [];
+  const together = (one: string, other: string): boolean =>
+    groups.some((group) => group.includes(one) && group.includes(other));
+  for (let i = 0; i < groups.length; i++) {
+    for (let k = oneWay ? i + 1 : 0; k < groups.length; k++) {
+      for (const from of groups[i]!) for (const to of groups[k]!) if (!together(from, to)) pairs.push([from, to]);
+    }
+  }
+  return pairs;
+}

@@ -1,0 +1,29 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { exactly, lasting, text } from "../../base/schema.ts";
+
+/** Stop-the-world: the process does nothing, its kernel goes on. */
+export interface Pause {
+  readonly kind: "pause";
+  readonly host: string;
+  readonly lasts: Millis;
+}
+
+export const pause: RealFaultKind<Pause> = {
+  kind: "pause",
+  about: "a process is paused, as by SIGSTOP or a long garbage collection",
+  schema: exactly({ kind: v.literal("pause"), host: text, lasts: lasting }),
+  example: { kind: "pause", host: "server1", lasts: 400 },
+  real: "SIGSTOP",
+  hostsOf: ({ host }) => [host],
+  strike: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
+  tell: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
+  draw: (prng, stage) => {
+    const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
+    return [{ fault: { kind: "pause", host, lasts: drawDuration(prng) } satisfies Pause }];
+  },
+};

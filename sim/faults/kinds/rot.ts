@@ -1,0 +1,49 @@
+import * as v from "valibot";
+import { exactly, text, whole } from "../../base/schema.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { tellFile } from "../when.ts";
+
+/** Bits of one durable byte flip, in the newest file whose name contains `name`. */
+export interface Rot {
+  readonly kind: "rot";
+  readonly host: string;
+  readonly name: string;
+  /** Counted round and round, so that it is always a byte of the file. */
+  readonly offset: number;
+  readonly mask: number;
+}
+
+const FILES = ["/log.", "/log.", "/snapshot.", "/acceptedEpoch", "/currentEpoch"] as const;
+
+export const rot: FaultKind<Rot> = {
+  kind: "rot",
+  about: "bits flip on disk in a log, snapshot or epoch file",
+  schema: exactly({
+    kind: v.literal("rot"),
+    host: text,
+    name: text,
+    offset: v.pipe(whole, v.minValue(0, "expected a byte that is not before the first")),
+    mask: v.pipe(whole, v.minValue(1, "expected 1 to 255"), v.maxValue(255, "expected 1 to 255")),
+  }),
+  example: { kind: "rot", host: "server1", name: "/log.", offset: 700, mask: 1 },
+  // Logs and snapshots have checksums, and a leader repairs them. Epoch files have neither.
+  costs: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
+  hostsOf: ({ host }) => [host],
+  strike: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
+  tell: ({ host, name, offset }) => `byte ${offset} of the newest ${tellFile(name)} on ${host}'s disk is corrupted`,
+  draw: (prng, { servers }) => {
+    const mask = 1 << prng.below(8);
+    return [
+      {
+        fault: {
+          kind: "rot",
+          host: pick(prng, servers),
+          name: pick(prng, FILES),
+          offset: prng.below(1 << 20),
+          mask,
+        } satisfies Rot,
+      },
+    ];
+  },
+};

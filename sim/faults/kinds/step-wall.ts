@@ -1,0 +1,28 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { pickClient } from "../fault-kind.ts";
+import { exactly, text, whole } from "../../base/schema.ts";
+
+/** The wall clock jumps, either way. */
+export interface StepWall {
+  readonly kind: "stepWall";
+  readonly host: string;
+  readonly by: Millis;
+}
+
+export const stepWall: FaultKind<StepWall> = {
+  kind: "stepWall",
+  about: "a wall clock is set forward or back",
+  schema: exactly({ kind: v.literal("stepWall"), host: text, by: whole }),
+  example: { kind: "stepWall", host: "server1", by: -3_600_000 },
+  hostsOf: ({ host }) => [host],
+  strike: (world, { host, by }) => world.host(host).clock.stepWall(by),
+  tell: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
+  draw: (prng, stage) => {
+    const by = prng.chance(1, 4) ? prng.below(80_000_000) - 40_000_000 : prng.below(20_000) - 10_000;
+    const host = prng.chance(1, 6) ? pickClient(prng, stage) : pick(prng, stage.servers);
+    return [{ fault: { kind: "stepWall", host, by } satisfies StepWall }];
+  },
+};

@@ -1,0 +1,35 @@
+import * as v from "valibot";
+import type { Millis } from "../../../core/actor.ts";
+import type { RealFaultKind } from "../fault-kind.ts";
+import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
+import { pick } from "../../base/random.ts";
+import { count, exactly, lasting, text } from "../../base/schema.ts";
+
+/** A server is started with another one's myid, on its own disk and its own addresses. After a while somebody notices. */
+export interface Twin {
+  readonly kind: "twin";
+  readonly host: string;
+  /** The id of the other. */
+  readonly id: number;
+  readonly lasts: Millis;
+}
+
+export const twin: RealFaultKind<Twin> = {
+  kind: "twin",
+  about: "two servers run with the same myid",
+  schema: exactly({ kind: v.literal("twin"), host: text, id: count, lasts: lasting }),
+  example: { kind: "twin", host: "server3", id: 1, lasts: 1500 },
+  real: "SIGKILL",
+  hostsOf: ({ host }) => [host],
+  strike(world, { host: name, id, lasts }) {
+    const host = world.host(name);
+    host.pose(id);
+    world.after(lasts, () => host.pose(undefined));
+  },
+  tell: ({ host, id, lasts }) => `${host} runs with myid ${id} ${formatDuration(lasts)}`,
+  draw: (prng, { voters }) => {
+    const host = pick(prng, voters);
+    const other = voters.indexOf(pickOther(prng, voters, host)) + 1;
+    return [{ fault: { kind: "twin", host, id: other, lasts: drawDuration(prng) } satisfies Twin }];
+  },
+};

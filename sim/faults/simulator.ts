@@ -1,0 +1,122 @@
+import type { Millis } from "../../core/actor.ts";
+import type { DiskRequest } from "../world/disk/disk.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { FaultWorld } from "./fault-kind.ts";
+import type { Fault, ScheduledFault } from "./table.ts";
+import { kindOf } from "./table.ts";
+import type { ResolveName } from "./roles.ts";
+import { resolveRoles, SERVER_ROLES } from "./roles.ts";
+import { Triggers } from "./triggers.ts";
+import { SimHost } from "../world/host/host.ts";
+import type { Traced } from "../world/kernel/trace.ts";
+import type { HostListener } from "../world/host/facts.ts";
+import { World } from "../world/world.ts";
+import type { WorldOptions } from "../world/world.ts";
+
+/** Observes protocol events and faults as they happen. It runs inside an actor's handler, so it must only read. */
+export interface FactListener extends HostListener {
+  /** A fault is about to happen. `scheduled`: its record before roles such as `leader` were resolved. */
+  struck?(fault: Fault, scheduled?: Fault): void;
+}
+
+/** Options of a {@link Simulator}. */
+export interface SimulatorOptions extends WorldOptions {
+  /** Receive every host's protocol events. */
+  readonly listeners?: readonly FactListener[];
+  /** Faults to arm at the start. */
+  readonly faults?: readonly ScheduledFault[];
+  /** The hosts that have a role such as `leader` now. Without it, faults can name only hosts. */
+  readonly hostsInRole?: ResolveName;
+}
+
+/** How often a fault looks for a host in a vacant role. */
+const ROLE_RETRY: Millis = 5;
+
+/**
+ * Runs any actors in virtual time, with a simulated network, disks and faults. The same seed and inputs give the same
+ * run, and the same {@link Simulator.hash}, on every JavaScript engine.
+ */
+export class Simulator extends World implements FaultWorld {
+  readonly #listeners: FactListener[] = [];
+  readonly #triggers: Triggers = new Triggers(this.network);
+  readonly #hostsInRole: ResolveName | undefined;
+  /** Counts `disarm` calls, so that `after` can tell that its call was cancelled. */
+  #generation = 0;
+
+  constructor(options: SimulatorOptions) {
+    super(options);
+    this.#hostsInRole = options.hostsInRole;
+    for (const listener of [this.#triggers, ...(options.listeners ?? [])]) this.hear(listener);
+    for (const fault of options.faults ?? []) this.arm(fault);
+  }
+
+  /** Faults that wait for a protocol point that has not come yet. */
+  get faultsWaiting(): number {
+    return this.#triggers.waiting;
+  }
+
+  /** Adds a listener. */
+  override hear(listener: FactListener): void {
+    super.hear(listener);
+    this.#listeners.push(listener);
+  }
+
+  /** Schedules a fault. Throws a RangeError for a trigger that needs the testing kit. */
+  arm(scheduled: ScheduledFault): void {
+    const { when, fault } = scheduled;
+    if ("at" in when) return this.at(when.at, () => this.strike(fault));
+    if ("process" in when) throw new RangeError('the triggers "logs" and "passes" need a process of the testing kit');
+    this.#triggers.arm({ when, fault });
+  }
+
+  /** Injects a fault after the current event. Use it inside a listener or a tap. */
+  strikeAfterEvent(fault: Fault): void {
+    this.#triggers.fire(fault);
+  }
+
+  /** Calls `end` after `delay`, unless all faults are healed first. */
+  after(delay: Millis, end: () => void): void {
+    if (delay === Infinity) return;
+    const generation = this.#generation;
+    this.schedule(this.now + delay * MICROS_PER_MILLI, () => {
+      if (generation === this.#generation) end();
+    });
+  }
+  /** Cancels the faults that wait for a protocol point, and the calls of `after`. */
+  disarm(): void {
+    this.#generation++;
+    this.#triggers.disarm();
+  }
+
+  /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
+  strike(fault: Fault): void {
+    const names = kindOf(fault).hostsOf(fault);
+    if (!names.some((name) => this.#isRole(name))) return this.#strikeHosts(fault, fault);
+    const resolved = resolveRoles(fault, this.#resolve);
+    if (resolved.length === 0) this.after(ROLE_RETRY, () => this.strike(fault));
+    for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#strikeHosts(one, fault);
+  }
+
+  /** A host may have the name of a role. */
+  #isRole(name: string): boolean {
+    return this.#hostsInRole !== undefined && SERVER_ROLES.includes(name) && !this.hasHost(name);
+  }
+  readonly #resolve: ResolveName = (name) => (this.#isRole(name) ? this.#hostsInRole!(name) : [name]);
+
+  #strikeHosts(fault: Fault, scheduled: Fault): void {
+    const kind = kindOf(fault);
+    this.trace.begin(this.now, kind.hostsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
+    this.trace.text(fault.kind);
+    if (this.trace.wordy) this.trace.detail(kind.tell(fault));
+    this.trace.end();
+    for (const listener of this.#listeners) listener.struck?.(fault, scheduled);
+    kind.strike(this, fault);
+  }
+
+  protected override crashesInEvent(host: SimHost): boolean {
+    return this.#triggers.crashes(host.name, this.#resolve);
+  }
+  protected override afterEvent(host: SimHost, event: Traced, request?: DiskRequest): void {
+    for (const fault of this.#triggers.passed(host.name, event, request)) this.strike(fault);
+  }
+}

@@ -1,0 +1,66 @@
+import type { Trace } from "../world/kernel/trace.ts";
+
+/** How many lines before the divergence a report shows. */
+const CONTEXT_LINES = 10;
+
+/** The first difference between two runs of one seed. */
+export interface Divergence {
+  /** The number of the first event that differs. */
+  readonly event: number;
+  /** Its line in the first run; empty if that run had ended. */
+  readonly first: string;
+  /** Its line in the second run; empty if that run had ended. */
+  readonly second: string;
+  /** Up to ten lines before it. */
+  readonly before: readonly string[];
+}
+
+class Stop extends Error {
+  readonly index: number;
+  readonly line: string;
+  constructor(index: number, line: string) {
+    super("the second run left the path of the first");
+    this.index = index;
+    this.line = line;
+  }
+}
+
+/**
+ * Checks determinism: calls `run` twice and returns the first event that differs, if any. `run` must build a simulator,
+ * pass its trace to `attach`, and then run it.
+ */
+export function findDivergence(run: (attach: (trace: Trace) => void) => void): Divergence | undefined {
+  let lines: readonly string[] = [];
+  let hashes: readonly number[] = [];
+  run((trace) => ({ lines, hashes } = trace.record()));
+  let events = 0;
+  try {
+    run((trace) => {
+      trace.record();
+      trace.listen((index, hash, line) => {
+        if (hash !== hashes[index]) throw new Stop(index, line);
+        events = index + 1;
+      });
+    });
+  } catch (error) {
+    if (!(error instanceof Stop)) throw error;
+    return divergence(lines, error.index, error.line);
+  }
+  return events === hashes.length ? undefined : divergence(lines, events, "");
+}
+
+/** Formats a divergence as text, with the lines before it. */
+export function formatDivergence(divergence: Divergence): string {
+  const { event, first, second, before } = divergence;
+  return [
+    `the same seed gave two runs; they diverge at event ${event}:`,
+    ...before.map((line) => `    ${line}`),
+    `  1 ${first === "" ? "(ended)" : first}`,
+    `  2 ${second === "" ? "(ended)" : second}`,
+  ].join("\n");
+}
+
+function divergence(lines: readonly string[], event: number, second: string): Divergence {
+  const before = lines.slice(Math.max(0, event - CONTEXT_LINES), event);
+  return { event, first: lines[event] ?? "", second, before };
+}

@@ -1,0 +1,34 @@
+/**
+ * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
+ * set, a long one keeps only its milestones, the operations that the violation names, and its end.
+ */
+import { EventLog } from "../timeline/event-log.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
+import { buildTimeline, missedOf } from "../timeline/timeline.ts";
+import { runScenario } from "./run-scenario.ts";
+import { seconds } from "../base/text.ts";
+import { tellIneffective } from "../timeline/ineffective.ts";
+export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
+  const log = new EventLog();
+  const report = runScenario(scenario, {
+    ...options,
+    attach(world, history, truth) {
+      log.attach(world, history, truth);
+      options.attach?.(world, history, truth);
+    },
+    listeners: [...(options.listeners ?? []), log],
+  });
+  const { violation, events, lasted, conformance = [] } = report;
+  const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
+  const missed = missedOf(scenario.faults, log);
+  const stalled = report.marks.has("too many damaged to repair");
+  const story = buildTimeline(
+    scenario,
+    log,
+    { violation, end, missed, conformance, stalled },
+    { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
+  );
+  return { report, ...story, opening: [...story.opening, ...tellIneffective(scenario)] };
+}

@@ -1,0 +1,50 @@
+/** One run of a scenario, phase by phase. `runScenario` is the public form, with the probes. */
+import type { CreateProbes } from "./probe-runner.ts";
+import { DEFAULT_CLIENT } from "../scenario/scenario.ts";
+import { EnsembleRun } from "./ensemble-run.ts";
+import type { Report, RunOptions } from "./report.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { checkSpins } from "../checkers/spins.ts";
+import { converge, recover } from "./phases/recovery.ts";
+import { failLeader } from "./phases/faulty-leader.ts";
+import { isWaived } from "../faults/waivers.ts";
+import { judge } from "./phases/verdict.ts";
+import { mustHold } from "../checkers/waivers/must-hold.ts";
+import { notifyWatchers, pauseLearner, serveClients } from "./phases/service.ts";
+import { runProcedure } from "./procedures/run-procedure.ts";
+import { runStandalone } from "./standalone.ts";
+import { stayHealthy } from "./phases/healthy.ts";
+import { withTripwires } from "../world/kernel/tripwires.ts";
+
+export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
+  // The liveness checks need a client.
+  const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
+  // Once for the whole run, not for each of its many waits.
+  return withTripwires(() => {
+    if (scenario.procedure !== undefined) return runProcedure(given, options);
+    if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);
+    const run = new EnsembleRun(scenario, options, createProbes);
+    runPhases(run);
+    return run.report();
+  });
+}
+
+/** After a violation, time stands still and the remaining phases do nothing. */
+function runPhases(run: EnsembleRun): void {
+  run.runTo(run.scenario.calmAt);
+  if (run.isOver) return;
+  recover(run);
+  // Clients that have seen lost writes are never served again, and histories need not converge.
+  if (!mustHold(run.waivers, "L1")) return;
+  if (run.has("service")) serveClients(run);
+  if (run.has("watches")) notifyWatchers(run);
+  if (run.has("pausedLearner")) pauseLearner(run);
+  stayHealthy(run);
+  failLeader(run);
+  converge(run);
+  // The last restarts may have exposed a corrupt file.
+  if (mustHold(run.waivers, "L1")) judge(run);
+  run.states.isOff = true;
+  if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
+  checkSpins(run.ensemble, run.blame);
+}

@@ -1,0 +1,35 @@
+/** What a run needs of the probes. They are passed in, so that the testing kit can run a scenario without loading them. */
+import { DiskTruth } from "../checkers/disk-truth.ts";
+import { Ensemble } from "../ensemble/ensemble.ts";
+import type { Micros } from "../base/time.ts";
+import type { ProbeName } from "../scenario/probe-names.ts";
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { invariant } from "../../core/invariant.ts";
+
+export interface ProbeStart {
+  readonly name: ProbeName;
+  readonly at: Micros;
+}
+
+export interface ProbeRunner {
+  /** Receives the servers' audit events. */
+  readonly audit: string[];
+  /** Set once a conformance probe controls the servers: the invariants that its own misbehaviour breaks. */
+  readonly provoked: readonly string[] | undefined;
+  /** How many probes have run. */
+  readonly count: number;
+  readonly conformance: readonly ProbeStart[];
+  /** Runs the client probes beside the scenario's clients, with the scenario's settings. */
+  runClients(ensemble: Ensemble): void;
+  /** Must be last in a run: conformance probes end the scenario's clients and restart the servers. */
+  runConformance(ensemble: Ensemble, truth: DiskTruth): void;
+}
+
+export type CreateProbes = (scenario: Scenario, report: ReportViolation) => ProbeRunner;
+
+/** For a scenario that names no probe. */
+export const noProbes: CreateProbes = ({ probes = [] }) => {
+  invariant(probes.length === 0, "a scenario with probes is run with runScenario");
+  return { audit: [], provoked: undefined, count: 0, conformance: [], runClients() {}, runConformance() {} };
+};

@@ -1,0 +1,39 @@
+/** H3: a clone sends nothing to its source, and the source's servers keep their roles unless a fault strikes. */
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { FactListener, Simulator } from "../../faults/simulator.ts";
+import type { FactName } from "../../world/host/facts.ts";
+
+export function checkClones(
+  world: Simulator,
+  clones: readonly string[],
+  isRestarted: () => boolean,
+  blame: ReportViolation,
+): void {
+  const isSource = (host: string): boolean => host.startsWith("server") && !clones.includes(host);
+  world.network.overhear(({ host }, to) => {
+    if (clones.includes(host.name) && isSource(to)) blame("H3", `the clone ${host.name} contacts ${to} of its source`);
+  });
+  let hasFault = false;
+  world.hear({
+    hears: ["role"],
+    struck: () => void (hasFault = true),
+    fact(host, _name, _role, epoch) {
+      if (epoch > 0 || !isSource(host) || !clones.some((clone) => world.host(clone).running)) return;
+      if (!hasFault && !isRestarted()) blame("H3", `${host} leaves its role while a clone runs`);
+    },
+  });
+}
+
+/** Timelines take the id in an `elected` fact for the number of a host, which is wrong for clones. */
+export function withHostNumbers(listener: FactListener, clones: readonly string[]): FactListener {
+  const numberOf = (id: number | bigint): number => Number(/\d+/.exec(clones[Number(id) - 1] ?? `${id}`)![0]);
+  return {
+    ...(listener.hears && { hears: listener.hears }),
+    fact: (host, name: FactName, a, b) =>
+      listener.fact(host, name, name === "elected" && clones.includes(host) ? numberOf(a) : a, b),
+    log: (...line) => listener.log?.(...line),
+    did: (...operation) => listener.did?.(...operation),
+    struck: (...faults) => listener.struck?.(...faults),
+    ended: (...exit) => listener.ended?.(...exit),
+  };
+}

@@ -1,0 +1,113 @@
+/** The machines of a procedure: their zoo.cfg files, and the supervisor that restarts the servers that should run. */
+import type { Actor } from "../../../core/actor.ts";
+import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
+import type { Mutants } from "../../../core/mutants.ts";
+import { QuorumConfig } from "../../../core/quorum/config.ts";
+import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";
+import { Peer } from "../../../core/server/peer.ts";
+import { StandaloneServer } from "../../../core/server/standalone.ts";
+import type { DataTree } from "../../../core/tree/data-tree.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { STEADY_CLOCK } from "../../world/host/clock.ts";
+import type { SimHost } from "../../world/host/host.ts";
+import type { Exit } from "../../world/host/types.ts";
+import type { FactListener } from "../../faults/simulator.ts";
+import { configOnDisk } from "../../ensemble/config-files.ts";
+import { Ensemble, memberLine } from "../../ensemble/ensemble.ts";
+import { describeExit } from "../operator.ts";
+import { featureSettings } from "../../scenario/features.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+
+const RESTART_MICROS = 20_000;
+
+export class Deployment {
+  readonly ensemble: Ensemble;
+  /** The servers that the operator has started and not stopped. */
+  readonly started: Set<string> = new Set();
+  readonly #clones: readonly string[];
+  readonly #members = new Map<string, readonly string[]>();
+  /** Each member's settings as the operator wrote them. */
+  readonly #written = new Map<string, EnsembleConfig>();
+
+  constructor(
+    scenario: Scenario,
+    mutants: Mutants | undefined,
+    listeners: readonly FactListener[],
+    blame: ReportViolation,
+  ) {
+    this.#clones = scenario.procedure!.clones ?? [];
+    this.ensemble = new Ensemble({
+      ...scenario,
+      ...featureSettings(scenario, []),
+      servers: scenario.voters,
+      listeners,
+      boot: (config, seed, _run, host) => this.#boot(config, seed, host, mutants),
+      clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
+      onExit: (host: SimHost, exit: Exit) => {
+        if (exit.kind === "crashed") return;
+        if (exit.kind === "threw" || exit.code !== 0) blame("L2", `${host.name} ended: ${describeExit(exit)}`);
+        else if (this.started.has(host.name)) host.startLater(RESTART_MICROS);
+      },
+    });
+  }
+
+  isClone(server: string): boolean {
+    return this.#clones.includes(server);
+  }
+  idOf(server: string): number {
+    return 1 + (this.isClone(server) ? this.#clones : this.ensemble.names).indexOf(server);
+  }
+  lineOf(server: string): string {
+    const line = memberLine(1 + this.ensemble.names.indexOf(server), true);
+    return line.replace(/^server\.\d+/, `server.${this.idOf(server)}`);
+  }
+
+  /** Replaces zoo.cfg, and removes the dynamic configuration files. */
+  configure(server: string, members: readonly string[]): void {
+    this.#members.set(server, members);
+    const { disk } = this.ensemble.host(server);
+    for (const name of disk.names()) if (name.startsWith("conf/")) disk.put(name, undefined);
+  }
+
+  /** The voters' ids in the configuration files of a member that has been started. */
+  votersOnDisk(server: string): readonly number[] {
+    const { members } = configOnDisk(this.ensemble.host(server).disk, this.idOf(server), this.#written.get(server)!);
+    const config = QuorumConfig.parse(members);
+    return "error" in config ? [] : config.voters;
+  }
+
+  /** Undefined while the server is down. */
+  statusOf(server: string): ServerStatus | undefined {
+    return (this.ensemble.host(server).actor as Peer | StandaloneServer | undefined)?.monitor.status();
+  }
+
+  /** The servers' trees, if all serve in one epoch and have the same txns on disk. `withLeader`: one of them must lead. */
+  settledTrees(servers: readonly string[], withLeader: boolean): Map<string, DataTree> | undefined {
+    const trees = new Map<string, DataTree>();
+    const positions = new Set<string>();
+    let leaders = 0;
+    for (const server of servers) {
+      const { state, mode } = this.statusOf(server) ?? {};
+      if (state === undefined || mode === "read-only") return undefined;
+      const { actor } = this.ensemble.host(server);
+      if (actor instanceof Peer && (actor.log.unsynced || actor.log.syncing)) return undefined;
+      if (mode === "leader" || mode === "standalone") leaders++;
+      positions.add(`${this.ensemble.roles.of(server).epoch} ${state.tree.shownZxid}`);
+      trees.set(server, state.tree);
+    }
+    return (leaders === 1 || !withLeader) && positions.size === 1 ? trees : undefined;
+  }
+
+  #boot(common: ServerConfig, seed: number, host: string, mutants: Mutants | undefined): Actor {
+    const members = this.#members.get(host)!;
+    const serverId = this.idOf(host);
+    const options = mutants && { mutants };
+    if (members.length === 1 && common.ensemble!.standaloneEnabled)
+      return new StandaloneServer({ ...common, serverId, ensemble: undefined }, seed, options);
+    const lines = members.map((member) => this.lineOf(member)).join("\n");
+    const written = { ...common.ensemble!, members: lines, proposedMembers: undefined };
+    this.#written.set(host, written);
+    const ensemble = common.reconfigEnabled ? configOnDisk(this.ensemble.host(host).disk, serverId, written) : written;
+    return new Peer({ ...common, serverId, ensemble }, seed, options);
+  }
+}

@@ -1,0 +1,106 @@
+/** A server's data as plain files: what an operator copies, and what the real recovery reads from them. */
+import type { Actor } from "../../../core/actor.ts";
+import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import type { ServerConfig } from "../../../core/config.ts";
+import type { DiskIo, DiskJob } from "../../../core/storage/disk-runner.ts";
+import { DiskRunner, StorageError } from "../../../core/storage/disk-runner.ts";
+import type { Recovered } from "../../../core/storage/recovery.ts";
+import { recover } from "../../../core/storage/recovery.ts";
+import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
+import type { Disk } from "../../world/disk/disk.ts";
+import { Simulator } from "../../faults/simulator.ts";
+import type { BackupPart } from "../../scenario/procedure.ts";
+
+export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
+
+/** The place of all files that a repair has renamed. */
+export const DAMAGED_FILES = "damaged-*";
+
+const CURRENT = /^(data|log)\/version-2\/(?!damaged-)/;
+const SNAPSHOT = /^data\/version-2\/snapshot\.[0-9a-f]+$/;
+const LOG = /^(data|log)\/version-2\/log\.[0-9a-f]+$/;
+const SET_ASIDE = /^(data|log)\/(set-aside\.[^/]+)\//;
+const DAMAGED = /(?<=^(?:data|log)\/version-2\/)damaged-\d+-/;
+
+/** The files that a start reads. */
+export function currentFiles(disk: Disk): Files {
+  return [...disk.files()].flatMap(([name, bytes]) => (CURRENT.test(name) ? [[name, bytes.slice()]] : []));
+}
+
+/** Each history that the server has moved away, by its place, with the names under which a start would read it. */
+export function filesSetAside(disk: Disk): Map<string, Files> {
+  const found = new Map<string, Files>();
+  for (const [name, bytes] of disk.files()) {
+    const place = SET_ASIDE.exec(name)?.[2] ?? (DAMAGED.test(name) ? DAMAGED_FILES : undefined);
+    if (place === undefined) continue;
+    found.set(place, [...(found.get(place) ?? []), [name.replace(SET_ASIDE, "$1/").replace(DAMAGED, ""), bytes]]);
+  }
+  return found;
+}
+
+export function replaceData(disk: Disk, files: Files): void {
+  disk.replace(new Map());
+  for (const [name, bytes] of files) disk.put(name, bytes);
+}
+
+export function withCorruptSnapshots(files: Files): Files {
+  return files.map(([name, bytes]) => {
+    const middle = bytes.length >> 1;
+    return [name, SNAPSHOT.test(name) ? bytes.with(middle, bytes[middle]! ^ 1) : bytes];
+  });
+}
+
+/** Reads files on a scratch machine, so that neither they nor the run change. */
+export class FileReader {
+  readonly #config: ServerConfig;
+  readonly #oneVolume: boolean;
+
+  constructor(config: Partial<ServerConfig>, oneVolume: boolean) {
+    const description = {
+      ...DEFAULT_SERVER_CONFIG.description,
+      lostPower: () => true,
+      hasTwoDirectories: () => !oneVolume,
+    };
+    this.#config = { ...DEFAULT_SERVER_CONFIG, ...config, purgeInterval: 0, description };
+    this.#oneVolume = oneVolume;
+  }
+
+  /** What a standalone server would start with. */
+  recover(files: Files): Recovered | StorageError {
+    return this.#run(files, (io) => recover(io, this.#config)).result;
+  }
+
+  /** A `snapshot` has the whole history, as one from the AdminServer does. */
+  partOf(backup: Files, part: BackupPart): Files {
+    if (part === "directory") return backup;
+    if (part === "history") return backup.filter(([name]) => SNAPSHOT.test(name) || LOG.test(name));
+    const recovered = this.recover(backup);
+    if (recovered instanceof StorageError) return [];
+    const writer = new SnapshotWriter(recovered.tree, [...recovered.sessions], recovered.lastZxid, this.#config);
+    return currentFiles(this.#run([], (io) => writer.write(io)).disk);
+  }
+
+  #run<Result>(files: Files, job: (io: DiskIo) => DiskJob<Result>): { result: Result | StorageError; disk: Disk } {
+    const runner = new DiskRunner();
+    let result: Result | StorageError = new StorageError("the job did not end");
+    const actor: Actor = {
+      onStarted: (cx) => void runner.run(cx, job, (_cx, outcome) => void (result = outcome)),
+      onDiskDone: (cx, op, outcome) => void runner.onDiskDone(cx, op, outcome),
+      deadline: () => Infinity,
+      onAccepted() {},
+      onConnected() {},
+      onReceived() {},
+      onDrained() {},
+      onClosed() {},
+      onDeadline() {},
+      onStopRequested() {},
+    };
+    const world = new Simulator({ seed: 0 });
+    const host = world.addHost({ name: "scratch", boot: () => actor, oneVolume: this.#oneVolume });
+    replaceData(host.disk, files);
+    host.start();
+    world.run();
+    if (host.exit?.kind === "threw") throw host.exit.error;
+    return { result, disk: host.disk };
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Checks a run that may have several histories (H1, H2, H4). Every write creates a node of its own under the root, so a
+ * tree shows which writes it has, and their zxids show the order.
+ */
+import { epochOf } from "../../../core/base/zxid.ts";
+import { StorageError } from "../../../core/storage/disk-runner.ts";
+import type { DataTree } from "../../../core/tree/data-tree.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import type { Disk } from "../../world/disk/disk.ts";
+import type { FileReader } from "./files.ts";
+import { currentFiles, DAMAGED_FILES, filesSetAside } from "./files.ts";
+
+/** What a server's disk held. */
+interface Copy {
+  readonly zxid: number;
+  readonly writes: readonly string[];
+}
+
+const NO_COPY: Copy = { zxid: -1, writes: [] };
+const FIRST = "nothing";
+
+export class Histories {
+  /** The server that acknowledged each write. */
+  readonly acknowledged: Map<string, string> = new Map();
+  readonly #reader: FileReader;
+  readonly #diskOf: (server: string) => Disk;
+  readonly #blame: ReportViolation;
+  /** The write before each write, in the first tree that had it. */
+  readonly #previous = new Map<string, string>();
+  readonly #copies = new Map<string, Copy>();
+  /** The writes that each disk has held since the operator last changed it. True if only its last epoch's log had one. */
+  readonly #held = new Map<string, Map<string, boolean>>();
+
+  constructor(reader: FileReader, diskOf: (server: string) => Disk, blame: ReportViolation) {
+    this.#reader = reader;
+    this.#diskOf = diskOf;
+    this.#blame = blame;
+  }
+
+  /** A tree of one history has every write after the same write as all other trees. */
+  checkTree(tree: DataTree, where: string): string[] {
+    const writes = writesIn(tree);
+    for (const [i, write] of writes.entries()) {
+      const previous = writes[i - 1] ?? FIRST;
+      const known = this.#previous.get(write) ?? previous;
+      this.#previous.set(write, known);
+      if (known !== previous) this.#blame("H2", `${where} has ${write} after ${previous}, but it followed ${known}`);
+    }
+    return writes;
+  }
+
+  /** The trees of servers at the same zxid under one leader. */
+  checkEqual(trees: ReadonlyMap<string, DataTree>): void {
+    let first: readonly [string, string] | undefined;
+    for (const [server, tree] of trees) {
+      const writes = this.checkTree(tree, server).join();
+      first ??= [server, writes];
+      if (writes !== first[1]) this.#blame("H2", `${server} and ${first[0]} serve different trees at the same zxid`);
+    }
+  }
+
+  checkServed(tree: DataTree, owed: Iterable<string>, server: string): void {
+    const served = new Set(writesIn(tree));
+    const lost = [...owed].find((write) => this.acknowledged.has(write) && !served.has(write));
+    if (lost !== undefined) this.#blame("H4", `${server} serves a tree without the acknowledged write ${lost}`);
+  }
+
+  /** Notes what a start would recover from the server's disk. */
+  readDisk(server: string): void {
+    const recovered = this.#reader.recover(currentFiles(this.#diskOf(server)));
+    if (recovered instanceof StorageError) return void this.#copies.delete(server);
+    const { tree, lastZxid, committed: replayed } = recovered;
+    const writes = writesIn(tree);
+    this.#copies.set(server, { zxid: lastZxid, writes });
+    const held = this.#held.get(server) ?? new Map<string, boolean>();
+    this.#held.set(server, held);
+    for (const write of writes) {
+      const zxid = tree.czxid(tree.find(write));
+      held.set(write, epochOf(zxid) === epochOf(lastZxid) && replayed.some((txn) => txn.zxid === zxid));
+    }
+  }
+
+  /** The operator has replaced the server's data. */
+  forgetDisk(server: string): void {
+    this.#copies.delete(server);
+    this.#held.delete(server);
+  }
+
+  /** The writes of the copy with the highest zxid, as of the last {@link readDisk}. */
+  bestCopy(servers: readonly string[]): readonly string[] {
+    const copies = servers.map((server) => this.#copies.get(server) ?? NO_COPY);
+    return copies.reduce((best, copy) => (copy.zxid > best.zxid ? copy : best)).writes;
+  }
+
+  /**
+   * Every acknowledged write that the disk has held is in `tree`, or in files that were set aside. `mayTruncate` exempts
+   * those of its last epoch that no snapshot has.
+   */
+  checkKept(server: string, tree: DataTree, mayTruncate: boolean): void {
+    const kept = new Set(writesIn(tree));
+    for (const [place, files] of filesSetAside(this.#diskOf(server))) {
+      const recovered = this.#reader.recover(files);
+      if (recovered instanceof StorageError) {
+        if (place !== DAMAGED_FILES)
+          this.#blame("H2", `${place} of ${server} is no whole history: ${recovered.message}`);
+        continue;
+      }
+      // A snapshot that the leader's txns never completed has some of their effects.
+      const isFuzzy = (recovered.fuzzyUntil ?? -1) > recovered.lastZxid;
+      const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, `${place} of ${server}`);
+      for (const write of writes) kept.add(write);
+    }
+    const held = this.#held.get(server) ?? new Map<string, boolean>();
+    for (const [write, isRecent] of held) if (mayTruncate && isRecent && !kept.has(write)) held.delete(write);
+    const lost = [...held.keys()].find((write) => this.acknowledged.has(write) && !kept.has(write));
+    if (lost !== undefined)
+      this.#blame("H1", `${server} held the acknowledged write ${lost}, and neither serves it nor has it in a file`);
+  }
+}
+
+/** Paths, oldest first. */
+function writesIn(tree: DataTree): string[] {
+  const paths = tree.children(tree.find("/")).flatMap((name) => (name === "zookeeper" ? [] : [`/${name}`]));
+  const zxids = new Map(paths.map((path) => [path, tree.czxid(tree.find(path))]));
+  return paths.sort((a, b) => zxids.get(a)! - zxids.get(b)!);
+}

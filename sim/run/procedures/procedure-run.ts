@@ -1,0 +1,140 @@
+/** The state of one run of a procedure: its servers, clients and checkers, its clock, and the first violation. */
+import type { Millis } from "../../../core/actor.ts";
+import { Code } from "../../../core/protocol/codes.ts";
+import type { ReportViolation } from "../../base/report-violation.ts";
+import { DiskTruth } from "../../checkers/disk-truth.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import type { FactListener, Simulator } from "../../faults/simulator.ts";
+import { Marks } from "../marks.ts";
+import type { Report, RunOptions, Violation } from "../report.ts";
+import { patienceOf } from "../../scenario/bounds.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import { OPERATOR } from "../../base/names.ts";
+import { ClientHistory } from "../../workload/history.ts";
+import { checkClones, withHostNumbers } from "./clones.ts";
+import { Deployment } from "./deployment.ts";
+import { FileReader } from "./files.ts";
+import { Histories } from "./histories.ts";
+import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
+import { Writers } from "./writers.ts";
+
+const EVENTS_MAX = 2_000_000;
+/** Conditions are evaluated at this interval. */
+const LOOK_MICROS = 1000;
+
+export class ProcedureRun {
+  readonly scenario: Scenario;
+  readonly world: Simulator;
+  readonly deployment: Deployment;
+  readonly reader: FileReader;
+  readonly histories: Histories;
+  readonly writers: Writers;
+  /** For timelines and run pages. It checks nothing here, since histories may reuse zxids. */
+  readonly truth: DiskTruth;
+  readonly marks: Marks = new Marks();
+  /** Servers that were killed, or lost power, since they last served. */
+  readonly killed: Set<string> = new Set();
+  /** Servers whose data the operator last replaced with nothing. */
+  readonly emptied: Set<string> = new Set();
+  /** The operator has put an old copy of a whole directory in place. */
+  hasOldDirectories = false;
+  /** The operator has stopped or started a server of the source beside a running clone. */
+  isSourceRestarted = false;
+  violation: Violation | undefined;
+  /** No fault lasts, and none is still to come. */
+  isHealed = false;
+  readonly #listeners: readonly FactListener[];
+
+  constructor(scenario: Scenario, { mutants, listeners = [], attach }: RunOptions) {
+    const { clones = [] } = scenario.procedure!;
+    const { blame } = this;
+    this.scenario = scenario;
+    this.#listeners = listeners.map((listener) => withHostNumbers(listener, clones));
+    this.truth = new DiskTruth(
+      () => {},
+      (host) => this.world.host(host).disk.files(),
+      scenario.oneVolume,
+    );
+    const kills: FactListener = {
+      hears: [],
+      fact() {},
+      ended: (host, _power, exit) => void (exit.kind === "crashed" && this.killed.add(host)),
+    };
+    this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, kills, ...this.#listeners], blame);
+    const { world, roles } = this.deployment.ensemble;
+    this.world = world;
+    this.reader = new FileReader(scenario.config, scenario.oneVolume);
+    this.histories = new Histories(this.reader, (server) => world.host(server).disk, blame);
+    const history = new ClientHistory(
+      () => world.now,
+      (server) => roles.of(server).epoch,
+    );
+    history.onAnswer = ({ request, server, err }) => {
+      if (request.op !== "create" || err !== Code.OK) return;
+      this.histories.acknowledged.set(request.path, server);
+      const tree = this.deployment.statusOf(server)?.state?.tree;
+      if (tree !== undefined) this.histories.checkTree(tree, server);
+    };
+    attach?.(world, history, this.truth);
+    this.writers = new Writers(world, scenario, history, blame);
+    if (clones.length > 0) checkClones(world, clones, () => this.isSourceRestarted, blame);
+    world.at(scenario.calmAt, () => this.heal());
+  }
+
+  get now(): Millis {
+    return Math.floor(this.world.now / MICROS_PER_MILLI);
+  }
+
+  readonly blame: ReportViolation = (invariant, what) => {
+    this.violation ??= { invariant, what, at: this.now };
+  };
+
+  /** Adds what the operator does to the timeline. */
+  say(clause: string): void {
+    this.world.note(OPERATOR, clause);
+    for (const listener of this.#listeners) listener.log!(OPERATOR, "info", clause, undefined);
+  }
+
+  /** An operator is slower than the page cache, so all that the server has written is durable by now. */
+  readDisk(server: string): void {
+    this.world.host(server).disk.flush();
+    this.histories.readDisk(server);
+  }
+
+  /** Ends all faults, and restarts the servers that they have left down. */
+  heal(): void {
+    if (this.isHealed) return;
+    this.isHealed = this.scenario.faults.every(({ when }) => !("at" in when) || when.at < this.now);
+    const { ensemble, started } = this.deployment;
+    if (this.scenario.faults.length > 0) ensemble.heal();
+    for (const server of started) ensemble.start(server);
+  }
+
+  runTo(until: Millis, condition: () => boolean = () => false): boolean {
+    let look = 0;
+    const when = (): boolean => {
+      if (this.violation !== undefined) return true;
+      if (this.world.now < look) return false;
+      look = this.world.now + LOOK_MICROS;
+      return condition();
+    };
+    const end = this.world.run({ until, events: EVENTS_MAX, when });
+    if (end === "events") this.blame("L1", "the run exceeds its event limit");
+    return end === "when" && this.violation === undefined;
+  }
+
+  /** Runs until `condition` holds. False after a violation, or if it still does not hold long after all faults healed. */
+  waitFor(condition: () => boolean): boolean {
+    const patience = patienceOf(this.scenario);
+    if (!this.isHealed && this.runTo(this.now + patience, condition)) return true;
+    if (this.violation !== undefined) return false;
+    this.heal();
+    return this.runTo(this.now + patience, condition);
+  }
+
+  report(): Report {
+    const { hash, events } = this.world;
+    const premises = new Map([[PROCEDURE_PREMISE + this.scenario.procedure!.kind, 1]]);
+    return { hash, violation: this.violation, events, lasted: this.now, premises, marks: this.marks.seen };
+  }
+}

@@ -1,0 +1,125 @@
+/** Takes the steps of a scenario's procedure, one after the other. */
+import { checkSpins } from "../../checkers/spins.ts";
+import type { SimHost } from "../../world/host/host.ts";
+import type { Report, RunOptions } from "../report.ts";
+import type { Scenario } from "../../scenario/scenario.ts";
+import type { Step } from "../../workload/steps.ts";
+import { awaitLeader, awaitReason } from "./awaiting.ts";
+import type { Files } from "./files.ts";
+import { currentFiles, replaceData, withCorruptSnapshots } from "./files.ts";
+import { ProcedureRun } from "./procedure-run.ts";
+import type { ProcedureStep } from "../../scenario/procedure.ts";
+import { formatStep } from "../../scenario/procedure.ts";
+
+/** How often the operator repeats a reconfiguration that has not taken effect. */
+const RECONFIG_RETRY = 200;
+
+export function runProcedure(scenario: Scenario, options: RunOptions): Report {
+  const run = new ProcedureRun(scenario, options);
+  const backups = new Map<string, Files>();
+  for (const step of scenario.procedure!.steps) {
+    const { at = 0, after = 0 } = step;
+    if (at > run.now || after > 0) run.runTo(Math.max(at, run.now + after));
+    if (run.violation !== undefined) break;
+    const clause = formatStep(step);
+    if (clause !== undefined) run.say(clause);
+    take(run, step, backups);
+  }
+  checkSpins(run.deployment.ensemble, run.blame);
+  return run.report();
+}
+
+function take(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>): void {
+  const { deployment, world } = run;
+  const { servers } = step;
+  const filesOf = (server: string): Files => currentFiles(world.host(server).disk);
+  if (["start", "stop", "kill"].includes(step.op) && !servers.every((server) => deployment.isClone(server)))
+    run.isSourceRestarted ||= [...deployment.started].some((server) => deployment.isClone(server));
+  switch (step.op) {
+    case "configure":
+      return servers.forEach((server) => deployment.configure(server, step.members));
+    case "start":
+      return start(run, servers);
+    case "stop":
+    case "kill":
+      return stop(run, servers, step.op === "stop");
+    case "backup":
+      return servers.forEach((server) => backups.set(server, filesOf(server)));
+    case "empty":
+      return servers.forEach((server) => replace(run, server, []));
+    case "damage":
+      return servers.forEach((server) => replace(run, server, withCorruptSnapshots(filesOf(server))));
+    case "restore":
+      run.hasOldDirectories ||= step.part === "directory";
+      for (const server of servers)
+        replace(run, server, run.reader.partOf(backups.get(step.from ?? server)!, step.part));
+      return;
+    case "write":
+      return write(run, servers, step.count, step.every);
+    case "reconfig":
+      return reconfigure(run, servers);
+    case "awaitLeader":
+      return awaitLeader(run, step);
+    case "awaitReason":
+      return awaitReason(run, servers);
+  }
+}
+
+function start(run: ProcedureRun, servers: readonly string[]): void {
+  const { ensemble, started } = run.deployment;
+  for (const server of servers) started.add(server);
+  for (const server of started) run.readDisk(server);
+  ensemble.start(...servers);
+}
+
+function stop(run: ProcedureRun, servers: readonly string[], isGraceful: boolean): void {
+  const hosts = servers.map((server) => run.world.host(server));
+  for (const server of servers) run.deployment.started.delete(server);
+  // A fault may restart a server that was asked to stop.
+  const asked = new Map<SimHost, number>();
+  const haveStopped = (): boolean => {
+    for (const host of hosts.filter((one) => one.running && asked.get(one) !== one.runs)) {
+      asked.set(host, host.runs);
+      host.requestStop();
+    }
+    return hosts.every((host) => !host.running);
+  };
+  if (isGraceful && !run.waitFor(haveStopped)) run.blame("L1", "a server does not stop when asked to");
+  // This also cancels the restart after a fault.
+  for (const host of hosts) host.crash(undefined, run.world.fork("kill"));
+}
+
+function replace(run: ProcedureRun, server: string, files: Files): void {
+  replaceData(run.world.host(server).disk, files);
+  run.truth.reread(server, true);
+  run.histories.forgetDisk(server);
+  if (files.length === 0) run.emptied.add(server);
+  else run.emptied.delete(server);
+}
+
+function write(run: ProcedureRun, servers: readonly string[], count: number, every: number | undefined): void {
+  const job = run.writers.run(servers, run.writers.creates(count, every ?? 0));
+  if (every !== undefined) return;
+  if (!run.waitFor(job.isDone)) run.blame("L1", "a client is not served");
+  job.end();
+}
+
+/** Ends when the configuration files of all new voters name them. */
+function reconfigure(run: ProcedureRun, servers: readonly string[]): void {
+  const { deployment } = run;
+  const ids = servers.map((server) => deployment.idOf(server)).sort((a, b) => a - b);
+  const listed = servers.map((server) => deployment.votersOnDisk(server));
+  const leaving = [...new Set(listed.flat())].filter((id) => !ids.includes(id));
+  const joining = servers.filter((server) => listed.some((voters) => !voters.includes(deployment.idOf(server))));
+  const lines = joining.map((server) => deployment.lineOf(server));
+  const request: Step = { at: 0, op: "reconfig", joining: lines.join(), leaving: leaving.join() };
+  const isStored = (): boolean => servers.every((server) => deployment.votersOnDisk(server).join() === ids.join());
+  const job = run.writers.run(
+    servers,
+    Array.from({ length: 200 }, (_, i) => ({ ...request, at: i * RECONFIG_RETRY })),
+  );
+  if (!run.waitFor(isStored)) run.blame("H5", "a reconfiguration does not take effect on all of its voters");
+  job.end();
+  // Removed servers stay up until these files would survive a power loss.
+  for (const server of servers) run.world.host(server).disk.flush();
+}

@@ -1,0 +1,42 @@
+import type { ReportViolation } from "../base/report-violation.ts";
+import type { Ensemble } from "../ensemble/ensemble.ts";
+import { clientAddressOf } from "../ensemble/ensemble.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { clientsOf } from "../scenario/scenario.ts";
+import type { Admin } from "../workload/admin.ts";
+import { SimClient } from "../workload/client.ts";
+import type { ClientHistory } from "../workload/history.ts";
+import { LibraryClient } from "../workload/library/client.ts";
+import { Script } from "../workload/program.ts";
+import { programOf } from "../workload/recipes.ts";
+import type { ScenarioClient } from "../workload/scenario-client.ts";
+
+/** Starts a scenario's clients, each on its own host. */
+export function startClients(
+  scenario: Scenario,
+  ensemble: Ensemble,
+  history: ClientHistory,
+  blame: ReportViolation,
+  admin?: Admin,
+): ScenarioClient[] {
+  const { world } = ensemble;
+  const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
+  const names = clientsOf(scenario);
+  return scenario.clients.map(({ steps, plays, pipeline, sessionTimeout, readOnly = false, library }, i) => {
+    const name = names[i]!;
+    const options = {
+      name,
+      pipeline,
+      sessionTimeout,
+      servers,
+      prng: world.fork(name),
+      program: plays === undefined ? new Script(steps) : programOf(plays),
+      history,
+      blame,
+      admin,
+    };
+    const client = library === true ? new LibraryClient(options) : new SimClient({ ...options, readOnly });
+    world.addHost({ name, boot: () => client }).start();
+    return client;
+  });
+}

@@ -1,0 +1,138 @@
+/** An operator's procedure as data. docs/scenarios.md describes each step. */
+import * as v from "valibot";
+import type { Millis } from "../../core/actor.ts";
+import type { Schema } from "../base/schema.ts";
+import { atMost, count, exactly, flag, millis, oneOf, text } from "../base/schema.ts";
+import { list, plural } from "../base/text.ts";
+
+/** The kinds of fault that a procedure may meet. None of them loses durable data. */
+export const PROCEDURE_FAULTS: readonly string[] = ["crash", "stop", "pause", "partition", "cut", "slow", "slowDisk"];
+
+export const BACKUP_PARTS = ["snapshot", "history", "directory"] as const;
+/** `history`: all snapshots and logs. `directory`: the epochs and every other file as well. */
+export type BackupPart = (typeof BACKUP_PARTS)[number];
+
+type Action =
+  | { readonly op: "start" | "stop" | "kill" | "empty" | "damage" | "backup" | "awaitReason" }
+  /** Writes a new zoo.cfg. One member is a standalone server, unless `standaloneEnabled` is false. */
+  | { readonly op: "configure"; readonly members: readonly string[] }
+  /** Replaces the data with the last backup of `from`, by default the server's own. */
+  | { readonly op: "restore"; readonly part: BackupPart; readonly from?: string }
+  /** Makes `servers` the voters. */
+  | { readonly op: "reconfig" }
+  /** Creates nodes. `every`: one in so many milliseconds, while the next steps run. */
+  | { readonly op: "write"; readonly count: number; readonly every?: Millis }
+  | {
+      readonly op: "awaitLeader";
+      /** The operator runs `vivarium data accept-loss` if all servers wait and one of them says so. */
+      readonly acceptLoss?: boolean;
+      /** The acknowledged writes that must be served: all, or those of the best copy at the last start. */
+      readonly keeps?: "all" | "best";
+    };
+
+export type ProcedureStep = Action & {
+  readonly servers: readonly string[];
+  /** No earlier than this time. */
+  readonly at?: Millis;
+  /** So long after the previous step. */
+  readonly after?: Millis;
+};
+
+/** What an operator does to a scenario's servers, which are down and empty at first. */
+export interface Procedure {
+  /** Its name in a campaign's report. */
+  readonly kind: string;
+  /** The hosts of a second ensemble, whose ids count from 1 again. */
+  readonly clones?: readonly string[];
+  /** Each begins when the one before has ended. */
+  readonly steps: readonly ProcedureStep[];
+}
+
+const hosts = v.pipe(v.array(text), v.minLength(1, "expected one server or more"));
+/** Of `at`, `after` and `every`: half an hour. */
+const time = v.exactOptional(atMost(millis, 1_800_000));
+const COMMON = { servers: hosts, at: time, after: time };
+
+export const procedureSchema: Schema<Procedure> = exactly({
+  kind: text,
+  clones: v.exactOptional(hosts),
+  steps: v.array(
+    v.variant("op", [
+      exactly({
+        op: oneOf(["start", "stop", "kill", "empty", "damage", "backup", "awaitReason", "reconfig"]),
+        ...COMMON,
+      }),
+      exactly({ op: v.literal("configure"), ...COMMON, members: hosts }),
+      exactly({ op: v.literal("restore"), ...COMMON, part: oneOf(BACKUP_PARTS), from: v.exactOptional(text) }),
+      exactly({ op: v.literal("write"), ...COMMON, count: atMost(count, 1000), every: time }),
+      exactly({
+        op: v.literal("awaitLeader"),
+        ...COMMON,
+        acceptLoss: v.exactOptional(flag),
+        keeps: v.exactOptional(oneOf(["all", "best"])),
+      }),
+    ]),
+  ),
+});
+
+/** Steps that cannot be taken, each with its place in the file. */
+export function* complaintsAboutSteps({ steps, clones = [] }: Procedure, all: readonly string[]): Iterable<string> {
+  const unknown = (names: readonly string[]): string | undefined => names.find((name) => !all.includes(name));
+  if (unknown(clones) !== undefined)
+    yield `procedure.clones: there is no ${unknown(clones)}; there are ${all.join(", ")}`;
+  const last = { configure: new Set<string>(), backup: new Set<string>(), start: new Set<string>() };
+  for (const [i, step] of steps.entries()) {
+    const { op, servers } = step;
+    const where = `procedure.steps.${i}`;
+    const stranger = unknown([...servers, ...(step.op === "configure" ? step.members : [])]);
+    if (stranger !== undefined) yield `${where}: there is no ${stranger}; there are ${all.join(", ")}`;
+    for (const name of servers) {
+      if (op === "start" && !last.configure.has(name)) yield `${where}: "configure" ${name} before it starts`;
+      if (step.op === "restore" && !last.backup.has(step.from ?? name))
+        yield `${where}: there is no backup of ${step.from ?? name}`;
+      if (["configure", "empty", "damage", "restore"].includes(op) && last.start.has(name))
+        yield `${where}: "stop" or "kill" ${name} before its files change`;
+      if (["write", "reconfig", "awaitLeader", "awaitReason"].includes(op) && !last.start.has(name))
+        yield `${where}: "start" ${name} first`;
+      if (op === "stop" || op === "kill") last.start.delete(name);
+      else if (op === "configure" || op === "backup" || op === "start") last[op].add(name);
+    }
+  }
+}
+
+const PARTS: Readonly<Record<BackupPart, string>> = {
+  snapshot: "snapshot",
+  history: "snapshots and logs",
+  directory: "whole directory",
+};
+
+/** A clause whose subject is the operator. Undefined if the step only waits. */
+export function formatStep(step: ProcedureStep): string | undefined {
+  const servers = list(step.servers);
+  switch (step.op) {
+    case "start":
+    case "stop":
+    case "kill":
+      return `${step.op}s ${servers}`;
+    case "empty":
+      return `empties the volumes of ${servers}`;
+    case "damage":
+      return `finds the snapshots of ${servers} corrupt`;
+    case "backup":
+      return `backs up ${servers}`;
+    case "configure":
+      return `gives ${servers} a zoo.cfg with the members {${step.members.join(", ")}}`;
+    case "restore":
+      return `replaces the data of ${servers} with the ${PARTS[step.part]} from ${step.from ? `${step.from}'s` : "its own"} backup`;
+    case "reconfig":
+      return `reconfigures to the voters {${step.servers.join(", ")}}`;
+    case "write":
+      return `has a client create ${plural(step.count, "node")} at ${servers}${step.every === undefined ? "" : ", during the next steps"}`;
+    case "awaitLeader":
+    case "awaitReason":
+      return undefined;
+  }
+}
+
+/** A campaign counts the runs of each kind of procedure among its premises, under this prefix. */
+export const PROCEDURE_PREMISE = "procedure ";

@@ -1,0 +1,53 @@
+/** The names of one directory of a simulated disk: what programs see, and what a loss of power leaves. Belongs to disk.ts. */
+import type { Prng } from "../../../core/base/prng.ts";
+import type { DiskFile, Survival } from "./file-image.ts";
+
+type NameChange =
+  | { readonly kind: "link"; readonly name: string; readonly file: DiskFile }
+  | { readonly kind: "unlink"; readonly name: string }
+  | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly file: DiskFile };
+
+/** Last parts of names only. */
+export class Directory {
+  names: Map<string, DiskFile> = new Map();
+  #durable: Map<string, DiskFile> = new Map();
+  #changes: NameChange[] = [];
+
+  change(change: NameChange): void {
+    apply(this.names, change);
+    this.#changes.push(change);
+  }
+  sync(): void {
+    for (const change of this.#changes) apply(this.#durable, change);
+    this.#changes = [];
+  }
+
+  /** With files of its own, all of it durable. */
+  copy(): Directory {
+    const copy = new Directory();
+    for (const [name, file] of this.names) copy.change({ kind: "link", name, file: file.copy() });
+    copy.sync();
+    return copy;
+  }
+
+  /** Entries are kept or lost like bytes: in order, or any of them. */
+  losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
+    const changes = this.#changes;
+    const kept = survival === "prefix" ? prng.below(changes.length + 1) : changes.length;
+    for (let i = 0; i < kept; i++) {
+      const keep = survival === "everything" || survival === "prefix" || (survival !== "nothing" && prng.chance(1, 2));
+      if (keep) apply(this.#durable, changes[i]!);
+    }
+    this.names = new Map(this.#durable);
+    this.#changes = [];
+  }
+}
+
+function apply(names: Map<string, DiskFile>, change: NameChange): void {
+  if (change.kind === "link") names.set(change.name, change.file);
+  else if (change.kind === "unlink") names.delete(change.name);
+  else {
+    names.delete(change.from);
+    names.set(change.to, change.file);
+  }
+}

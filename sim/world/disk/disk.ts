@@ -1,0 +1,451 @@
+/**
+ * The disk of one host. It outlives the host's actors. Every operation is an event of its own, so that a crash can fall
+ * between any two; operations on one file keep their order, those on different files do not. Names live in directories
+ * and become durable apart from the bytes they name. What fails, and when, is decided by the fault schedule through
+ * {@link Disk.fail} and {@link Disk.fill}; the disk draws only latencies.
+ */
+import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { Survival } from "./file-image.ts";
+import { DiskFile, drawSurvival } from "./file-image.ts";
+import { Directory } from "./directory.ts";
+import type { DiskFault } from "./faults.ts";
+import { DiskFaults } from "./faults.ts";
+import type { Agenda, Subject } from "../kernel/agenda.ts";
+import type { Micros } from "../../base/time.ts";
+import type { Range } from "../../base/random.ts";
+import { drawFrom } from "../../base/random.ts";
+
+/** A disk's latencies, in microseconds, and its capacity. */
+export interface DiskProfile {
+  /** Of a write. */
+  readonly append: Range;
+  /** Of an fsync. */
+  readonly sync: Range;
+  /** Of a read. */
+  readonly read: Range;
+  /** Of a directory operation. */
+  readonly names: Range;
+  /** From an operation's effect to its completion event. A crash can fall in between. */
+  readonly notify: Range;
+  /** Bytes. */
+  readonly capacity: number;
+}
+
+/** The default disk: syncs take 50 to 400 microseconds, and it never fills up. */
+export const FAST_DISK: DiskProfile = Object.freeze<DiskProfile>({
+  append: [1, 20],
+  sync: [50, 400],
+  read: [5, 50],
+  names: [5, 100],
+  notify: [1, 30],
+  capacity: Infinity,
+});
+
+/** A kind of disk operation. */
+export type DiskVerb =
+  "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
+
+/** One operation on its way; `op` is 0 for those that report nothing. */
+export interface DiskRequest {
+  readonly verb: DiskVerb;
+  readonly op: DiskOp;
+  readonly name: string;
+  readonly otherName: string;
+  readonly offset: number;
+  readonly length: number;
+  readonly bytes: Uint8Array | undefined;
+}
+
+/** Directories by their paths. */
+export type DiskCopy = ReadonlyMap<string, Directory>;
+
+/** The host of a disk. */
+export interface DiskUser {
+  /** It cannot receive completions now. */
+  readonly paused: boolean;
+  /** Keep an event until it can. */
+  defer(subject: Subject, kind: number, n: number, what: object): void;
+  /** An operation has taken effect, or not. The host may crash here. */
+  diskDid(request: DiskRequest, outcome: DiskOutcome): void;
+  diskDone(op: DiskOp, outcome: DiskOutcome): void;
+}
+
+const NO_OP: DiskOp = 0 as DiskOp;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+/** The outcome of operations without an id, which is never read. */
+const NOTHING: DiskOutcome = { kind: "truncated" };
+const SYNCED: DiskOutcome = { kind: "synced" };
+const EXECUTE = 0;
+const NOTIFY = 1;
+
+interface Asked {
+  readonly request: DiskRequest;
+  /** Counts requests. */
+  readonly number: number;
+  /** From the moment it has taken effect. */
+  outcome: DiskOutcome;
+  /** Its failure is known once the outcome is. */
+  failed: DiskFile | undefined;
+}
+
+/** What a name means, worked out once: every operation asks. */
+interface Place {
+  readonly directory: string;
+  /** Within the directory. */
+  readonly name: string;
+  readonly parent: Place | undefined;
+  /** When the last operation on it takes effect, so that the next one on it comes later. */
+  busyUntil: Micros;
+  /** Of a directory: the same of everything that was asked for in it. */
+  busyWithin: Micros;
+}
+
+export class Disk implements Subject {
+  readonly #agenda: Agenda;
+  readonly #profile: DiskProfile;
+  readonly #prng: Prng;
+  readonly #user: DiskUser;
+  /** `log/…` means `data/…`: dataLogDir is not set. */
+  readonly #oneVolume: boolean;
+  readonly #directories: Map<string, Directory> = new Map();
+  /** By the names that requests use. */
+  readonly #places: Map<string, Place> = new Map();
+  #notifyUntil: Micros = 0;
+  readonly #faults: DiskFaults = new DiskFaults();
+  /** What was reported as synced and was not: it will be, once the disk does what it says again. */
+  readonly #owed: Set<DiskFile | Directory> = new Set();
+  #used = 0;
+  /** Operations of earlier runs are void. */
+  #run = 0;
+  #asked = 0;
+  /** Its content has been replaced by a copy, or by nothing. */
+  wasReplaced = false;
+  /** Power was lost while a sync had only been pretended. */
+  lostSyncedData = false;
+
+  constructor(agenda: Agenda, profile: DiskProfile, prng: Prng, user: DiskUser, oneVolume = false) {
+    this.#agenda = agenda;
+    this.#profile = profile;
+    this.#prng = prng;
+    this.#user = user;
+    this.#oneVolume = oneVolume;
+  }
+
+  submit(request: DiskRequest): void {
+    const place = this.#place(request.name);
+    const other = request.otherName === "" ? place : this.#place(request.otherName);
+    // Operations without a completion go to the page cache.
+    const slowness = request.op === NO_OP ? 0 : this.#faults.slowness;
+    const latency = drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
+    // Operations on one file complete in order; what concerns a directory waits for what was asked for in it before.
+    const ofDirectory = isDirectoryVerb(request.verb);
+    const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
+    const at = Math.max(this.#agenda.now, earliest) + latency;
+    place.busyUntil = at;
+    other.busyUntil = at;
+    // These change names, and a later directory operation must see that.
+    const directory = ofDirectory ? place : place.parent!;
+    directory.busyWithin = Math.max(directory.busyWithin, at);
+    const asked: Asked = { request, number: ++this.#asked, outcome: NOTHING, failed: undefined };
+    this.#agenda.schedule(at, this, EXECUTE, this.#run, asked);
+  }
+
+  /** Until what is returned is called, or `times` have come to pass. */
+  fail(fault: DiskFault): () => void {
+    return this.#faults.add(fault);
+  }
+  /** A misdirected write is still to come. */
+  get misdirects(): boolean {
+    return this.#faults.has("astray");
+  }
+  /** Every operation takes this much longer, or less again. */
+  slow(by: Micros): void {
+    this.#faults.slowness += by;
+  }
+  /** What it had only said was synced is, in the end. */
+  settleUp(): void {
+    for (const owed of this.#owed) owed.sync();
+    this.#owed.clear();
+  }
+  /** Makes everything durable that programs see now. */
+  flush(): void {
+    for (const directory of this.#directories.values()) {
+      directory.sync();
+      for (const file of directory.names.values()) file.sync();
+    }
+  }
+  /** Ends faults that would go on for ever. */
+  heal(): void {
+    this.#faults.heal();
+    this.settleUp();
+  }
+  /** Only `room` more bytes fit on it, until what is returned is called. */
+  fill(room: number): () => void {
+    return this.#faults.fill(this.#used + room);
+  }
+
+  /** Everything on it as programs see it now; the configuration of the machine is kept elsewhere. */
+  copy(): DiskCopy {
+    const copy: Map<string, Directory> = new Map();
+    for (const [path, directory] of this.#directories) if (!isConfig(path)) copy.set(path, directory.copy());
+    return copy;
+  }
+  /** Another disk takes its place, with a copy or nothing on it. What runs on it must end at once, by a loss of power. */
+  replace(copy: DiskCopy): void {
+    for (const path of this.#directories.keys()) if (!isConfig(path)) this.#directories.delete(path);
+    for (const [path, directory] of copy) this.#directories.set(path, directory.copy());
+    this.#owed.clear();
+    this.wasReplaced = true;
+  }
+
+  /** What is on its way is lost. `survival`: power is lost too. */
+  crash(survival: Survival | undefined, prng: Prng): void {
+    this.#run++;
+    this.lostSyncedData ||= survival !== undefined && this.#owed.size > 0;
+    for (const place of this.#places.values()) place.busyUntil = place.busyWithin = 0;
+    this.#notifyUntil = 0;
+    const files = new Set<DiskFile>();
+    for (const directory of this.#directories.values()) {
+      if (survival !== undefined) directory.losePower(drawSurvival(survival, prng), prng);
+      for (const file of directory.names.values()) files.add(file);
+    }
+    this.#used = 0;
+    for (const file of files) {
+      if (survival === undefined) file.loseProcess();
+      else file.losePower(drawSurvival(survival, prng), prng);
+      this.#used += file.filled;
+    }
+  }
+
+  /** For tests and checkers: names, and what was written. The zeros that `reserve` put behind it are left out. */
+  *files(): Iterable<readonly [name: string, bytes: Uint8Array]> {
+    for (const [path, directory] of this.#directories) {
+      for (const [name, file] of directory.names) yield [`${path}/${name}`, file.read(0, file.filled)];
+    }
+  }
+  names(): string[] {
+    return [...this.#directories].flatMap(([path, { names }]) => Array.from(names.keys(), (name) => `${path}/${name}`));
+  }
+
+  file(name: string): DiskFile | undefined {
+    const place = this.#place(name);
+    return this.#directories.get(place.directory)?.names.get(place.name);
+  }
+  /** Durably sets a file's content, outside any process. Undefined removes the file. */
+  put(name: string, bytes: Uint8Array | undefined): void {
+    const place = this.#place(name);
+    const directory = this.#directory(place.directory);
+    directory.change({ kind: "unlink", name: place.name });
+    if (bytes !== undefined) {
+      const file = this.#create(name);
+      file.append(bytes);
+      file.sync();
+    }
+    directory.sync();
+  }
+  /** Of the files whose names contain `part`, the one with the highest number behind it. */
+  newest(part: string): DiskFile | undefined {
+    let newest = "";
+    for (const name of this.names()) {
+      const isNewer = name.length > newest.length || (name.length === newest.length && name > newest);
+      if (name.includes(part) && isNewer && !name.includes("/before-restore.")) newest = name;
+    }
+    return newest === "" ? undefined : this.file(newest);
+  }
+
+  happen(kind: number, run: number, what: object | undefined): void {
+    if (run !== this.#run) return;
+    const asked = what as Asked;
+    const { request } = asked;
+    if (kind === NOTIFY) {
+      if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, asked);
+      if (asked.failed !== undefined) asked.failed.failureToldAt = this.#asked;
+      return this.#user.diskDone(request.op, asked.outcome);
+    }
+    const outcome = this.#execute(request, asked.number);
+    if (request.op !== NO_OP) {
+      const at = Math.max(this.#notifyUntil, this.#agenda.now + drawFrom(this.#prng, this.#profile.notify));
+      this.#notifyUntil = at;
+      asked.outcome = outcome;
+      if (request.verb === "sync" && outcome.kind === "failed") asked.failed = this.file(request.name);
+      this.#agenda.schedule(at, this, NOTIFY, run, asked);
+    }
+    this.#user.diskDid(request, outcome);
+  }
+
+  #execute(request: DiskRequest, asked: number): DiskOutcome {
+    const fault = this.#faults.take(request);
+    if (fault?.error === "lost") return this.#pretend(request, asked);
+    if (fault?.error === "astray") return this.#misdirect(request, fault.to!);
+    const error = fault?.error;
+    switch (request.verb) {
+      case "append":
+        return this.#append(request, asked, error);
+      case "reserve":
+        return this.#reserve(request, error);
+      case "sync":
+        return this.#sync(request, asked, error);
+      case "syncDirectory":
+        if (error !== undefined) return failed(error, request);
+        this.#directory(this.#pathOf(request.name)).sync();
+        return SYNCED;
+      case "list":
+        return error === undefined ? this.#list(request) : failed(error, request);
+      case "rename":
+        return error === undefined ? this.#rename(request) : failed(error, request);
+      default:
+        return error === undefined ? this.#onFile(request) : failed(error, request);
+    }
+  }
+
+  /** A failure is kept for the next sync; until its outcome is known what follows is dropped, so that no gap opens. */
+  #append(request: DiskRequest, asked: number, error: DiskError | undefined): DiskOutcome {
+    const bytes = request.bytes!;
+    const file = this.#create(request.name);
+    const earlier = file.failureFor(asked);
+    if (earlier !== undefined) return failed(earlier, request);
+    const before = file.filled;
+    const room = Math.max(0, Math.min(this.#profile.capacity, this.#faults.capacity) - this.#used);
+    if (error !== undefined) file.appendFailed(NO_BYTES, error);
+    // A full disk takes what fits.
+    else if (bytes.length > room) file.appendFailed(bytes.subarray(0, room), "full");
+    else file.append(bytes);
+    this.#used += file.filled - before;
+    return file.failure === undefined ? NOTHING : failed(file.failure, request);
+  }
+
+  /** Failures are still reported; a false success shows only after a power loss. */
+  #pretend(request: DiskRequest, asked: number): DiskOutcome {
+    const file = request.verb === "sync" ? this.file(request.name) : undefined;
+    if (request.verb === "sync" && file === undefined) return failed("missing", request);
+    const failure = file?.failureFor(asked);
+    if (failure !== undefined) return failed(failure, request);
+    this.#owed.add(file ?? this.#directory(this.#pathOf(request.name)));
+    return SYNCED;
+  }
+
+  #misdirect(request: DiskRequest, to: number): DiskOutcome {
+    const file = this.#create(request.name);
+    const before = file.filled;
+    file.appendAstray(request.bytes!, to);
+    this.#used += file.filled - before;
+    return NOTHING;
+  }
+
+  #reserve(request: DiskRequest, error: DiskError | undefined): DiskOutcome {
+    const file = this.#create(request.name);
+    if (error === undefined) file.reserve(request.length);
+    else file.failure ??= error;
+    return NOTHING;
+  }
+
+  #sync(request: DiskRequest, asked: number, error: DiskError | undefined): DiskOutcome {
+    const file = this.file(request.name);
+    if (file === undefined) return failed("missing", request);
+    const failure = file.failureFor(asked);
+    // A failed append is reported here without syncing; earlier writes wait for the next sync.
+    if (failure !== undefined) return failed(failure, request);
+    if (error === undefined) file.sync();
+    else file.syncFailed();
+    return error === undefined ? SYNCED : failed(error, request);
+  }
+
+  #list(request: DiskRequest): DiskOutcome {
+    const files: FileEntry[] = [];
+    for (const [name, file] of this.#directories.get(this.#pathOf(request.name))?.names ?? []) {
+      files.push({ name, size: file.size });
+    }
+    files.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+    return { kind: "listed", files };
+  }
+
+  #rename(request: DiskRequest): DiskOutcome {
+    const file = this.file(request.name);
+    if (file === undefined) return failed("missing", request);
+    const from = this.#place(request.name);
+    const to = this.#place(request.otherName);
+    const replaced = this.file(request.otherName);
+    if (replaced !== undefined && replaced !== file) this.#used -= replaced.filled;
+    const source = this.#directory(from.directory);
+    const target = this.#directory(to.directory);
+    if (source === target) {
+      source.change({ kind: "rename", from: from.name, to: to.name, file });
+    } else {
+      source.change({ kind: "unlink", name: from.name });
+      target.change({ kind: "link", name: to.name, file });
+    }
+    return { kind: "renamed" };
+  }
+
+  #onFile(request: DiskRequest): DiskOutcome {
+    const file = this.file(request.name);
+    if (file === undefined) return failed("missing", request);
+    if (request.verb === "readAt") {
+      const bytes = file.read(request.offset, request.length);
+      return { kind: "read", bytes, endOfFile: request.offset + bytes.length >= file.size };
+    }
+    const before = file.filled;
+    if (request.verb === "remove") {
+      const place = this.#place(request.name);
+      this.#directory(place.directory).change({ kind: "unlink", name: place.name });
+      this.#used -= before;
+      return { kind: "removed" };
+    }
+    file.truncate(request.length);
+    this.#used += file.filled - before;
+    return { kind: "truncated" };
+  }
+
+  #create(name: string): DiskFile {
+    const existing = this.file(name);
+    if (existing !== undefined) return existing;
+    const place = this.#place(name);
+    const file = new DiskFile();
+    this.#directory(place.directory).change({ kind: "link", name: place.name, file });
+    return file;
+  }
+
+  #directory(path: string): Directory {
+    let directory = this.#directories.get(path);
+    if (directory === undefined) this.#directories.set(path, (directory = new Directory()));
+    return directory;
+  }
+
+  #place(name: string): Place {
+    let place = this.#places.get(name);
+    if (place === undefined) {
+      const path = this.#pathOf(name);
+      // What has two names on one volume is one place.
+      place = path === name ? this.#newPlace(path) : this.#place(path);
+      this.#places.set(name, place);
+    }
+    return place;
+  }
+  #newPlace(path: string): Place {
+    const slash = path.lastIndexOf("/");
+    const directory = path.slice(0, Math.max(slash, 0));
+    const parent = slash < 0 ? undefined : this.#place(directory);
+    return { directory, name: path.slice(slash + 1), parent, busyUntil: 0, busyWithin: 0 };
+  }
+  #pathOf(name: string): string {
+    return this.#oneVolume && name.startsWith("log/") ? `data/${name.slice(4)}` : name;
+  }
+
+  #latencyOf(verb: DiskVerb): Range {
+    if (verb === "append" || verb === "reserve") return this.#profile.append;
+    if (verb === "sync" || verb === "syncDirectory") return this.#profile.sync;
+    return verb === "readAt" ? this.#profile.read : this.#profile.names;
+  }
+}
+
+function isConfig(path: string): boolean {
+  return path === "conf" || path.startsWith("conf/");
+}
+function isDirectoryVerb(verb: DiskVerb): boolean {
+  return verb === "list" || verb === "syncDirectory";
+}
+
+function failed(error: DiskError, request: DiskRequest): DiskOutcome {
+  return { kind: "failed", error, detail: `${request.verb} ${request.name}: ${error}` };
+}

@@ -1,0 +1,227 @@
+/**
+ * One file of a simulated disk: what programs see, what would survive a loss of power for certain, and the changes in
+ * between, each of which may survive or not. Bytes become durable by a sync; a crash chooses among the rest.
+ */
+import type { DiskError } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import { allocateBytes, copyBytes } from "../../../core/base/bytes.ts";
+
+export const SURVIVALS = ["nothing", "everything", "prefix", "suffix", "sectors", "mixed"] as const;
+/**
+ * Which unsynced writes survive a power loss. `prefix`: the earlier ones, the last torn at any byte. `suffix`: the
+ * later ones, the first torn. `sectors`: any of the written sectors. `mixed`: a random choice for each file.
+ */
+export type Survival = (typeof SURVIVALS)[number];
+
+const DRAWN: readonly Exclude<Survival, "mixed">[] = ["nothing", "everything", "prefix", "prefix", "suffix", "sectors"];
+
+export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, "mixed"> {
+  return survival === "mixed" ? DRAWN[prng.below(DRAWN.length)]! : survival;
+}
+
+const SECTOR_BYTES = 512;
+const NO_BYTES = new Uint8Array(0);
+
+type Change =
+  | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
+  | { readonly kind: "resize"; readonly size: number };
+
+/** Bytes, and behind them as many zeros as `size` says; a reserved tail costs nothing. */
+class Content {
+  bytes: Uint8Array = NO_BYTES;
+  filled = 0;
+  size = 0;
+
+  write(offset: number, source: Uint8Array, start = 0, end: number = source.length): void {
+    const stop = offset + end - start;
+    if (stop > this.bytes.length) {
+      const grown = allocateBytes(Math.max(stop, this.bytes.length * 2, 64));
+      copyBytes(this.bytes, 0, this.filled, grown, 0);
+      this.bytes = grown;
+    }
+    this.bytes.set(start === 0 && end === source.length ? source : source.subarray(start, end), offset);
+    if (stop > this.filled) this.filled = stop;
+    if (stop > this.size) this.size = stop;
+  }
+
+  resize(size: number): void {
+    this.size = size;
+    if (size >= this.filled) return;
+    // What is written behind a cut must find zeros there.
+    this.bytes.fill(0, size, this.filled);
+    this.filled = size;
+  }
+
+  read(offset: number, length: number): Uint8Array {
+    const stop = Math.min(this.size, offset + length);
+    const bytes = allocateBytes(Math.max(0, stop - offset));
+    if (offset < this.filled) copyBytes(this.bytes, offset, Math.min(stop, this.filled), bytes, 0);
+    return bytes;
+  }
+
+  apply(change: Change): void {
+    if (change.kind === "resize") this.resize(change.size);
+    else this.write(change.offset, change.bytes);
+  }
+}
+
+export class DiskFile {
+  #current: Content = new Content();
+  /** Durable content without {@link #synced}, which is merged in lazily: few disks lose power. */
+  readonly #durable: Content = new Content();
+  #synced: Change[] = [];
+  #changes: Change[] = [];
+  /** Changes whose sync failed: a kernel may have dropped them and yet call a later sync a success. */
+  #doubtful: Change[] = [];
+  /** Where the next append goes. */
+  #position = 0;
+  /** An append failed: what follows is dropped too, so that no gap opens, until the actor knows. */
+  failure: DiskError | undefined;
+  /** Requests up to this number were made before it knew. */
+  failureToldAt: number = Infinity;
+
+  get size(): number {
+    return this.#current.size;
+  }
+  /** Bytes that take room on the disk. */
+  get filled(): number {
+    return this.#current.filled;
+  }
+
+  append(bytes: Uint8Array): void {
+    if (bytes.length > 0) this.#change({ kind: "write", offset: this.#position, bytes });
+    this.#position += bytes.length;
+  }
+  /** Only a part was written, and the place where appends go has not moved. */
+  appendFailed(written: Uint8Array, error: DiskError): void {
+    if (written.length > 0) this.#change({ kind: "write", offset: this.#position, bytes: written });
+    this.failure ??= error;
+  }
+  /** They land at byte `to` instead, over whatever is there; where they belong there are zeros. */
+  appendAstray(bytes: Uint8Array, to: number): void {
+    this.#change({ kind: "write", offset: to % Math.max(1, this.#position), bytes });
+    this.#position += bytes.length;
+    this.reserve(this.#position);
+  }
+  reserve(length: number): void {
+    if (length > this.size) this.#change({ kind: "resize", size: length });
+  }
+  /** Whether an operation asked for as number `asked` meets a failure that its actor could not know of. */
+  failureFor(asked: number): DiskError | undefined {
+    if (asked <= this.failureToldAt) return this.failure;
+    this.failure = undefined;
+    this.failureToldAt = Infinity;
+    return undefined;
+  }
+
+  truncate(length: number): void {
+    if (length !== this.size) this.#change({ kind: "resize", size: length });
+    this.#position = length;
+  }
+  read(offset: number, length: number): Uint8Array {
+    return this.#current.read(offset, length);
+  }
+
+  sync(): void {
+    for (const change of this.#changes) this.#synced.push(change);
+    this.#changes = [];
+  }
+  syncFailed(): void {
+    this.#doubtful.push(...this.#changes);
+    this.#changes = [];
+  }
+
+  /** Flips bits of what is on the disk, as a medium does; `at` is counted round and round. False where there is nothing. */
+  rot(at: number, mask: number): boolean {
+    const durable = this.#settle();
+    if (durable.filled === 0) return false;
+    const offset = at % durable.filled;
+    durable.bytes[offset]! ^= mask;
+    if (offset < this.#current.filled) this.#current.bytes[offset]! ^= mask;
+    return true;
+  }
+
+  /** Another file with the same in it, all of it durable. */
+  copy(): DiskFile {
+    const copy = new DiskFile();
+    copy.append(this.read(0, this.filled));
+    copy.truncate(this.size);
+    copy.sync();
+    return copy;
+  }
+
+  /** Power is lost and comes back: what is here is what was durable and some of the rest. */
+  losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
+    const changes = [...this.#doubtful, ...this.#changes];
+    const content = this.#settle();
+    if (survival === "everything") for (const change of changes) content.apply(change);
+    else if (survival === "prefix") applyPrefix(content, changes, prng);
+    else if (survival === "suffix") applySuffix(content, changes, prng);
+    else if (survival === "sectors") applySectors(content, changes, prng);
+    this.#rest();
+  }
+
+  /** The process ended, the kernel did not: nothing that was written is lost. */
+  loseProcess(): void {
+    this.failure = undefined;
+    this.failureToldAt = Infinity;
+    this.#position = this.size;
+  }
+
+  #settle(): Content {
+    for (const change of this.#synced) this.#durable.apply(change);
+    this.#synced = [];
+    return this.#durable;
+  }
+
+  #change(change: Change): void {
+    this.#current.apply(change);
+    this.#changes.push(change);
+  }
+
+  #rest(): void {
+    const content = this.#durable;
+    this.#current = new Content();
+    this.#current.write(0, content.bytes, 0, content.filled);
+    this.#current.resize(content.size);
+    this.#changes = [];
+    this.#doubtful = [];
+    this.failure = undefined;
+    this.failureToldAt = Infinity;
+    this.#position = content.size;
+  }
+}
+
+function applyPrefix(content: Content, changes: readonly Change[], prng: Prng): void {
+  const whole = prng.below(changes.length + 1);
+  for (let i = 0; i < whole; i++) content.apply(changes[i]!);
+  const torn = changes[whole];
+  if (torn?.kind !== "write" || torn.bytes.length < 2) return;
+  content.write(torn.offset, torn.bytes, 0, 1 + prng.below(torn.bytes.length - 1));
+}
+
+function applySuffix(content: Content, changes: readonly Change[], prng: Prng): void {
+  const first = prng.below(changes.length + 1);
+  for (let i = first; i < changes.length; i++) {
+    const change = changes[i]!;
+    const cut = i === first && change.kind === "write" ? prng.below(change.bytes.length) : 0;
+    if (change.kind === "write") content.write(change.offset + cut, change.bytes, cut);
+    else content.apply(change);
+  }
+}
+
+/** Each sector is written completely or not at all, at random. */
+function applySectors(content: Content, changes: readonly Change[], prng: Prng): void {
+  for (const change of changes) {
+    if (change.kind === "resize") {
+      if (prng.chance(1, 2)) content.apply(change);
+      continue;
+    }
+    for (let start = 0; start < change.bytes.length;) {
+      const offset = change.offset + start;
+      const end = Math.min(change.bytes.length, start + SECTOR_BYTES - (offset % SECTOR_BYTES));
+      if (prng.chance(1, 2)) content.write(offset, change.bytes, start, end);
+      start = end;
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * What time it is for one process: a monotonic clock that may run a little fast or slow, and a wall clock that may be
+ * wrong and may be stepped. Neither is the world's clock; an actor that mixes clocks of two processes up is found out.
+ */
+import type { Millis } from "../../../core/actor.ts";
+import type { Micros } from "../../base/time.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+
+/** A host's monotonic and wall clocks. */
+export interface ClockProfile {
+  /** Parts per million that the process's clocks run fast (negative: slow). */
+  readonly drift: number;
+  /** What the monotonic clock shows when the world begins: real ones count from some boot. */
+  readonly monotonicOrigin: Millis;
+  /** What the wall clock shows when the world begins. */
+  readonly wallOrigin: Millis;
+  /** A timer fires this much late at most. */
+  readonly timerSlack: Micros;
+}
+
+/** The default wall time at the start of a run: 2024-02-29T12:00:00Z. */
+export const WALL_ORIGIN: Millis = 1_709_208_000_000;
+
+/** A clock without drift or timer slack. */
+export const STEADY_CLOCK: ClockProfile = Object.freeze({
+  drift: 0,
+  monotonicOrigin: 1000,
+  wallOrigin: WALL_ORIGIN,
+  timerSlack: 0,
+});
+
+const PER_MILLION = 1_000_000;
+/** Time advances, however many faults slow a clock down. */
+const SLOWEST = -900_000;
+
+export class Clock {
+  readonly #profile: ClockProfile;
+  #wallSteps: Millis = 0;
+  #drift: number;
+  /** What faults have made of the profile's. */
+  driftAdded = 0;
+  /** When the drift last changed, by the world's clock and by this one. */
+  #since: Micros = 0;
+  #elapsedSince: Micros = 0;
+
+  constructor(profile: ClockProfile) {
+    this.#profile = profile;
+    this.#drift = Math.max(SLOWEST, profile.drift);
+  }
+
+  monotonic(now: Micros): Millis {
+    return this.#profile.monotonicOrigin + this.#elapsed(now);
+  }
+
+  wall(now: Micros): Millis {
+    return this.#profile.wallOrigin + this.#elapsed(now) + this.#wallSteps;
+  }
+
+  /** Steps the wall clock, either way. */
+  stepWall(by: Millis): void {
+    this.#wallSteps += by;
+  }
+
+  /** From `now` on it runs so many millionths faster than before, or slower. */
+  drift(now: Micros, by: number): void {
+    this.#elapsedSince = this.#local(now);
+    this.#since = now;
+    this.driftAdded += by;
+    this.#drift = Math.max(SLOWEST, this.#profile.drift + this.driftAdded);
+  }
+
+  /** The first instant of the world at which the monotonic clock shows `deadline` or more. */
+  whenMonotonic(deadline: Millis): Micros {
+    if (deadline === Infinity) return Infinity;
+    const elapsed = (deadline - this.#profile.monotonicOrigin) * MICROS_PER_MILLI - this.#elapsedSince;
+    if (elapsed <= 0) return this.#since;
+    if (this.#drift === 0) return this.#since + elapsed;
+    let at = this.#since + Math.floor((elapsed / (PER_MILLION + this.#drift)) * PER_MILLION);
+    // The division rounds; what counts is that a deadline never comes early by this very clock.
+    while (this.monotonic(at) < deadline) at++;
+    return at;
+  }
+
+  #elapsed(now: Micros): Millis {
+    return Math.floor(this.#local(now) / MICROS_PER_MILLI);
+  }
+  #local(now: Micros): Micros {
+    const passed = now - this.#since;
+    return this.#elapsedSince + passed + (this.#drift === 0 ? 0 : Math.floor((passed * this.#drift) / PER_MILLION));
+  }
+}

@@ -1,0 +1,442 @@
+import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Port } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import { invariant } from "../../../core/invariant.ts";
+import { Outbox } from "../../../core/outbox.ts";
+import type { Clock } from "./clock.ts";
+import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
+import { describeOutcome, describeRequest } from "../disk/format.ts";
+import type { Survival } from "../disk/file-image.ts";
+import { Effects } from "./effects.ts";
+import type { Micros } from "../../base/time.ts";
+import type { Subject } from "../kernel/agenda.ts";
+import { MICROS_PER_MILLI } from "../../base/time.ts";
+import { HostFacts } from "./facts.ts";
+import type { Exit, HostParts, HostWorld } from "./types.ts";
+import { drawFrom } from "../../base/random.ts";
+import type { NetworkUser, Side } from "../network/endpoint.ts";
+import { PauseQueue } from "./pause.ts";
+import type { Traced } from "../kernel/trace.ts";
+import { enterHandler, leaveHandler, takeTripped } from "../kernel/tripwires.ts";
+
+const Kind = { start: 0, deadline: 1, lateDeadline: 2, call: 3, stop: 4, restart: 5 } as const;
+interface Call {
+  readonly call: (cx: Context) => void;
+}
+
+/** A simulated machine that runs one actor, event by event. Its disk and clock survive the actor's crashes. */
+export class SimHost implements Subject, NetworkUser, DiskUser {
+  /** Its host name. */
+  readonly name: string;
+  /** Its monotonic and wall clocks. */
+  readonly clock: Clock;
+  /** The address and certificate subject that its connections present, if overridden. */
+  identity: NetworkUser["identity"] = undefined;
+  /** The longest series of deadline events that neither moved the deadline nor had an effect. */
+  longestSpin = 0;
+  #spin = 0;
+  readonly #world: HostWorld;
+  readonly #parts: HostParts;
+  readonly #facts: HostFacts;
+  /** Its disk. */
+  readonly disk: Disk;
+
+  #actor: Actor | undefined;
+  #outbox: Outbox;
+  #run = 0;
+  readonly #pauseQueue: PauseQueue;
+  /** The myid of its next runs, if overridden. */
+  #alias: number | undefined;
+  #exit: Exit | undefined;
+  /** When it is to be started again, unless that has happened; Infinity: not by itself. */
+  #restartAt: Micros = Infinity;
+  /** When the one deadline event on the agenda will happen; Infinity when there is none. */
+  #wakeAt: Micros = Infinity;
+  #lastCall: Micros = 0;
+  readonly #effects: Effects;
+
+  /** @internal */
+  constructor(world: HostWorld, parts: HostParts) {
+    this.#world = world;
+    this.#parts = parts;
+    this.name = parts.name;
+    this.clock = parts.clock;
+    this.#facts = new HostFacts(parts.name, parts.listeners);
+    this.disk = parts.disk(this);
+    this.#effects = new Effects(this, world.network, this.disk, world.trace, (exit) => this.#halted(exit));
+    this.#pauseQueue = new PauseQueue(world.agenda, () => this.#resumed());
+    this.#outbox = this.#newOutbox();
+  }
+
+  /** Whether its actor is running, even if paused. */
+  get running(): boolean {
+    return this.#actor !== undefined;
+  }
+  get reachable(): boolean {
+    return this.#actor !== undefined;
+  }
+  get paused(): boolean {
+    return this.#pauseQueue.still;
+  }
+  /** Paused by a fault, and not just busy with a slow event. */
+  get stopped(): boolean {
+    return this.#pauseQueue.stopped;
+  }
+  /** When its last pause ended; -Infinity if it was never paused. */
+  get resumedAt(): Micros {
+    return this.#pauseQueue.resumedAt;
+  }
+  /** Time until the restart: 0 while it runs, Infinity if none is scheduled. */
+  get downFor(): Micros {
+    return this.running ? 0 : this.#restartAt - this.#world.agenda.now;
+  }
+  /** How often it has been started. */
+  get runs(): number {
+    return this.#run;
+  }
+  /** How the last run ended; undefined while running. */
+  get exit(): Exit | undefined {
+    return this.#exit;
+  }
+  /** The running actor, for checkers that look inside. */
+  get actor(): Actor | undefined {
+    return this.#actor;
+  }
+
+  // What the world does to a host.
+
+  /** Boots the actor on the existing disk. Throws if it is already running. */
+  start(): void {
+    invariant(this.#actor === undefined, "a host runs one actor at a time");
+    this.#run++;
+    this.#restartAt = Infinity;
+    this.#exit = undefined;
+    this.#outbox = this.#newOutbox();
+    this.#actor = this.#parts.boot(this.#parts.prng.fork(`run ${this.#run}`).next(), this.#run, this.#alias);
+    for (const { address, port } of this.#parts.listens) this.#world.network.listen(address, this, port);
+    this.#schedule(this.#world.agenda.now, Kind.start);
+  }
+
+  /** Restarts after `delay`, unless it is running by then. */
+  startLater(delay: Micros): void {
+    this.#restartAt = this.#world.agenda.now + delay;
+    this.#world.agenda.schedule(this.#restartAt, this, Kind.restart, this.#run);
+  }
+
+  /** Runs `call` as an event of the actor, as an application calls its client. */
+  run(call: (cx: Context) => void): void {
+    const what: Call = { call };
+    // Calls keep their order.
+    this.#lastCall = Math.max(this.#lastCall, this.#nextTurn());
+    this.#schedule(this.#lastCall, Kind.call, what);
+  }
+
+  /** SIGTERM. */
+  requestStop(): void {
+    this.#schedule(this.#world.agenda.now, Kind.stop);
+  }
+
+  /** Kills the actor. With `survival` the power fails too, and the disk keeps only that part of unsynced writes. */
+  crash(survival: Survival | undefined, prng: Prng): void {
+    this.#restartAt = Infinity;
+    if (this.#actor !== undefined) {
+      this.#note("crashed", survival ?? "process only");
+      return this.#finish({ kind: "crashed" }, survival, prng);
+    }
+    // The process is down, but its unsynced writes can still be lost.
+    if (survival === undefined) return;
+    this.disk.crash(survival, prng);
+    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, true, { kind: "crashed" });
+  }
+
+  /** Freezes the actor for `lasts` microseconds. */
+  pause(lasts: Micros): void {
+    if (this.#actor === undefined || this.#pauseQueue.stopped) return;
+    this.#note("paused", `for ${lasts / MICROS_PER_MILLI} ms`);
+    this.#pauseQueue.stop(lasts);
+  }
+  /** Adds `by` microseconds, which may be negative, to the time that each event takes. */
+  slow(by: Micros): void {
+    this.#pauseQueue.slow(by);
+  }
+  /** Adds `by` parts per million to the rate of its clocks. */
+  drift(by: number): void {
+    this.clock.drift(this.#world.agenda.now, by);
+    this.#wakeAt = Infinity;
+    if (this.#actor !== undefined) this.#wake();
+  }
+  /** Restarts it with another server's id, or with its own if `as` is undefined. */
+  pose(as: number | undefined): void {
+    this.#alias = as;
+    if (this.#actor === undefined) return;
+    this.crash(undefined, this.#parts.prng);
+    this.startLater(0);
+  }
+  /** Ends the faults of its process, disk and clock rate. */
+  heal(): void {
+    this.disk.heal();
+    this.#pauseQueue.heal();
+    if (this.clock.driftAdded !== 0) this.drift(-this.clock.driftAdded);
+    if (this.#alias !== undefined) this.pose(undefined);
+  }
+
+  /** @internal */
+  defer(subject: Subject, kind: number, n: number, what?: object): void {
+    this.#pauseQueue.wait(subject, kind, n, what);
+  }
+
+  /** @internal */
+  happen(kind: number, run: number, what: object | undefined): void {
+    if (run !== this.#run) return;
+    if (kind === Kind.restart) {
+      if (this.#actor === undefined && this.#world.agenda.now === this.#restartAt) this.start();
+      return;
+    }
+    if (this.#actor === undefined) return;
+    if (this.paused) return this.#keepWaiting(kind, run, what);
+    switch (kind) {
+      case Kind.start:
+        return this.#onStarted();
+      case Kind.deadline:
+        return this.#onDeadline();
+      case Kind.call:
+        return this.#onCall((what as Call).call);
+      case Kind.stop:
+        return this.#onStop();
+      case Kind.lateDeadline:
+        this.#wakeAt = this.#world.agenda.now;
+        return this.#onDeadline();
+      default:
+        invariant(false, "a host knows every kind of event it schedules");
+    }
+  }
+
+  /** A paused process checks its deadline on resuming; a slow one queues it. */
+  #keepWaiting(kind: number, run: number, what: object | undefined): void {
+    if (kind !== Kind.deadline) return this.defer(this, kind, run, what);
+    if (!this.#pauseQueue.stopped && this.#world.agenda.now === this.#wakeAt) this.defer(this, Kind.lateDeadline, run);
+  }
+  #resumed(): void {
+    this.#note("resumed", "");
+    this.#wakeAt = Infinity;
+    this.#wake();
+  }
+
+  // The events of the actor. Each one: begin, handler, end.
+
+  #onStarted(): void {
+    this.#deliver("started", "onStarted", this.#run, `run ${this.#run}`, (actor, cx) => actor.onStarted(cx));
+  }
+
+  #onDeadline(): void {
+    const { agenda } = this.#world;
+    // Left over from before the deadline was moved forward.
+    if (agenda.now !== this.#wakeAt) return;
+    this.#wakeAt = Infinity;
+    const due = this.#actor!.deadline();
+    if (this.clock.monotonic(agenda.now) < due) return this.#wake();
+    const actor = this.#begin("deadline", "onDeadline", due, 0);
+    if (this.#wordy) this.#world.trace.detail(`of ${due}`);
+    const { txnsLogged } = this.#facts;
+    try {
+      actor.onDeadline(this.#outbox);
+    } catch (error) {
+      return this.#threw(error);
+    }
+    // The log gathers txns while a sync is in progress, so logging one may have no effect yet.
+    const didNothing = this.#outbox.isEmpty && this.#facts.txnsLogged === txnsLogged;
+    this.#spin = didNothing && actor.deadline() === due ? this.#spin + 1 : 0;
+    if (this.#spin > this.longestSpin) this.longestSpin = this.#spin;
+    this.#end("deadline");
+  }
+
+  #onCall(call: (cx: Context) => void): void {
+    this.#deliver("called", "a call", 0, "", (_actor, cx) => call(cx));
+  }
+
+  #onStop(): void {
+    this.#deliver("asked to stop", "onStopRequested", 0, "", (actor, cx) => actor.onStopRequested(cx));
+  }
+
+  /** @internal */
+  accepted(side: Side, port: Port, from: Address, subject?: string): ConnId {
+    const conn = this.#outbox.nextConn();
+    // The handler may already send on it.
+    side.conn = conn;
+    this.#effects.adopt(side);
+    const details = this.#wordy ? `conn ${conn} on ${port} from ${from}` : "";
+    this.#deliver("accepted", "onAccepted", conn, details, (actor, cx) =>
+      actor.onAccepted(cx, conn, port, from, subject),
+    );
+    return conn;
+  }
+
+  /** @internal */
+  connected({ conn, to }: Side): void {
+    const details = this.#wordy ? `conn ${conn} to ${to}` : "";
+    this.#deliver("connected", "onConnected", conn, details, (actor, cx) => actor.onConnected(cx, conn));
+  }
+
+  /** @internal */
+  received(side: Side, bytes: Uint8Array): void {
+    const actor = this.#begin("received", "onReceived", side.conn, bytes.length);
+    const { trace } = this.#world;
+    trace.bytes(bytes, 0, bytes.length);
+    if (trace.wordy) trace.detail(`conn ${side.conn} ${bytes.length} bytes`);
+    try {
+      actor.onReceived(this.#outbox, side.conn, bytes);
+    } catch (error) {
+      return this.#threw(error);
+    }
+    this.#end("received");
+  }
+
+  /** @internal */
+  drained({ conn }: Side): void {
+    const details = this.#wordy ? `conn ${conn}` : "";
+    this.#deliver("drained", "onDrained", conn, details, (actor, cx) => actor.onDrained(cx, conn));
+  }
+
+  /** @internal */
+  closed(side: Side, cause: CloseCause): void {
+    if (!this.#effects.release(side)) return;
+    const { conn } = side;
+    const details = this.#wordy ? `conn ${conn} by ${cause}` : "";
+    this.#world.trace.text(cause);
+    this.#deliver("closed", "onClosed", conn, details, (actor, cx) => actor.onClosed(cx, conn, cause));
+  }
+
+  /** @internal */
+  diskDid(request: DiskRequest, outcome: DiskOutcome): void {
+    const { trace } = this.#world;
+    trace.begin(this.#world.agenda.now, this.name, this.#parts.number, "disk did", request.op, request.length);
+    trace.text(request.name);
+    if (request.bytes !== undefined) trace.bytes(request.bytes, 0, request.bytes.length);
+    if (trace.wordy) trace.detail(describeRequest(request));
+    trace.end();
+    this.#world.afterEvent(this, "disk did", request, outcome);
+  }
+
+  /** @internal */
+  diskDone(op: DiskOp, outcome: DiskOutcome): void {
+    if (this.#actor === undefined) return;
+    const actor = this.#begin("disk done", "onDiskDone", op, outcome.kind.length);
+    const { trace } = this.#world;
+    if (outcome.kind === "read") trace.bytes(outcome.bytes, 0, outcome.bytes.length);
+    if (trace.wordy) trace.detail(`op ${op} ${describeOutcome(outcome)}`);
+    try {
+      actor.onDiskDone(this.#outbox, op, outcome);
+    } catch (error) {
+      return this.#threw(error);
+    }
+    this.#end("disk done");
+  }
+
+  /** The rarer events; the three that are most of a run spare themselves the closure. */
+  #deliver(
+    event: Traced,
+    handler: string,
+    a: number,
+    details: string,
+    handle: (actor: Actor, cx: Context) => void,
+  ): void {
+    const actor = this.#begin(event, handler, a, 0);
+    this.#world.trace.detail(details);
+    try {
+      handle(actor, this.#outbox);
+    } catch (error) {
+      return this.#threw(error);
+    }
+    this.#end(event);
+  }
+
+  #begin(event: Traced, handler: string, a: number, b: number): Actor {
+    const { trace, agenda } = this.#world;
+    const { now } = agenda;
+    trace.begin(now, this.name, this.#parts.number, event, a, b);
+    this.#outbox.begin(this.clock.monotonic(now), this.clock.wall(now));
+    enterHandler(handler, this.name);
+    return this.#actor!;
+  }
+
+  #end(event: Traced): void {
+    leaveHandler();
+    const tripped = takeTripped();
+    if (tripped !== undefined) throw tripped;
+    const struck = this.#world.crashesInEvent(this);
+    if (struck) this.#outbox.discard();
+    else this.#outbox.drain(this.#effects);
+    this.#effects.flush();
+    this.#world.trace.end();
+    if (this.#actor !== undefined && !struck) this.#wake();
+    this.#world.afterEvent(this, event);
+    if (this.#actor !== undefined) this.#pauseQueue.passed();
+  }
+
+  /** A handler threw: the event never was, and the process is gone. */
+  #threw(error: unknown): void {
+    leaveHandler();
+    const tripped = takeTripped();
+    if (tripped !== undefined) throw tripped;
+    this.#outbox.discard();
+    this.#world.trace.end();
+    this.#note("threw", error instanceof Error ? error.message : String(error));
+    this.#finish({ kind: "threw", error }, undefined, this.#parts.prng);
+  }
+
+  #halted(exit: Exit & { readonly kind: "halted" }): void {
+    this.#finish(exit, undefined, this.#parts.prng);
+  }
+
+  #finish(exit: Exit, survival: Survival | undefined, prng: Prng): void {
+    const power = survival !== undefined;
+    this.#actor = undefined;
+    this.#exit = exit;
+    this.#pauseQueue.end();
+    this.#wakeAt = Infinity;
+    this.#effects.clear();
+    for (const { address } of this.#parts.listens) if (!power) this.#world.network.unlisten(address);
+    this.#world.network.abandon(this, power);
+    this.disk.crash(survival, prng);
+    for (const listener of this.#parts.listeners.all) listener.ended?.(this.name, power, exit);
+    this.#world.exited(this, exit);
+  }
+
+  /** Sees to it that an event happens at the actor's deadline; an event that turns out to be early comes back here. */
+  #wake(): void {
+    const deadline = this.#actor!.deadline();
+    if (deadline === Infinity) return;
+    invariant(deadline === deadline, "a deadline is a number");
+    const { now } = this.#world.agenda;
+    const when = this.clock.whenMonotonic(deadline);
+    if (when >= this.#wakeAt) return;
+    const { timerSlack, prng } = this.#parts;
+    // An overdue deadline fires after pending input, and time advances in a busy process too.
+    const at = when <= now ? this.#nextTurn() : when + (timerSlack === 0 ? 0 : prng.below(timerSlack + 1));
+    if (at >= this.#wakeAt) return;
+    this.#wakeAt = at;
+    this.#schedule(at, Kind.deadline);
+  }
+
+  #nextTurn(): Micros {
+    return this.#world.agenda.now + drawFrom(this.#parts.prng, this.#parts.turn);
+  }
+  #schedule(at: Micros, kind: number, what?: object): void {
+    this.#world.agenda.schedule(at, this, kind, this.#run, what);
+  }
+  get #wordy(): boolean {
+    return this.#world.trace.wordy;
+  }
+
+  /** A line of its own for something that is not an event of the actor. */
+  #note(event: Traced, text: string): void {
+    const { trace } = this.#world;
+    trace.begin(this.#world.agenda.now, this.name, this.#parts.number, event, 0, 0);
+    trace.text(text);
+    trace.detail(text);
+    trace.end();
+  }
+
+  #newOutbox(): Outbox {
+    return new Outbox(this.#facts, (conn) => this.#effects.queued(conn));
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * Simulated TCP: ordered byte streams, segmented anywhere, with a window. This file owns listeners, reachability and
+ * latency; endpoint.ts owns one end of a connection. The network draws only latencies and segment sizes. Faults come
+ * from callers of {@link Network.cut} and {@link Network.block}.
+ */
+import type { Address, ConnId, Port } from "../../../core/actor.ts";
+import type { Prng } from "../../../core/base/prng.ts";
+import type { Agenda } from "../kernel/agenda.ts";
+import type { Micros } from "../../base/time.ts";
+import type { End, Impairment, Refusal } from "./impairments.ts";
+import { Impairments } from "./impairments.ts";
+import type { Pipe } from "./pipe.ts";
+import type { Range } from "../../base/random.ts";
+import { drawFrom } from "../../base/random.ts";
+import { CAUSES, Kind, NO_CONN, Side } from "./endpoint.ts";
+import type { NetworkUser } from "./endpoint.ts";
+
+/** The behaviour of a healthy network. Times are in microseconds. */
+export interface NetworkProfile {
+  /** One way, per segment. Order within a direction is kept whatever is drawn. */
+  readonly latency: Range;
+  /**
+   * `whole`: one segment per event. `some`: sometimes two, often split inside the length prefix. `bytes`: a few bytes
+   * at a time.
+   */
+  readonly segmentation: "whole" | "some" | "bytes";
+  /** Bytes that may be under way or unread in one direction; what exceeds them waits with the sender. */
+  readonly window: number;
+  /** Queued bytes above which the sender gets `onDrained`. Absent: as on a real host. */
+  readonly highWater?: number;
+  /** How long a connection attempt to an unreachable host takes to fail. */
+  readonly connectTimeout: Range;
+}
+
+/** The default network, with a latency of 50 to 300 microseconds. */
+export const FAST_NETWORK: NetworkProfile = Object.freeze<NetworkProfile>({
+  latency: [50, 300],
+  segmentation: "some",
+  window: 64 * 1024,
+  connectTimeout: [1_000_000, 3_000_000],
+});
+
+/** Sees bytes as an actor sends them, before any fault applies. */
+export type Tap = (from: Side, to: string, bytes: Uint8Array, start: number, end: number) => void;
+
+interface Listener {
+  readonly host: NetworkUser;
+  readonly port: Port;
+}
+
+export class Network {
+  readonly agenda: Agenda;
+  readonly profile: NetworkProfile;
+  /** All taps combined. */
+  tap: Tap | undefined;
+  /** Sees the bytes of a pipe just before the receiving actor does. */
+  onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
+  #taps: readonly Tap[] = [];
+  readonly #prng: Prng;
+  readonly #listeners: Map<Address, Listener> = new Map();
+  /** Open endpoints, in order of creation. */
+  readonly #sides: Set<Side> = new Set();
+  /** `from>to` of host names whose bytes do not pass, with how many faults say so. */
+  readonly #blocks: Map<string, number> = new Map();
+  readonly #impairments: Impairments;
+
+  constructor(agenda: Agenda, profile: NetworkProfile, prng: Prng) {
+    this.agenda = agenda;
+    this.profile = profile;
+    this.#prng = prng;
+    this.#impairments = new Impairments(prng.fork("impairments"));
+  }
+
+  /** Adds a tap until {@link End} is called. A tap must not change the simulation. */
+  overhear(tap: Tap): End {
+    this.#letHear([...this.#taps, tap]);
+    return () => this.#letHear(this.#taps.filter((one) => one !== tap));
+  }
+  #letHear(taps: readonly Tap[]): void {
+    this.#taps = taps;
+    this.tap = taps.length < 2 ? taps[0] : (...heard) => taps.forEach((tap) => tap(...heard));
+  }
+  /** Sides of connections that stand now, or are being made. */
+  standing(): Iterable<Side> {
+    return this.#sides;
+  }
+
+  listen(address: Address, host: NetworkUser, port: Port): void {
+    this.#listeners.set(address, { host, port });
+  }
+  unlisten(address: Address): void {
+    this.#listeners.delete(address);
+  }
+
+  connect(host: NetworkUser, conn: ConnId, to: Address): Side {
+    const side = new Side(this, host, conn, to);
+    this.#sides.add(side);
+    this.agenda.schedule(this.agenda.now + this.#latency(), side, Kind.arrive);
+    return side;
+  }
+
+  /** Bytes from one host to another wait until {@link unblock}; attempts to connect fail. Blocks of a pair add up. */
+  block(from: string, to: string): void {
+    const key = `${from}>${to}`;
+    this.#blocks.set(key, (this.#blocks.get(key) ?? 0) + 1);
+  }
+  unblock(from: string, to: string): void {
+    const key = `${from}>${to}`;
+    const left = (this.#blocks.get(key) ?? 0) - 1;
+    if (left > 0) this.#blocks.set(key, left);
+    else this.#blocks.delete(key);
+    for (const side of this.#sides) side.pump();
+  }
+  /** Something is wrong with the way from one host to another until {@link End} is called. */
+  impair(from: string, to: string, impairment: Impairment): End {
+    const end = this.#impairments.impair(from, to, impairment);
+    return () => {
+      end();
+      for (const side of this.#sides) side.pump();
+    };
+  }
+  /** Refuses new connections to a host until {@link End} is called. */
+  refuse(refusal: Refusal): End {
+    return this.#impairments.refuse(refusal);
+  }
+  /** Bits of byte `at` of the next segment flip, and no checksum notices. */
+  garble(from: string, to: string, at: number): void {
+    this.#impairments.garble(from, to, at);
+  }
+  /** Ends everything that lasts. */
+  heal(): void {
+    this.#blocks.clear();
+    this.#impairments.heal();
+    for (const side of this.#sides) side.pump();
+  }
+  blocked(from: NetworkUser, to: NetworkUser): boolean {
+    return this.#blocks.size > 0 && this.#blocks.has(`${from.name}>${to.name}`);
+  }
+
+  /** Ends every connection between two hosts. `half`: only the first one's kernel forgets, the other side is not told. */
+  cut(one: string, other: string, how: "reset" | "half"): number {
+    let count = 0;
+    for (const side of this.#sides) {
+      if (side.host.name !== one || side.peer?.host.name !== other) continue;
+      count++;
+      if (how === "reset") side.reset();
+      else side.sever();
+    }
+    return count;
+  }
+
+  /** Every connection of a host whose process is gone. */
+  abandon(host: NetworkUser, power: boolean): void {
+    for (const side of this.#sides) if (side.host === host) side.abandon(power);
+  }
+
+  forget(side: Side): void {
+    this.#sides.delete(side);
+  }
+
+  portOf(side: Side): Port {
+    return this.#listeners.get(side.to)!.port;
+  }
+  /** Undefined if no host listens there. */
+  portAt(address: Address): Port | undefined {
+    return this.#listeners.get(address)?.port;
+  }
+  /** A connection attempt arrives at its destination. */
+  arrive(side: Side): void {
+    if (!side.open) return;
+    const listener = this.#listeners.get(side.to);
+    if (listener !== undefined) {
+      const { host, port } = listener;
+      const refusal = this.#impairments.refusalOf(host.name, port);
+      if (refusal === "refused") return this.#refused(side);
+      if (refusal === "unreachable" || !this.reaches(side.host, host) || !this.reaches(host, side.host)) {
+        const timeout = drawFrom(this.#prng, this.profile.connectTimeout);
+        return this.agenda.schedule(this.agenda.now + timeout, side, Kind.failed, CAUSES.indexOf("unreachable"));
+      }
+      const other = new Side(this, host, NO_CONN, side.to);
+      this.#sides.add(other);
+      return side.meet(other);
+    }
+    this.#refused(side);
+  }
+  #refused(side: Side): void {
+    this.agenda.schedule(this.agenda.now + this.#latency(), side, Kind.failed, CAUSES.indexOf("refused"));
+  }
+
+  /** Sends `kind` after everything `from` has sent so far. */
+  after(from: Side, to: Side, kind: number): void {
+    this.agenda.schedule(this.#arrival(from, to), to, kind);
+  }
+
+  /** Cuts the next `length` bytes of `from` into segments and sends them on their way. */
+  segment(from: Side, to: Side, length: number): void {
+    const out = from.outgoing;
+    const impairments = this.#impairments;
+    if (impairments.any) impairments.carry(from.host.name, to.host.name, out.bytes, out.handed, length);
+    out.handed += length;
+    let left = length;
+    while (left > 0) {
+      const piece = this.#piece(left);
+      this.agenda.schedule(this.#arrival(from, to, piece), to, Kind.segment, piece);
+      left -= piece;
+    }
+  }
+
+  /** Bytes that may be under way or unread from one side to the other. */
+  windowOf(from: Side, to: Side): number {
+    const { window } = this.profile;
+    return this.#impairments.any ? this.#impairments.window(from.host.name, to.host.name, window) : window;
+  }
+
+  /** Something comes back from the other host, which is there to send it. */
+  roundTrip(side: Side, kind: number): void {
+    this.agenda.schedule(this.agenda.now + this.#latency() + this.#latency(), side, kind);
+  }
+
+  reaches(from: NetworkUser, to: NetworkUser): boolean {
+    return to.reachable && !this.blocked(from, to);
+  }
+
+  /** Whether the listener at `to` can read from `from` and reply now. */
+  answers(from: NetworkUser, to: Address): boolean {
+    const host = this.#listeners.get(to)?.host;
+    // Of a process that is gone the kernel answers.
+    return host === undefined || (!host.paused && this.reaches(from, host) && this.reaches(host, from));
+  }
+
+  #piece(length: number): number {
+    const { segmentation } = this.profile;
+    if (segmentation === "whole" || length === 1) return length;
+    const roll = this.#prng.below(16);
+    if (segmentation === "some") {
+      if (roll < 13) return length;
+      return 1 + this.#prng.below(roll === 13 ? Math.min(8, length - 1) : length - 1);
+    }
+    return Math.min(length, 1 + (roll < 12 ? roll & 7 : this.#prng.below(length)));
+  }
+
+  #arrival(from: Side, to: Side, length = 0): Micros {
+    const out = from.outgoing;
+    const { now } = this.agenda;
+    const later = this.#impairments.any ? this.#impairments.delay(from.host.name, to.host.name, length, now) : 0;
+    const at = Math.max(out.lastArrival, now + this.#latency() + later);
+    out.lastArrival = at;
+    return at;
+  }
+  #latency(): Micros {
+    return drawFrom(this.#prng, this.profile.latency);
+  }
+}

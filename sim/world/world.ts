@@ -1,0 +1,209 @@
+/** Runs any actors on simulated hosts, in virtual time. Faults are a layer above: see `Simulator`. */
+import type { Actor, Address, Millis } from "../../core/actor.ts";
+import { Agenda } from "./kernel/agenda.ts";
+import { Clock, STEADY_CLOCK } from "./host/clock.ts";
+import type { ClockProfile } from "./host/clock.ts";
+import { Disk, FAST_DISK } from "./disk/disk.ts";
+import type { DiskProfile, DiskRequest } from "./disk/disk.ts";
+import type { Exit, HostWorld, Listening } from "./host/types.ts";
+import { FAST_NETWORK, Network } from "./network/network.ts";
+import type { HostListener } from "./host/facts.ts";
+import { Listeners } from "./host/facts.ts";
+import { MICROS_PER_MILLI } from "../base/time.ts";
+import type { Micros } from "../base/time.ts";
+import type { NetworkProfile } from "./network/network.ts";
+import { Prng } from "../../core/base/prng.ts";
+import type { Range } from "../base/random.ts";
+import { SimHost } from "./host/host.ts";
+import type { Subject } from "./kernel/agenda.ts";
+import { Trace } from "./kernel/trace.ts";
+import type { Traced } from "./kernel/trace.ts";
+import { invariant } from "../../core/invariant.ts";
+import { withTripwires } from "./kernel/tripwires.ts";
+
+export interface WorldOptions {
+  /** Any safe integer. There is no unseeded mode. */
+  readonly seed: number;
+  /** Default: {@link FAST_NETWORK}. */
+  readonly network?: NetworkProfile;
+  /** Another number gives other network latencies, and leaves everything else that the seed decides. */
+  readonly latencies?: number | undefined;
+  /** Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. */
+  readonly onExit?: (host: SimHost, exit: Exit) => void;
+}
+
+/** Options of `addHost`. */
+export interface HostOptions {
+  /** Unique within the simulator. */
+  readonly name: string;
+  /** Creates the actor at each start. `run` counts from 1. `alias` is a wrong server id from a `twin` fault. */
+  readonly boot: (seed: number, run: number, alias?: number) => Actor;
+  /** The addresses that it accepts connections on. */
+  readonly listens?: readonly Listening[];
+  /** Default: {@link STEADY_CLOCK}. */
+  readonly clock?: ClockProfile;
+  /** Default: {@link FAST_DISK}. */
+  readonly disk?: DiskProfile;
+  /** dataLogDir is not set: `log/…` and `data/…` are the same place. */
+  readonly oneVolume?: boolean;
+  /** The delay before a call or an overdue deadline runs, in microseconds. Default: 1 to 40. */
+  readonly turn?: Range;
+}
+
+/** When `run` stops. The first limit reached applies. */
+export interface RunLimits {
+  /** At this virtual time, in milliseconds. */
+  readonly until?: Millis;
+  /** After this many more events. */
+  readonly events?: number;
+  /** When this returns true. It is called before every event. */
+  readonly when?: () => boolean;
+}
+
+const DEFAULT_TURN: Range = [1, 40];
+
+export class World implements Subject {
+  /** The seed of the run. */
+  readonly seed: number;
+  /** The hash and the optional transcript of all events. */
+  readonly trace: Trace = new Trace();
+  /** The simulated TCP network. */
+  readonly network: Network;
+  readonly #agenda: Agenda = new Agenda();
+  readonly #prng: Prng;
+  readonly #listeners: Listeners = new Listeners();
+  readonly #hosts: Map<string, SimHost> = new Map();
+  readonly #world: HostWorld;
+
+  constructor(options: WorldOptions) {
+    this.seed = options.seed;
+    this.#prng = new Prng(options.seed);
+    const latencies = this.#prng.fork(`network${options.latencies ?? ""}`);
+    this.network = new Network(this.#agenda, options.network ?? FAST_NETWORK, latencies);
+    this.#world = {
+      agenda: this.#agenda,
+      network: this.network,
+      trace: this.trace,
+      afterEvent: (host, event, request, outcome) => {
+        if (request !== undefined)
+          for (const listener of this.#listeners.ofDisks) listener.did!(host.name, request, outcome!);
+        this.afterEvent(host, event, request);
+      },
+      crashesInEvent: (host) => this.crashesInEvent(host),
+      exited: (host, exit) => options.onExit?.(host, exit),
+    };
+  }
+
+  /** Virtual time, microseconds. */
+  get now(): Micros {
+    return this.#agenda.now;
+  }
+  /** Events that happened: those of actors, disks, and of the network between them. */
+  get events(): number {
+    return this.#agenda.happened;
+  }
+  /** A 53-bit hash of everything that has happened. */
+  get hash(): number {
+    return this.trace.hash;
+  }
+
+  /** An independent random stream, derived from the seed and `label`. */
+  fork(label: string): Prng {
+    return this.#prng.fork(label);
+  }
+
+  /** Adds a listener. */
+  hear(listener: HostListener): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Adds a host; call its `start` to boot it. Throws if the name is taken. */
+  addHost(options: HostOptions): SimHost {
+    const { name } = options;
+    invariant(!this.#hosts.has(name), "a host's name is its own");
+    const prng = this.#prng.fork(`host ${name}`);
+    const clock = options.clock ?? STEADY_CLOCK;
+    const host = new SimHost(this.#world, {
+      name,
+      number: this.#hosts.size,
+      clock: new Clock(clock),
+      timerSlack: clock.timerSlack,
+      turn: options.turn ?? DEFAULT_TURN,
+      listens: options.listens ?? [],
+      boot: options.boot,
+      listeners: this.#listeners,
+      disk: (user) =>
+        new Disk(this.#agenda, options.disk ?? FAST_DISK, prng.fork("disk"), user, options.oneVolume ?? false),
+      prng,
+    });
+    this.#hosts.set(name, host);
+    return host;
+  }
+
+  /** The host with this name. Throws a RangeError if there is none. */
+  host(name: string): SimHost {
+    const host = this.#hosts.get(name);
+    if (host !== undefined) return host;
+    throw new RangeError(`there is no ${name}; there are ${[...this.#hosts.keys()].join(", ")}`);
+  }
+  /** All hosts, in the order in which they were added. */
+  hosts(): Iterable<SimHost> {
+    return this.#hosts.values();
+  }
+
+  /** Runs `call` between events. */
+  at(instant: Millis, call: () => void): void {
+    this.schedule(instant * MICROS_PER_MILLI, call);
+  }
+
+  /** Adds a line to the transcript, and to the hash. */
+  note(who: string, text: string): void {
+    this.trace.begin(this.now, who, 0xff, "noted", 0, 0);
+    this.trace.text(text);
+    this.trace.detail(text);
+    this.trace.end();
+  }
+
+  /** Runs events until a limit is reached, and returns which; `quiet` if no events are left. */
+  run(limits: RunLimits = {}): "quiet" | "time" | "events" | "when" {
+    const { when } = limits;
+    const until = (limits.until ?? Infinity) * MICROS_PER_MILLI;
+    let left = limits.events ?? Infinity;
+    const agenda = this.#agenda;
+    return withTripwires(() => {
+      for (;;) {
+        if (when !== undefined && when()) return "when";
+        if (left-- <= 0) return "events";
+        if (agenda.next > until) {
+          if (agenda.next === Infinity && until === Infinity) return "quiet";
+          agenda.idleUntil(until);
+          return "time";
+        }
+        if (!agenda.step()) return "quiet";
+      }
+    });
+  }
+
+  /** @internal */
+  happen(_kind: number, _number: number, call: object | undefined): void {
+    (call as () => void)();
+  }
+
+  protected hasHost(name: string): boolean {
+    return this.#hosts.has(name);
+  }
+  protected schedule(at: Micros, call: () => void): void {
+    this.#agenda.schedule(at, this, 0, 0, call);
+  }
+  /** Called after each event of a host's actor, and each operation of its disk. */
+  protected afterEvent(_host: SimHost, _event: Traced, _request?: DiskRequest): void {}
+  /** Whether the host crashes before the effects of its current event are applied. */
+  protected crashesInEvent(_host: SimHost): boolean {
+    return false;
+  }
+}
+
+/** `host:port` as an address. */
+export function address(text: string): Address {
+  return text as Address;
+}

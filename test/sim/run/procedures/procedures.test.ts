@@ -1,0 +1,122 @@
+/** Each check of a procedure can fail, and a failure can be saved, shrunk and read. */
+import { expect, test } from "vitest";
+import type { DiskOp } from "../../../../core/actor.ts";
+import type { MutantName } from "../../../../core/mutants.ts";
+import { Peer } from "../../../../core/server/peer.ts";
+import { findScenario } from "../../../../scenarios/catalogue.ts";
+import { SetAside } from "../../../../sim/checkers/set-aside.ts";
+import type { Scenario } from "../../../../sim/index.ts";
+import {
+  Ensemble,
+  formatTimeline,
+  readScenario,
+  runScenario,
+  scenario,
+  shrink,
+  timelineOf,
+  writeScenario,
+} from "../../../../sim/index.ts";
+import { checkClones } from "../../../../sim/run/procedures/clones.ts";
+import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
+
+const ALL = ["server1", "server2", "server3"];
+const SERVING: readonly ProcedureStep[] = [
+  { op: "configure", servers: ALL, members: ALL },
+  { op: "start", servers: ALL },
+  { op: "write", servers: ALL, count: 2 },
+  { op: "awaitLeader", servers: ALL },
+];
+
+function after(...steps: ProcedureStep[]): Scenario {
+  return scenario({ procedure: { kind: "test", steps: [...SERVING, ...steps] } });
+}
+function emptied(servers: readonly string[]): ProcedureStep[] {
+  return (["stop", "empty", "start"] as const).map((op) => ({ op, servers }));
+}
+
+test.each<[string, MutantName, string]>([
+  ["H1", "other-history-deleted", "new-members-start-first"],
+  ["H2", "other-history-mixed", "old-member-meets-new-ensemble"],
+  ["H3", "copied-config-counts", "clone-of-a-reconfigured-ensemble"],
+])("%s: fails with the planted bug %s", (invariant, mutant, name) => {
+  const { scenario: named } = findScenario(name)!;
+  expect(runScenario(named).violation).toBeUndefined();
+  expect(runScenario(named, { mutants: new Set([mutant]) }).violation?.invariant).toBe(invariant);
+});
+
+test("H3: fails if the source loses its leader without a fault", () => {
+  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
+  ensemble.start();
+  ensemble.settle(1000);
+  ensemble.world
+    .addHost({ name: "clone", boot: (seed) => new Peer((ensemble.host("server1").actor as Peer).config, seed) })
+    .start();
+  const found: string[] = [];
+  checkClones(
+    ensemble.world,
+    ["clone"],
+    () => false,
+    (_, what) => void found.push(what),
+  );
+  ensemble.host("server3").requestStop();
+  ensemble.until(() => found.length > 0, 100);
+  expect(found[0]).toBe("server3 leaves its role while a clone runs");
+});
+
+test.each(["all", "best"] as const)("H4: fails if writes that %s copies had are not served", (keeps) => {
+  const [old, others] = [ALL.slice(0, 1), ALL.slice(1)];
+  const lossy = after(
+    { op: "stop", servers: old },
+    ...emptied(others),
+    { op: "awaitLeader", servers: others },
+    { op: "start", servers: old },
+    { op: "awaitLeader", servers: ALL, keeps },
+  );
+  expect(runScenario(lossy).violation).toMatchObject({ invariant: "H4", what: expect.stringContaining("/n1") });
+});
+
+test("H5: fails if a lost quorum gets no command", () => {
+  const lost = [...emptied(["server2"]), { op: "awaitLeader", servers: ALL } as const];
+  expect(runScenario(after(...lost)).violation).toBeUndefined();
+  const damaged = (["stop", "damage", "start"] as const).map((op) => ({ op, servers: ALL.slice(1) }));
+  expect(
+    runScenario(after(...damaged, { op: "awaitLeader", servers: ALL, acceptLoss: true })).violation,
+  ).toBeUndefined();
+  expect(runScenario(after(...damaged, { op: "awaitLeader", servers: ALL })).violation?.invariant).toBe("H5");
+});
+
+test("H5: fails if servers that should wait have a leader", () => {
+  expect(runScenario(after({ op: "awaitReason", servers: ALL })).violation?.invariant).toBe("H5");
+});
+
+test.each([
+  ["100000002", ["H6"]],
+  ["0", ["H6"]],
+  ["100000003", []],
+  ["200000000", []],
+])("H6: setting snapshot.%s aside violates %j", (zxid, expected) => {
+  const checker = new SetAside();
+  const [name, otherName] = [`data/version-2/snapshot.${zxid}`, `data/set-aside.7/version-2/snapshot.${zxid}`];
+  checker.did("server1", { verb: "rename", op: 1 as DiskOp, name, otherName, offset: 0, length: 0, bytes: undefined });
+  const found: string[] = [];
+  checker.check([0x1_0000_0001, 0x1_0000_0002], (invariant) => void found.push(invariant));
+  expect(found).toEqual(expected);
+});
+
+test("a failure shrinks to its steps, is read back from its file, and its timeline has the operator's steps", () => {
+  const mutants = new Set(["other-history-deleted"] as const);
+  const { scenario: named } = findScenario("new-members-start-first")!;
+  const faults = [{ when: { at: 1 }, fault: { kind: "pause", host: "server1", lasts: 5 } }] as const;
+  const shrunk = readScenario(writeScenario(shrink({ ...named, faults }, { mutants, runs: 30 })!.scenario));
+  expect(shrunk).toMatchObject({ faults: [], procedure: named.procedure });
+  expect(formatTimeline(timelineOf(shrunk, { mutants }))).toMatch(/The operator starts server2 and server3\.[^]*H1 /);
+});
+
+test.each<[ProcedureStep, string]>([
+  [{ op: "empty", servers: ["server1"] }, '"stop" or "kill" server1 before its files change'],
+  [{ op: "restore", servers: ["server1"], part: "snapshot" }, "there is no backup of server1"],
+  [{ op: "start", servers: ["server4"] }, "there is no server4"],
+  [{ op: "reconfig", servers: ALL }, "needs the settings reconfigEnabled and skipAcl"],
+])("a file with the step %j is refused", (step, complaint) => {
+  expect(() => readScenario(writeScenario(after(step)))).toThrow(complaint);
+});

@@ -1,0 +1,32 @@
+/** Runs a scenario and records it. */
+import { EventLog } from "../../sim/timeline/event-log.ts";
+import type { Mutants } from "../../core/mutants.ts";
+import type { PageData } from "../recording.ts";
+import { Probe } from "./probe.ts";
+import type { Scenario } from "../../sim/scenario/scenario.ts";
+import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
+import { recordRun } from "./run.ts";
+import { timelineOf } from "../../sim/replay/timeline-of.ts";
+export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
+  const log = new EventLog();
+  let probe: Probe | undefined;
+  const story = timelineOf(scenario, {
+    mutants,
+    full: true,
+    listeners: [log],
+    attach(world, history, truth) {
+      log.attach(world, history, truth);
+      probe = new Probe(world, truth);
+    },
+  });
+  const { violation, hash } = story.report;
+  const hosts = {
+    servers: serversOf(scenario),
+    clients: clientsOf(scenario),
+    standalone: scenario.standalone === true,
+  };
+  return {
+    recording: { ...recordRun({ ...hosts, log, story, violation, probe }), hash: hash.toString(16) },
+    experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
+  };
+}
