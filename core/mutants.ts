@@ -1,24 +1,25 @@
 /**
- * Bugs that can be put back, by name, so that tests know the checks can fail: each bug of ZooKeeper's history that could be
- * one of ours, and one at least for nearly everything that is checked. Only tests construct a server with any, and
- * `explore`, `replay` and `shrink` in the simulator: nothing that `serve` reads leads here. A mutant is one small deviation
- * where the bug would be; this is the list of them.
+ * The planted bugs, or mutants: bugs that a simulated server can be given by name, to show that the checkers can fail.
+ * Only tests and the simulator plant them; no configuration of a real server does.
+ *
+ * Core tests for `commit-without-quorum` as `bugs.commitWithoutQuorum`, and in no other way. The list is closed, because
+ * each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json.
  */
 
 export interface MutantRow {
   readonly name: string;
-  /** What a server does wrong with it. */
+  /** What the server does wrong. */
   readonly what: string;
-  /** ZooKeeper's issues about it, where the bug was ZooKeeper's. */
+  /** Apache's issue numbers, if ZooKeeper once had this bug. */
   readonly history?: string;
-  /** What it breaks first of all: ids of the simulator's table of invariants. */
+  /** The ids of the invariants that it violates first. */
   readonly breaks: string;
 }
 
-/** A server without an ensemble has these too. */
+/** These also apply to a standalone server. */
 const STORAGE = [
   { name: "ack-before-sync", what: "A write is answered before it is durable.", breaks: "D4" },
-  { name: "skip-directory-sync", what: "The name of a new log file is never made durable.", breaks: "D4" },
+  { name: "skip-directory-sync", what: "The directory is not fsynced after a log file is created.", breaks: "D4" },
   {
     name: "misreplay-multi",
     what: "Log replay applies part of a failed multi.",
@@ -27,7 +28,7 @@ const STORAGE = [
 ] as const;
 
 const ENSEMBLE = [
-  // What a server has on its disk
+  // Storage
   {
     name: "ack-proposal-before-sync",
     what: "A learner acknowledges a txn on receipt.",
@@ -87,7 +88,7 @@ const ENSEMBLE = [
   },
   {
     name: "restore-without-promise",
-    what: "A member stores a restored tree in an epoch that no quorum has promised.",
+    what: "A member stores a restored tree in an epoch that no quorum has accepted.",
     breaks: "Q2 D1",
   },
   {
@@ -114,12 +115,12 @@ const ENSEMBLE = [
   },
   {
     name: "close-not-replayed",
-    what: "Replay takes a closed session out of the table and leaves its ephemerals in the tree.",
+    what: "Log replay removes a closed session but keeps its ephemerals.",
     history: "ZOOKEEPER-3144",
     breaks: "E1 D6",
   },
 
-  // How a learner is brought up to date
+  // Synchronization
   {
     name: "diff-when-absent",
     what: "A learner with txns that the leader lacks gets a DIFF instead of a TRUNC.",
@@ -134,7 +135,7 @@ const ENSEMBLE = [
   },
   {
     name: "proposed-from-zero",
-    what: "A leader that has not proposed anything yet believes that a learner lacks nothing.",
+    what: "A leader that has not proposed anything yet sends a lagging learner an empty DIFF.",
     history: "ZOOKEEPER-1319",
     breaks: "I6 D6",
   },
@@ -151,7 +152,7 @@ const ENSEMBLE = [
   },
   {
     name: "snap-fuzziness-unrecorded",
-    what: "A learner stores a fuzzy snapshot as if it were exact, so that a restart takes intact files for damaged.",
+    what: "A learner stores a fuzzy snapshot as if it were exact, so a restart reports intact files as damaged.",
     breaks: "L4 R2",
   },
   {
@@ -161,12 +162,12 @@ const ENSEMBLE = [
   },
   {
     name: "other-history-mixed",
-    what: "A learner continues its own history with the txns of another that has the same zxids.",
+    what: "A learner appends txns of a different history that uses the same zxids.",
     breaks: "H2",
   },
   {
     name: "copied-config-counts",
-    what: "A configuration in copied data counts, so that the copy connects to its source.",
+    what: "A server started on copied data adopts its configuration and connects to the source ensemble.",
     breaks: "H3",
   },
   {
@@ -207,7 +208,7 @@ const ENSEMBLE = [
   },
   {
     name: "snapshot-not-synced",
-    what: "A snapshot is given its name before its bytes are durable.",
+    what: "A snapshot is renamed into place without an fsync.",
     history: "ZOOKEEPER-2872",
     breaks: "D2 D1",
   },
@@ -231,7 +232,7 @@ const ENSEMBLE = [
   },
   {
     name: "commits-dropped-in-sync-window",
-    what: "A learner forgets what is committed between NEWLEADER and UPTODATE.",
+    what: "A learner drops the commits that arrive between NEWLEADER and UPTODATE.",
     history: "ZOOKEEPER-4394",
     breaks: "A3 L1",
   },
@@ -329,7 +330,7 @@ const ENSEMBLE = [
   },
   {
     name: "silence-put-up-with",
-    what: "A learner goes on serving clients long after its leader has fallen silent.",
+    what: "A learner keeps serving clients for ten times syncLimit without a packet from its leader.",
     breaks: "C8",
   },
   { name: "touches-ignored", what: "The leader ignores the session touches in learners' pings.", breaks: "E2" },
@@ -398,13 +399,13 @@ const ENSEMBLE = [
   },
   {
     name: "reads-overtake-writes",
-    what: "A read is answered before the writes that its client asked for first.",
+    what: "A read is answered before earlier writes of its session.",
     history: "ZOOKEEPER-1863",
     breaks: "C2",
   },
   {
     name: "wake-up-lost",
-    what: "A read that waits for a write alone is not woken when that is answered.",
+    what: "A single read queued behind a write is not resumed when the write is answered.",
     history: "ZOOKEEPER-4537",
     breaks: "L1",
   },
@@ -423,7 +424,7 @@ const ENSEMBLE = [
   // Watches
   {
     name: "event-after-reply",
-    what: "A watch's event leaves after replies that show the change.",
+    what: "A watch event is sent after replies that show the change.",
     breaks: "W2",
   },
   {
@@ -469,7 +470,7 @@ const ENSEMBLE = [
     breaks: "W7 W10",
   },
 
-  // The rules of the tree
+  // The data tree
   {
     name: "version-not-checked",
     what: "setData and delete ignore the expected version.",
@@ -482,7 +483,7 @@ const ENSEMBLE = [
   },
   {
     name: "failed-multi-half-applied",
-    what: "A multi that fails leaves what it did before it failed.",
+    what: "A failed multi applies the operations before the one that failed.",
     breaks: "data model D6",
   },
   {
@@ -515,6 +516,22 @@ export const MUTANTS: readonly (MutantRow & { readonly name: MutantName })[] = [
 export const MUTANT_NAMES: readonly MutantName[] = MUTANTS.map(({ name }) => name);
 export const STORAGE_MUTANTS: readonly StorageMutant[] = STORAGE.map(({ name }) => name);
 
-/** What a server is constructed with. Where it is asked often, the answer is kept in a field. */
+/** The planted bugs as a caller names them. */
 export type Mutants = ReadonlySet<MutantName>;
 export const NO_MUTANTS: Mutants = new Set<MutantName>();
+
+type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
+/** The planted bugs as core reads them: a flag for each name. */
+export type Bugs = Readonly<Record<CamelCase<MutantName>, boolean>>;
+
+const FLAGS = MUTANT_NAMES.map((name) => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()));
+
+export function bugsOf(mutants: Mutants = NO_MUTANTS): Bugs {
+  return mutants.size === 0 ? NO_BUGS : flagsOf(mutants);
+}
+
+function flagsOf(mutants: Mutants): Bugs {
+  return Object.freeze(Object.fromEntries(MUTANT_NAMES.map((name, i) => [FLAGS[i], mutants.has(name)])) as Bugs);
+}
+
+export const NO_BUGS: Bugs = flagsOf(NO_MUTANTS);

@@ -9,8 +9,8 @@ import type { Zxid } from "../base/zxid.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { EnsembleConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { MemberReport, Notification } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import { ZXID_NONE } from "../protocol/quorum-packets.ts";
@@ -65,7 +65,7 @@ type Phase =
 
 export class Election {
   readonly host: ElectionHost;
-  readonly mutants: Mutants;
+  readonly bugs: Bugs;
   readonly links: Links;
   readonly messenger: Messenger;
   /** The result of the last election, or this server's own vote before the first (Java: QuorumPeer.currentVote). */
@@ -74,9 +74,9 @@ export class Election {
   readonly #queries = new NonVoterQueries();
   #phase: Phase = { kind: "idle" };
 
-  constructor(host: ElectionHost, prng: Prng, mutants: Mutants = NO_MUTANTS) {
+  constructor(host: ElectionHost, prng: Prng, bugs: Bugs = NO_BUGS) {
     this.host = host;
-    this.mutants = mutants;
+    this.bugs = bugs;
     this.links = new Links(host, prng, {
       onFrame: (cx, id, bytes, start, end) => this.#onFrame(cx, id, bytes, start, end),
       onReachabilityChanged: (cx) => {
@@ -175,7 +175,7 @@ export class Election {
     const sent = this.messenger.read(cx, from, bytes, start, end);
     if (sent === undefined) return;
     // First the configuration: a server that has an old one would wait for voters that are gone.
-    if (this.looking || (this.mutants.has("gossip-adopted-while-serving") && this.#phase.kind !== "abstaining")) {
+    if (this.looking || (this.bugs.gossipAdoptedWhileServing && this.#phase.kind !== "abstaining")) {
       const config = sent.report?.standing?.isOther ? undefined : this.messenger.newerConfig(cx, from, sent);
       if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);
     }

@@ -176,7 +176,7 @@ export class FastLeaderElection {
 
   /** getVoteTracker(…).hasAllQuorums() && checkLeader(…), + direct-join */
   #isEstablished(votes: ReadonlyMap<number, CastVote>, vote: CastVote): boolean {
-    const ids = supporters(votes, vote, this.#election.mutants.has("votes-compared-strictly"));
+    const ids = supporters(votes, vote, this.#election.bugs);
     return hasAnyQuorum(this.#host.view, ids) && isLedBy(votes, vote, this.own, this.#host.myId);
   }
 

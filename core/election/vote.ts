@@ -1,5 +1,7 @@
 /** Votes, and the pure predicates on them (Java: Vote, and the predicates of FastLeaderElection). */
 import type { Zxid } from "../base/zxid.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";
 import { LONG_MIN, PeerState } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
@@ -41,20 +43,20 @@ export function isBetter(view: QuorumView, vote: Vote, than: Vote): boolean {
 
 /**
  * Vote.equals. Members that joined at different times report different zxids and rounds for one leader, so only the votes
- * of an open election must agree in every field (ZOOKEEPER-1732). `strictly` is for a planted bug.
+ * of an open election must agree in every field (ZOOKEEPER-1732).
  */
-export function isSame(one: CastVote, other: CastVote, strictly = false): boolean {
+export function isSame(one: CastVote, other: CastVote, bugs: Bugs = NO_BUGS): boolean {
   if (one.leader !== other.leader) return false;
-  if (strictly || one.state === PeerState.looking || other.state === PeerState.looking) {
+  if (bugs.votesComparedStrictly || one.state === PeerState.looking || other.state === PeerState.looking) {
     return one.zxid === other.zxid && one.round === other.round && one.peerEpoch === other.peerEpoch;
   }
   return one.unversioned !== other.unversioned || one.peerEpoch === other.peerEpoch;
 }
 
 /** getVoteTracker: the servers whose vote equals `vote`. */
-export function supporters(votes: ReadonlyMap<number, CastVote>, vote: CastVote, strictly = false): Set<number> {
+export function supporters(votes: ReadonlyMap<number, CastVote>, vote: CastVote, bugs: Bugs = NO_BUGS): Set<number> {
   const ids = new Set<number>();
-  for (const [id, cast] of votes) if (isSame(cast, vote, strictly)) ids.add(id);
+  for (const [id, cast] of votes) if (isSame(cast, vote, bugs)) ids.add(id);
   return ids;
 }
 

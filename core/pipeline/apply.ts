@@ -26,7 +26,6 @@ export class ApplyStage implements TreeListener {
   readonly #pending: PendingChanges | undefined;
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
-  readonly #isMutant: boolean;
 
   /** `pending` is told of what is applied; undefined where there is none (learners), or where others tell it. */
   constructor(state: ServerState, pending: PendingChanges | undefined, replies: Replies) {
@@ -34,14 +33,13 @@ export class ApplyStage implements TreeListener {
     this.#pending = pending;
     this.#replies = replies;
     this.#namespaces = new NamespaceCounter(state.stats.writes, state.tree);
-    this.#isMutant = state.mutants.size > 0;
   }
 
   /** Applies `request.txn`; answers it, unless it is a session's beginning (that reply is not a normal one). */
   apply(cx: Context, request: Request): void {
-    const { tree, sessions, stats, config } = this.#state;
+    const { tree, sessions, stats, config, bugs } = this.#state;
     const txn = request.txn!;
-    if (this.#isMutant) this.#misapply(request, txn);
+    if (bugs.failedMultiHalfApplied || bugs.aclChangeFires) this.#misapply(request, txn);
     if (config.audit !== undefined && txn.type === OpCode.closeSession) auditSessionEnd(this.#state, request);
     const header = {
       clientId: request.session,
@@ -66,16 +64,16 @@ export class ApplyStage implements TreeListener {
     }
   }
 
-  /** What mutants do before a txn is applied as it should be. */
+  /** The effects of planted bugs, before the txn is applied correctly. */
   #misapply({ session, xid, zxid, time }: Request, txn: Txn): void {
-    const { tree, watches, mutants } = this.#state;
-    if (txn.type === OpCode.multi && mutants.has("failed-multi-half-applied")) {
+    const { tree, watches, bugs } = this.#state;
+    if (txn.type === OpCode.multi && bugs.failedMultiHalfApplied) {
       const failed = txn.txns.findIndex(({ type }) => type === OpCode.error);
       const { type } = txn;
       const half = { type, txns: txn.txns.slice(0, failed) };
       if (failed > 0) tree.apply({ clientId: session, cxid: xid, zxid, time, type }, half, this);
     }
-    if (txn.type === OpCode.setACL && mutants.has("acl-change-fires")) {
+    if (txn.type === OpCode.setACL && bugs.aclChangeFires) {
       watches.onDataChanged(txn.path, zxid, tree.aclId(tree.find(txn.path)));
     }
   }

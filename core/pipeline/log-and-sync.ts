@@ -32,8 +32,6 @@ export class LogAndSync implements TxnSink {
   readonly #log: TxnLog;
   readonly #next: LogSink;
   readonly #prng: Prng;
-  /** A mutant's. */
-  readonly #skipsSync: boolean;
   readonly #queue = new Deque<Request>();
   /** Txns appended since the last sync was begun. */
   #unsynced = 0;
@@ -47,7 +45,6 @@ export class LogAndSync implements TxnSink {
     this.#log = log;
     this.#next = next;
     this.#prng = prng;
-    this.#skipsSync = state.mutants.has("ack-before-sync");
     this.#lastLogged = state.tree.lastProcessedZxid;
     this.#drawSnapshotThresholds();
   }
@@ -61,7 +58,7 @@ export class LogAndSync implements TxnSink {
     this.#log.append(cx, request.zxid, payload, 0, length);
     this.#lastLogged = request.zxid;
     this.#unsynced++;
-    if (this.#skipsSync) this.#next.onLogged(cx, request);
+    if (this.#state.bugs.ackBeforeSync) this.#next.onLogged(cx, request);
     else this.#queue.push(request);
     this.#considerSnapshot(cx);
     if (this.#unsynced >= this.#state.config.maxBatchSize) this.#sync(cx);

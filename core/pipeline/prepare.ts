@@ -67,9 +67,6 @@ export class PrepareStage {
   readonly #record = new Writer(1024);
   readonly #quotaLog = new QuotaLog();
   readonly #changes: ChangeRecorder;
-  /** Mutants': versions are not compared, sequence numbers are those of children there are. */
-  readonly #isBlind: boolean;
-  readonly #recounts: boolean;
   readonly pending: PendingChanges;
   /** The last zxid given. */
   lastZxid: Zxid;
@@ -84,8 +81,6 @@ export class PrepareStage {
   constructor(state: ServerState, next: TxnSink) {
     this.#state = state;
     this.#next = next;
-    this.#isBlind = state.mutants.has("version-not-checked");
-    this.#recounts = state.mutants.has("sequence-reused");
     this.pending = new PendingChanges(state.tree, state.config.digestEnabled, state.stats.totals);
     this.#changes = new ChangeRecorder(this.pending, state.config);
     this.lastZxid = state.tree.lastProcessedZxid;
@@ -250,7 +245,8 @@ export class PrepareStage {
     if (parent === undefined) return Code.NONODE;
     if (!this.#allowed(parent.acl, Perms.CREATE)) return Code.NOAUTH;
     const sequential = flags === 2 || flags === 3 || flags === 6;
-    const finalPath = sequential ? path + sequenceSuffix(this.#recounts ? parent.childCount : parent.cversion) : path;
+    const sequence = this.#state.bugs.sequenceReused ? parent.childCount : parent.cversion;
+    const finalPath = sequential ? path + sequenceSuffix(sequence) : path;
     if (pathFault(finalPath) !== undefined) return Code.BADARGUMENTS;
     if (this.pending.get(finalPath) !== undefined) return Code.NODEEXISTS;
     if (this.#isSessionEphemeral(parent)) return Code.NOCHILDRENFOREPHEMERALS;
@@ -268,7 +264,7 @@ export class PrepareStage {
     if (!this.#allowed(parent.acl, Perms.DELETE)) return Code.NOAUTH;
     const node = this.pending.get(path);
     if (node === undefined) return Code.NONODE;
-    if (version !== -1 && version !== node.version && !this.#isBlind) return Code.BADVERSION;
+    if (version !== -1 && version !== node.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
     if (node.childCount > 0) return Code.NOTEMPTY;
     this.#changes.delete(node, parent);
     return { type: OpCode.delete, path };
@@ -282,7 +278,7 @@ export class PrepareStage {
     const parent = this.pending.get(parentPath(path));
     const node = this.pending.get(path);
     if (parent === undefined || node === undefined) return Code.NONODE;
-    if (this.#state.mutants.has("reaper-looks-once")) {
+    if (this.#state.bugs.reaperLooksOnce) {
       this.#changes.delete(node, parent);
       return { type: OpCode.deleteContainer, path };
     }
@@ -308,7 +304,7 @@ export class PrepareStage {
     if (this.#state.config.enforceQuota && !this.#withinQuota(path, this.#growth(path, data), 0)) {
       return Code.QUOTAEXCEEDED;
     }
-    if (version !== -1 && version !== before.version && !this.#isBlind) return Code.BADVERSION;
+    if (version !== -1 && version !== before.version && !this.#state.bugs.versionNotChecked) return Code.BADVERSION;
     return this.#changes.setData(before, data);
   }
 
@@ -353,7 +349,7 @@ export class PrepareStage {
   #checkSession(global: boolean): number {
     const { sessions, config } = this.#state;
     const id = this.#session;
-    const code = this.#mutated(sessions.checkOwner(id, this.#owner));
+    const code = this.#withBugs(sessions.checkOwner(id, this.#owner));
     if (code !== Code.UNKNOWNSESSION) return code;
     if (global || id === SESSION_NONE || config.ensemble?.localSessionsEnabled !== true) return Code.SESSIONEXPIRED;
     const local = sessions.local.get(id);
@@ -361,11 +357,10 @@ export class PrepareStage {
     return sessions.isOfThisServer(id) || sessions.ended.has(id) ? Code.SESSIONEXPIRED : Code.OK;
   }
 
-  #mutated(code: number): number {
-    const { mutants } = this.#state;
-    if (mutants.size === 0) return code;
-    if (code === Code.SESSIONMOVED && mutants.has("owner-not-checked")) return Code.OK;
-    return mutants.has("session-not-checked") ? Code.OK : code;
+  #withBugs(code: number): number {
+    const { bugs } = this.#state;
+    if (code === Code.SESSIONMOVED && bugs.ownerNotChecked) return Code.OK;
+    return bugs.sessionNotChecked ? Code.OK : code;
   }
 
   /** `auth` entries multiply: a small request must not become a txn that no log could be read back with. */
@@ -381,8 +376,8 @@ export class PrepareStage {
   }
 
   #allowed(acl: readonly Acl[], perm: number): boolean {
-    const { auth, config, mutants } = this.#state;
-    return checkAcl(auth, acl, perm, this.#ids, config.skipAcl) || mutants.has("acl-not-checked");
+    const { auth, config, bugs } = this.#state;
+    return checkAcl(auth, acl, perm, this.#ids, config.skipAcl) || bugs.aclNotChecked;
   }
 
   #growth(path: string, data: Uint8Array | null): number {

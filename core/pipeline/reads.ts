@@ -57,11 +57,8 @@ export class Reads {
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
   readonly #childLists: ChildLists;
-  readonly #isSound: boolean;
 
   constructor(state: ServerState, replies: Replies) {
-    const { mutants } = state;
-    this.#isSound = !mutants.has("reads-without-zxid") && !mutants.has("reads-claim-more");
     this.#state = state;
     this.#replies = replies;
     this.#childLists = new ChildLists(state.tree, state.config.sizes?.snapshotNodes ?? CHILD_LIST_CACHED_FROM);
@@ -80,7 +77,7 @@ export class Reads {
 
   /** `body` is what follows the request header. Returns the size of the reply. */
   answer(cx: Context, origin: Origin, xid: number, type: number, body: Reader, receivedAt: Millis): number {
-    const zxid = this.#isSound ? this.#state.tree.shownZxid : this.#mutatedZxid();
+    const zxid = this.#replyZxid();
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
     const early = type === OpCode.setWatches || type === OpCode.setWatches2 ? this.#setWatches(origin, type, body) : 0;
     // Events that setWatches catches up on belong to no change.
@@ -102,9 +99,10 @@ export class Reads {
     return size;
   }
 
-  #mutatedZxid(): Zxid {
-    const { tree, mutants } = this.#state;
-    return mutants.has("reads-without-zxid") ? ZXID_ZERO : nextZxid(tree.lastProcessedZxid);
+  #replyZxid(): Zxid {
+    const { tree, bugs } = this.#state;
+    if (bugs.readsWithoutZxid) return ZXID_ZERO;
+    return bugs.readsClaimMore ? nextZxid(tree.lastProcessedZxid) : tree.shownZxid;
   }
 
   /** A reply that is nothing but a code. */
@@ -209,16 +207,15 @@ export class Reads {
   #multiRead(w: Writer, origin: Origin, body: Reader): number {
     const ops = readMultiReadRequest(body);
     if (ops === undefined) return Code.MARSHALLINGERROR;
-    const { tree, mutants } = this.#state;
-    const isOpen = mutants.has("multi-read-not-checked");
+    const { tree, bugs } = this.#state;
     const start = w.length;
     for (const { type, request } of ops) {
       // A few bytes can ask for a megabyte, thousands of times in one frame.
       if (w.length - start > MULTI_READ_REPLY_MAX_BYTES) return Code.MARSHALLINGERROR;
       if (request.path === null) return Code.MARSHALLINGERROR;
       const node = tree.find(request.path);
-      const err =
-        node === NO_NODE ? Code.NONODE : isOpen || this.#allowed(origin, node, Perms.READ) ? Code.OK : Code.NOAUTH;
+      const mayRead = node !== NO_NODE && (bugs.multiReadNotChecked || this.#allowed(origin, node, Perms.READ));
+      const err = node === NO_NODE ? Code.NONODE : mayRead ? Code.OK : Code.NOAUTH;
       if (err !== Code.OK) {
         writeMultiResult(w, { type: OpCode.error, err });
         continue;
@@ -236,10 +233,10 @@ export class Reads {
   #setWatches(origin: Origin, type: number, body: Reader): number {
     const request = type === OpCode.setWatches2 ? readSetWatches2Request(body) : readSetWatchesRequest(body);
     if (body.failed) return Code.MARSHALLINGERROR;
-    const { tree, watches, mutants } = this.#state;
-    if (mutants.has("watches-lost-on-reconnect")) return Code.OK;
+    const { tree, watches, bugs } = this.#state;
+    if (bugs.watchesLostOnReconnect) return Code.OK;
     // As if the client had seen everything there is.
-    const asked = mutants.has("missed-changes-untold") ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
+    const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
     const known = catchUp(watches, origin, asked, {
       mzxidOf: (path) => zxidOf(tree.find(path), (node) => tree.mzxid(node)),
       pzxidOf: (path) => zxidOf(tree.find(path), (node) => tree.pzxid(node)),
@@ -259,11 +256,9 @@ export class Reads {
   #watchType(origin: Origin, body: Reader, remove: boolean): number {
     const { path, type } = readWatchTypeRequest(body);
     if (body.failed || path === null || !isWatcherType(type)) return Code.MARSHALLINGERROR;
-    const { watches, mutants } = this.#state;
+    const { watches, bugs } = this.#state;
     const found =
-      remove && !mutants.has("watch-not-removed")
-        ? watches.remove(path, origin, type)
-        : watches.has(path, origin, type);
+      remove && !bugs.watchNotRemoved ? watches.remove(path, origin, type) : watches.has(path, origin, type);
     return found ? Code.OK : Code.NOWATCHER;
   }
 

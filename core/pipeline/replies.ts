@@ -19,7 +19,7 @@ export class Replies {
   #start = 0;
   /** Output for these connections goes behind what waits there. */
   readonly backlogs: Map<ConnId, Backlog> = new Map();
-  /** A mutant's: events for the next reply to take along. */
+  /** For `bugs.eventWaitsForReply`: the events that are sent with each connection's next reply. */
   readonly #held: Map<ConnId, Uint8Array[]> = new Map();
 
   constructor(stats: ServerStats) {

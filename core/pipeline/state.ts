@@ -3,7 +3,7 @@ import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import type { AuthProviders } from "../auth/providers.ts";
 import type { Reader } from "../jute/reader.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { SessionTracker } from "../session/tracker.ts";
 import type { DataTree } from "../tree/data-tree.ts";
@@ -22,7 +22,7 @@ export interface ServerState {
   readonly watches: WatchTable;
   readonly auth: AuthProviders;
   readonly stats: ServerStats;
-  readonly mutants: Mutants;
+  readonly bugs: Bugs;
   /** Of a leader whose ensemble can be changed. */
   readonly reconfig?: ReconfigGate;
 }

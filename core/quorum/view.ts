@@ -3,14 +3,14 @@
  * quorumVerifier and lastSeenQuorumVerifier). While both differ, whatever needs a quorum needs one of each.
  */
 import type { Address } from "../actor.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import { AckSet } from "./ack-set.ts";
 import type { QuorumConfig } from "./config.ts";
 
 export class QuorumView {
   readonly myId: number;
-  readonly #oldDecides: boolean;
+  readonly #bugs: Bugs;
   /** In force. */
   current: QuorumConfig;
   /** The newest one ever proposed to this server: the same object when nothing is pending. */
@@ -18,8 +18,8 @@ export class QuorumView {
   /** What {@link configs} said last; a new array is made only after a change. */
   #configs: readonly QuorumConfig[] = [];
 
-  constructor(myId: number, current: QuorumConfig, lastSeen: QuorumConfig = current, mutants: Mutants = NO_MUTANTS) {
-    this.#oldDecides = mutants.has("old-quorum-suffices");
+  constructor(myId: number, current: QuorumConfig, lastSeen: QuorumConfig = current, bugs: Bugs = NO_BUGS) {
+    this.#bugs = bugs;
     this.myId = myId;
     this.current = current;
     this.lastSeen = lastSeen;
@@ -95,7 +95,7 @@ export class QuorumView {
 
   /** For something that is to be agreed upon now. */
   ackSet(): AckSet {
-    return new AckSet(this.#oldDecides ? [this.current] : this.configs());
+    return new AckSet(this.#bugs.oldQuorumSuffices ? [this.current] : this.configs());
   }
 }
 

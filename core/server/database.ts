@@ -4,7 +4,7 @@
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
-import type { Mutants } from "../pipeline/state.ts";
+import type { Bugs } from "../mutants.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { SessionTracker } from "../session/tracker.ts";
 import type { Recovered } from "../storage/recovery.ts";
@@ -16,16 +16,16 @@ import type { Proposal } from "../zab/role.ts";
 
 export class Database {
   readonly #config: ServerConfig;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   readonly sessions: SessionTracker;
   tree: DataTree;
   log: TxnLog;
   committedLog: CommittedLog;
   #fuzzyUntil: number;
 
-  constructor(cx: Context, config: ServerConfig, recovered: Recovered, mutants: Mutants) {
+  constructor(cx: Context, config: ServerConfig, recovered: Recovered, bugs: Bugs) {
     this.#config = config;
-    this.#mutants = mutants;
+    this.#bugs = bugs;
     this.sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
     this.tree = recovered.tree;
     this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
@@ -60,10 +60,10 @@ export class Database {
   fastForward(cx: Context, proposal: Proposal): void {
     const { request, payload } = proposal;
     const txn = request.txn!;
-    const forgets = txn.type === OpCode.closeSession && this.#mutants.has("close-lost-in-failover");
+    const isLost = txn.type === OpCode.closeSession && this.#bugs.closeLostInFailover;
     this.tree.apply(
       { clientId: request.session, cxid: request.xid, zxid: request.zxid, time: request.time, type: txn.type },
-      forgets ? { type: OpCode.error, err: 0 } : txn,
+      isLost ? { type: OpCode.error, err: 0 } : txn,
       NO_LISTENER,
     );
     if (txn.type === OpCode.createSession) this.sessions.add(request.session, txn.timeOut, cx.now);
@@ -73,7 +73,7 @@ export class Database {
   }
 
   #newLog(): TxnLog {
-    return new TxnLog(this.#config, this.tree.lastProcessedZxid, this.#mutants);
+    return new TxnLog(this.#config, this.tree.lastProcessedZxid, this.#bugs);
   }
   #newCommittedLog(recovered: Recovered): CommittedLog {
     const { commitLogCount, sizes } = this.#config;

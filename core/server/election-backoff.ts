@@ -3,14 +3,14 @@ import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import type { EnsembleConfig } from "../config.ts";
 import { ELECTION_BACKOFF_MAX, ELECTION_BACKOFF_MIN } from "../limits.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import type { Role } from "../zab/role.ts";
 
 export class ElectionBackoff {
   /** The longest that one attempt to follow a leader takes, with the election before it. */
   readonly attemptTime: Millis;
   readonly #ensemble: EnsembleConfig;
-  readonly #ignoresFailures: boolean;
+  readonly #bugs: Bugs;
   /** Since this server last served clients: the failed roles, and how many of them were attempts to follow each leader. */
   #failedRoles = 0;
   readonly #failedAttempts: Map<number, number> = new Map();
@@ -18,16 +18,16 @@ export class ElectionBackoff {
   /** One of the failed roles was that of the leader. */
   hasFailedToLead = false;
 
-  constructor(ensemble: EnsembleConfig, tickTime: Millis, mutants: Mutants) {
+  constructor(ensemble: EnsembleConfig, tickTime: Millis, bugs: Bugs) {
     const limit = Math.max(ensemble.initLimit, ensemble.connectToLearnerMasterLimit) * tickTime;
     this.attemptTime = limit + ELECTION_BACKOFF_MAX + 2 * ensemble.finalizeWait;
     this.#ensemble = ensemble;
-    this.#ignoresFailures = mutants.has("vain-leader-insists");
+    this.#bugs = bugs;
   }
 
   onRoleEnded(kind: Role["kind"], leader: number, hasServed: boolean): void {
     this.#failedRoles = hasServed ? 0 : this.#failedRoles + 1;
-    if (this.#ignoresFailures) return;
+    if (this.#bugs.vainLeaderInsists) return;
     this.#ledLast = kind === "leading";
     this.hasFailedToLead = !hasServed && (this.hasFailedToLead || this.#ledLast);
     if (hasServed) this.#failedAttempts.clear();

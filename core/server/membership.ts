@@ -9,7 +9,7 @@ import { invariant } from "../invariant.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { packZxid, ZXID_ZERO, zxidHex } from "../base/zxid.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import { QuorumConfig } from "../quorum/config.ts";
 import { QuorumView } from "../quorum/view.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
@@ -34,15 +34,15 @@ export class Membership {
   readonly #enabled: boolean;
   readonly #files: DynamicConfigFiles;
   readonly #own: OwnMembers;
-  readonly #trustsCopies: boolean;
+  readonly #bugs: Bugs;
 
-  constructor(config: ServerConfig, disk: DiskRunner, mutants: Mutants) {
+  constructor(config: ServerConfig, disk: DiskRunner, bugs: Bugs) {
     const { ensemble, serverId } = config;
     invariant(ensemble !== undefined, "a member has an ensemble");
     this.#enabled = config.reconfigEnabled;
     this.#files = new DynamicConfigFiles(config, disk);
     this.#own = new OwnMembers(disk);
-    this.#trustsCopies = mutants.has("copied-config-counts");
+    this.#bugs = bugs;
     const current = QuorumConfig.parse(ensemble.members);
     if ("error" in current) {
       this.failure = current.error;
@@ -51,7 +51,7 @@ export class Membership {
     }
     const proposed = this.#enabled ? parseOrNone(ensemble.proposedMembers) : undefined;
     const newer = proposed !== undefined && proposed.version > current.version ? proposed : current;
-    this.view = new QuorumView(serverId, current, newer, mutants);
+    this.view = new QuorumView(serverId, current, newer, bugs);
     if (!current.has(serverId)) this.failure = `myid is ${serverId}, but there is no line server.${serverId}`;
   }
 
@@ -67,7 +67,7 @@ export class Membership {
   }
 
   isOwn(version: Zxid): boolean {
-    return this.#trustsCopies || this.#own.counts(version);
+    return this.#bugs.copiedConfigCounts || this.#own.counts(version);
   }
 
   /**

@@ -64,9 +64,9 @@ export class PeerLifecycle {
     this.#parts = parts;
     this.#membership = membership;
     this.#prng = this.rolePrng = prng;
-    this.backoff = new ElectionBackoff(host.ensemble, host.config.tickTime, parts.mutants);
-    this.election = new Election(host, prng.fork("election"), parts.mutants);
-    this.rejoin = new Rejoin(host, parts.mutants, this);
+    this.backoff = new ElectionBackoff(host.ensemble, host.config.tickTime, parts.bugs);
+    this.election = new Election(host, prng.fork("election"), parts.bugs);
+    this.rejoin = new Rejoin(host, parts.bugs, this);
     this.loss = new AcceptedLoss(host, this);
   }
 
@@ -131,9 +131,9 @@ export class PeerLifecycle {
 
   #onRecovered(cx: Context, result: Recovered | StorageError): void {
     if (result instanceof StorageError) return cx.halt(EXIT_DATA_DIRECTORY, startFailure(result));
-    const { config, mutants, stats } = this.#parts;
+    const { config, bugs, stats } = this.#parts;
     const { tree } = result;
-    this.database = new Database(cx, config, result, mutants);
+    this.database = new Database(cx, config, result, bugs);
     this.#membership.onRecovered(cx, tree);
     cx.facts.recovered(tree.lastProcessedZxid, tree.treeDigest.to53());
     const milliseconds = cx.now - stats.startedAt;
@@ -233,7 +233,8 @@ export class PeerLifecycle {
   #replace(cx: Context, recovered: Recovered): void {
     this.recovered.replace(cx, recovered);
     this.#host.repair.proxyVote = undefined;
-    this.#isSnapshotDue = !this.#parts.mutants.has("tree-kept-after-half-snap");
+    this.#isSnapshotDue = true;
+    if (this.#parts.bugs.treeKeptAfterHalfSnap) this.#isSnapshotDue = false;
     this.#membership.onRecovered(cx, this.recovered.tree);
     this.election.viewChanged(cx);
   }
@@ -309,13 +310,13 @@ export class PeerLifecycle {
   /** Does nothing until the disk work of the last role is complete. */
   #settle(cx: Context, { snapshots, unapplied, durableAtEnd, next }: Settling): void {
     const { log, epochs, repair, view } = this.#host;
-    const { mutants } = this.#parts;
+    const { bugs } = this.#parts;
     if (!snapshots.abandon(cx)) return;
     // The next leader must hear of an epoch that is being accepted, or it could choose one that this server refuses.
     if (epochs.isWriting || repair.isFinishing) return;
     if (log.syncing || (log.unsynced && !log.sync(cx))) return;
-    for (const proposal of mutants.has("skip-fast-forward") ? [] : unapplied) {
-      if (proposal.request.zxid > durableAtEnd && mutants.has("log-outlives-role")) continue;
+    for (const proposal of bugs.skipFastForward ? [] : unapplied) {
+      if (proposal.request.zxid > durableAtEnd && bugs.logOutlivesRole) continue;
       this.recovered.fastForward(cx, proposal);
     }
     if (next.kind === "stop") return this.#halt(cx);

@@ -13,8 +13,8 @@ import type { Vote } from "../election/vote.ts";
 import { EXIT_INVALID_INVOCATION } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
 import type { Reader } from "../jute/reader.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs, Mutants } from "../mutants.ts";
+import { bugsOf } from "../mutants.ts";
 import type { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
 import type { ServerState } from "../pipeline/state.ts";
@@ -59,7 +59,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly disk: DiskRunner;
   readonly repair: Repair;
   readonly restore: Restore;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   readonly #parts: ServerParts;
   readonly #port: ClientPort;
   readonly #membership: Membership;
@@ -70,16 +70,16 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   constructor(config: ServerConfig, seed: number, options: PeerOptions = {}) {
     invariant(config.ensemble !== undefined, "a peer has an ensemble");
     const prng = new Prng(seed);
-    this.#mutants = options.mutants ?? NO_MUTANTS;
+    this.#bugs = bugsOf(options.mutants);
     this.config = config;
     this.ensemble = config.ensemble;
     this.myId = config.serverId;
-    this.#parts = new ServerParts(config, this.#mutants, prng, this, () => this.#describe());
+    this.#parts = new ServerParts(config, this.#bugs, prng, this, () => this.#describe());
     ({ replies: this.replies, port: this.#port, disk: this.disk } = this.#parts);
     this.repair = new Repair(this.#parts);
     this.restore = new Restore(config);
-    this.epochs = new Epochs(this.disk, config.description, this.#mutants);
-    this.#membership = new Membership(config, this.disk, this.#mutants);
+    this.epochs = new Epochs(this.disk, config.description, this.#bugs);
+    this.#membership = new Membership(config, this.disk, this.#bugs);
     this.#life = new PeerLifecycle(this, this.#parts, this.#membership, prng);
   }
 
@@ -221,7 +221,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   #requestLead(cx: Context): void {
     const { active } = this.#life;
-    if (active?.kind === "serving" && this.#mutants.has("restore-without-promise")) {
+    if (active?.kind === "serving" && this.#bugs.restoreWithoutPromise) {
       this.restore.asked();
       return this.handOver(cx, this.myId);
     }
@@ -269,8 +269,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   apply(cx: Context, { request, payload }: Proposal): void {
     const { kind, roleState } = this.#life.inRole;
     roleState.apply.apply(cx, request);
-    if (kind === "serving" || !this.#mutants.has("synced-txns-not-remembered"))
-      this.committedLog.add(request.zxid, payload);
+    if (kind === "serving" || !this.#bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);
     this.#parts.onApplied(cx, request);
   }
   answerSync(cx: Context, request: Request): void {
@@ -347,12 +346,12 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   // ElectionHost
 
   lastZxid(): Zxid {
-    if (this.#mutants.has("vote-ignores-history")) return 0 as Zxid;
+    if (this.#bugs.voteIgnoresHistory) return 0 as Zxid;
     const { rejoin, recovered } = this.#life;
     return this.repair.reportedZxid ?? (rejoin.awaitsVoters ? ZXID_NONE : recovered.tree.lastProcessedZxid);
   }
   currentEpoch(): number {
-    return this.#mutants.has("vote-ignores-history") ? 0 : this.epochs.current;
+    return this.#bugs.voteIgnoresHistory ? 0 : this.epochs.current;
   }
   proxyVote(): Omit<Vote, "round"> | undefined {
     return this.repair.proxyVote;

@@ -34,7 +34,7 @@ export class Reaper {
   onDeadline(cx: Context): void {
     if (cx.now >= this.#checkAt && this.#scan === undefined) {
       this.#checkAt = this.#nextCheck(cx.now);
-      if (this.#state.mutants.has("reaper-rests")) this.#checkAt = Infinity;
+      if (this.#state.bugs.reaperRests) this.#checkAt = Infinity;
       this.#candidates.clear();
       this.#nextAt = Infinity;
       this.#scan = this.#nodes();

@@ -7,7 +7,7 @@ import type { Context } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
 import type { Election, Screened } from "../election/election.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import type { Notification } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import { StorageError } from "../storage/disk-runner.ts";
@@ -41,16 +41,16 @@ export class Rejoin {
   readonly joined: JoinedMembers;
   readonly reports: VoterReports;
   readonly #host: RejoinHost;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   readonly #lifecycle: Lifecycle;
   readonly #promises: LostPromises;
   #isEmpty = false;
   #awaitsVoters = false;
   #phase: Phase = "ready";
 
-  constructor(host: RejoinHost, mutants: Mutants, lifecycle: Lifecycle) {
+  constructor(host: RejoinHost, bugs: Bugs, lifecycle: Lifecycle) {
     this.#host = host;
-    this.#mutants = mutants;
+    this.#bugs = bugs;
     this.#lifecycle = lifecycle;
     this.joined = new JoinedMembers(host.view, host.disk);
     this.reports = new VoterReports(host.view, (id) => lifecycle.election.links.isUp(id));
@@ -113,7 +113,7 @@ export class Rejoin {
   screen(cx: Context, from: number, n: Notification): Screened {
     this.joined.onHeard(cx, from, n.report);
     this.reports.onHeard(from, n);
-    if (this.#mutants.has("wiped-member-votes")) return "counts";
+    if (this.#bugs.wipedMemberVotes) return "counts";
     if (this.#revealsLoss(cx, from, n) || this.#revealsOtherHistory(cx)) this.#lifecycle.onDataLost(cx);
     if (this.awaitsVoters && this.#hasHeardEnough(n)) {
       this.#awaitsVoters = false;
@@ -155,7 +155,7 @@ export class Rejoin {
     const { epochs, lineage, repair } = this.#host;
     const served = repair.isNeeded || !this.#lifecycle.isElecting ? undefined : this.reports.served;
     if (served === undefined) return false;
-    if (this.#mutants.has("other-history-mixed") || this.#mutants.has("other-history-deleted")) return false;
+    if (this.#bugs.otherHistoryMixed || this.#bugs.otherHistoryDeleted) return false;
     const own = spanOf(lineage.spans, packZxid(served.epoch, 0));
     if (own === undefined ? epochs.current <= served.epoch : own.id === served.spanId) return false;
     this.onOtherHistory(cx, `a quorum serves in epoch ${served.epoch}, whose leader is not in this server's history`);

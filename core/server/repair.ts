@@ -12,7 +12,7 @@ import type { ServerConfig } from "../config.ts";
 import type { Vote } from "../election/vote.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { invariant } from "../invariant.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { QuorumView } from "../quorum/view.ts";
 import { DamageError } from "../storage/damage.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";
@@ -54,10 +54,10 @@ export class Repair implements RoleRepair {
   surviving: Zxid = ZXID_ZERO;
   /** See accepted-loss.ts. It holds until the database is replaced. */
   proxyVote: Omit<Vote, "round"> | undefined;
-  readonly #parts: Pick<ServerParts, "config" | "mutants" | "stats" | "disk">;
+  readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
   #since: Millis = 0;
 
-  constructor(parts: Pick<ServerParts, "config" | "mutants" | "stats" | "disk">) {
+  constructor(parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">) {
     this.#parts = parts;
   }
 
@@ -71,13 +71,13 @@ export class Repair implements RoleRepair {
 
   get reportedZxid(): Zxid | undefined {
     if (!this.isNeeded && !this.countsAsEmpty) return undefined;
-    return this.countsAsEmpty || this.#parts.mutants.has("votes-before-repair") ? ZXID_ZERO : ZXID_NONE;
+    return this.countsAsEmpty || this.#parts.bugs.votesBeforeRepair ? ZXID_ZERO : ZXID_NONE;
   }
 
   /** Recovers the history. If it is damaged and another server could lead, returns an empty one and changes no file. */
   *recover(io: DiskIo, view: QuorumView): DiskJob<Recovered> {
-    const { config, mutants } = this.#parts;
-    const result = yield* attempt(recover(io, config, mutants));
+    const { config, bugs } = this.#parts;
+    const result = yield* attempt(recover(io, config, bugs));
     if (!(result instanceof StorageError)) return result;
     const isWanted =
       result instanceof UnfinishedRepair || (result instanceof DamageError && config.ensemble!.autoRepair);
@@ -153,7 +153,7 @@ export class Repair implements RoleRepair {
 
 /** Of the files beside the note of an unfinished repair. */
 function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
-  const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_MUTANTS));
+  const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_BUGS));
   if (!(history instanceof StorageError)) return history.tree.lastProcessedZxid;
   return history instanceof DamageError ? history.surviving : ZXID_ZERO;
 }

@@ -39,14 +39,14 @@ export class RoleState {
   #proposer: Proposer | undefined;
 
   constructor(parts: ServerParts, database: Pick<Database, "tree" | "sessions">, now: Millis) {
-    const { config, auth, stats, replies, mutants } = parts;
+    const { config, auth, stats, replies, bugs } = parts;
     const { tree, sessions } = database;
     const check: ReadCheck = {
       anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NOBODY, config.skipAcl),
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
-    const watches = new WatchTable(check, mutants);
-    this.state = { config, tree, sessions, watches, auth, stats, mutants };
+    const watches = new WatchTable(check, bugs);
+    this.state = { config, tree, sessions, watches, auth, stats, bugs };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);
     this.snapshots = new Snapshots(this.state, parts.disk, now);
@@ -67,12 +67,12 @@ export class RoleState {
   }
 
   expire(cx: Context): void {
-    const { config, sessions, stats, mutants } = this.state;
+    const { config, sessions, stats, bugs } = this.state;
     if (sessions.earliest() <= cx.now) {
       for (const session of sessions.takeExpired(cx.now, config.sizes?.snapshotNodes ?? EXPIRIES_PER_TURN)) {
         stats.count("stale_sessions_expired");
         cx.facts.log("info", "session expired", { session: formatSession(session) });
-        if (!mutants.has("expired-not-closed")) this.closeSession(cx, session);
+        if (!bugs.expiredNotClosed) this.closeSession(cx, session);
       }
     }
     this.#reaper?.onDeadline(cx);

@@ -4,7 +4,7 @@ import { AuthProviders } from "../auth/providers.ts";
 import type { Prng } from "../base/prng.ts";
 import type { ServerConfig } from "../config.ts";
 import { EXIT_INVALID_INVOCATION } from "../exit-codes.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
 import { ServerStats } from "../pipeline/stats.ts";
@@ -17,7 +17,7 @@ import { Monitor } from "./monitoring/monitor.ts";
 
 export class ServerParts {
   readonly config: ServerConfig;
-  readonly mutants: Mutants;
+  readonly bugs: Bugs;
   readonly stats: ServerStats = new ServerStats();
   readonly replies: Replies = new Replies(this.stats);
   readonly disk: DiskRunner = new DiskRunner();
@@ -25,9 +25,9 @@ export class ServerParts {
   readonly port: ClientPort;
   readonly monitor: Monitor;
 
-  constructor(config: ServerConfig, mutants: Mutants, prng: Prng, server: PortServer, describe: () => ServerFacts) {
+  constructor(config: ServerConfig, bugs: Bugs, prng: Prng, server: PortServer, describe: () => ServerFacts) {
     this.config = config;
-    this.mutants = mutants;
+    this.bugs = bugs;
     this.auth = new AuthProviders(config.auth);
     this.port = new ClientPort(config, this.auth, server, this.stats, this.replies, prng.fork("connections"));
     this.monitor = new Monitor(config, this.stats, this.port, this.disk, describe);

@@ -31,9 +31,9 @@ export class Snapshots {
   /** `zxid` is the last txn applied. It differs from the tree's zxid on a leader that has just begun its epoch. */
   take(cx: Context, zxid: Zxid = this.#state.tree.lastProcessedZxid): void {
     if (this.#current !== undefined) return;
-    const { tree, sessions, config, mutants, stats } = this.#state;
+    const { tree, sessions, config, bugs, stats } = this.#state;
     const startedAt = cx.now;
-    const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, mutants);
+    const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, bugs);
     function* write(io: DiskIo): DiskJob {
       yield* io.sleep(0);
       yield* writer.write(io, SNAPSHOT_SLICE_PAUSE, config.sizes?.snapshotNodes);
@@ -82,8 +82,7 @@ export class Snapshots {
   }
 
   #onFailed(cx: Context, file: string, failure: string): void {
-    if (this.#state.mutants.has("snapshot-failure-ends"))
-      return cx.halt(EXIT_UNEXPECTED_ERROR, `no snapshot: ${failure}`);
+    if (this.#state.bugs.snapshotFailureEnds) return cx.halt(EXIT_UNEXPECTED_ERROR, `no snapshot: ${failure}`);
     this.#state.stats.count("snapshot_error_count");
     cx.facts.log("error", "could not write a snapshot; the older ones and the log are as they were", { file, failure });
   }

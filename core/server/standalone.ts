@@ -15,8 +15,9 @@ import { PrepareStage } from "../pipeline/prepare.ts";
 import type { LogSink } from "../pipeline/log-and-sync.ts";
 import type { Request } from "../pipeline/request.ts";
 import { LOCAL_OWNER } from "../pipeline/request.ts";
-import type { Mutants, ServerState } from "../pipeline/state.ts";
-import { NO_MUTANTS } from "../pipeline/state.ts";
+import type { Mutants } from "../mutants.ts";
+import { bugsOf } from "../mutants.ts";
+import type { ServerState } from "../pipeline/state.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Word } from "../protocol/words.ts";
 import { SessionTracker } from "../session/tracker.ts";
@@ -45,7 +46,7 @@ import { ServerParts } from "./server-parts.ts";
 import { restoreAlone } from "./standalone-restore.ts";
 
 export interface StandaloneOptions {
-  /** Bugs to put back: see mutants.ts. */
+  /** Planted bugs: see mutants.ts. */
   readonly mutants?: Mutants;
 }
 
@@ -77,7 +78,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   /** Cheap: nothing is allocated for data before {@link onStarted}. `seed` decides every random choice. */
   constructor(config: ServerConfig, seed: number, options: StandaloneOptions = {}) {
     this.#prng = new Prng(seed);
-    this.#parts = new ServerParts(config, options.mutants ?? NO_MUTANTS, this.#prng, this, () => ({
+    this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
       state: this.serving ? this.state : undefined,
       mode: this.mode,
     }));
@@ -129,14 +130,14 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   onStarted(cx: Context): void {
     if (!this.#parts.start(cx)) return;
-    const { config, mutants, disk } = this.#parts;
+    const { config, bugs, disk } = this.#parts;
     const prng = this.#prng.fork("lineage");
     this.#isRecovering = true;
     disk.run(
       cx,
       function* (io) {
         yield* resolveLeftoverRestore(io, config);
-        const recovered = yield* recover(io, config, mutants);
+        const recovered = yield* recover(io, config, bugs);
         yield* forgetMembers(io);
         yield* Lineage.branch(io, recovered.lastZxid, prng);
         return recovered;
@@ -261,14 +262,14 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   }
 
   #serve(cx: Context, { tree, sessions: recovered }: Image): void {
-    const { config, mutants, stats, replies, disk } = this.#parts;
+    const { config, bugs, stats, replies, disk } = this.#parts;
     const sessions = new SessionTracker(config.tickTime, config.serverId, cx.wall);
     // On restart every known session gets a full fresh timeout.
     for (const [id, timeout] of recovered) sessions.add(id, timeout, cx.now);
     closeDeadSessions(cx, sessions, tree);
     const role = new RoleState(this.#parts, { tree, sessions }, cx.now);
     const { state } = role;
-    const log = new TxnLog(config, tree.lastProcessedZxid, mutants);
+    const log = new TxnLog(config, tree.lastProcessedZxid, bugs);
     const logAndSync = new LogAndSync(state, log, this.#prng.fork("log"), this);
     const prepare = new PrepareStage(state, logAndSync);
     const space = new DiskSpace(log, stats, disk, (then) => {

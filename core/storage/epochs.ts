@@ -11,8 +11,8 @@ import { epochOf } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, displayName, fileIn, temporaryNameOf } from "./files.ts";
@@ -51,16 +51,16 @@ export class Epochs {
 
   readonly #disk: DiskRunner;
   readonly #description: ServerConfig["description"] | undefined;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   readonly #queue: EpochWrite[] = [];
   #isLoaded = false;
   #isBusy = false;
 
   /** `description` gives the directory's name for messages. */
-  constructor(disk: DiskRunner, description?: ServerConfig["description"], mutants: Mutants = NO_MUTANTS) {
+  constructor(disk: DiskRunner, description?: ServerConfig["description"], bugs: Bugs = NO_BUGS) {
     this.#disk = disk;
     this.#description = description;
-    this.#mutants = mutants;
+    this.#bugs = bugs;
   }
 
   /** A requested epoch is not durable yet. */
@@ -160,7 +160,7 @@ export class Epochs {
   }
 
   *#write(io: DiskIo, file: FileName, epoch: number): DiskJob {
-    if (this.#isLoaded && this.#mutants.has("epoch-in-memory-first")) {
+    if (this.#isLoaded && this.#bugs.epochInMemoryFirst) {
       yield* io.remove([temporaryNameOf(file)]);
       const { done } = this.#queue[0]!;
       this.#queue[0] = { file, epoch, done: () => {} };
@@ -218,7 +218,7 @@ export class Epochs {
 
   /** `accepted` >= `logged` here. */
   #checkCurrent(found: Found, temporary: Found, logged: number, accepted: number): number {
-    if (typeof found === "number" && found < logged && this.#mutants.has("epoch-behind-log-refused")) {
+    if (typeof found === "number" && found < logged && this.#bugs.epochBehindLogRefused) {
       throw new StorageError(`${this.#name(CURRENT)} holds ${found}, but there are transactions of epoch ${logged}`);
     }
     if (typeof found !== "object") return Math.max(found ?? 0, logged);

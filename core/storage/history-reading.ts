@@ -7,7 +7,7 @@ import type { SessionId } from "../base/ids.ts";
 import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -38,10 +38,10 @@ export function* readHistory(
   io: DiskIo,
   config: ServerConfig,
   { snapshots, logs }: HistoryFiles,
-  mutants: Mutants,
+  bugs: Bugs,
 ): DiskJob<History> {
   const startedAt = io.cx.now;
-  const search = yield* loadNewest(io, config, snapshots, mutants);
+  const search = yield* loadNewest(io, config, snapshots, bugs);
   const snapshotLoadTime = io.cx.now - startedAt;
   const { loaded, broken, incomplete } = search;
   const tree = loaded?.tree ?? emptyTree(config);
@@ -60,7 +60,7 @@ export function* readHistory(
     // Java ignores an incomplete snapshot. A member may have received it, so it does so only if its logs cover it.
     mustReach: config.ensemble !== undefined && loaded !== undefined ? [...broken, ...incomplete] : broken,
     incomplete,
-    mutants,
+    bugs,
   });
   const error = yield* attempt(replay.run(io));
   if (error instanceof StorageError) throw unlessUnreadable(search, error);
@@ -87,7 +87,7 @@ function* loadNewest(
   io: DiskIo,
   config: ServerConfig,
   snapshots: readonly SnapshotFile[],
-  mutants: Mutants,
+  bugs: Bugs,
 ): DiskJob<SnapshotSearch> {
   const search: SnapshotSearch = { loaded: undefined, broken: [], incomplete: [] };
   for (const snapshot of snapshots) {
@@ -109,7 +109,7 @@ function* loadNewest(
     }
     const { message, code } = outcome.error;
     facts.log("warn", "a snapshot cannot be loaded, trying the one before", { file, reason: message });
-    if (!mutants.has("broken-snapshot-ignored"))
+    if (!bugs.brokenSnapshotIgnored)
       search.broken.push({ ...snapshot, error: new StorageError(`${file}: ${message}`, code) });
   }
   if (search.broken.length === 0) return search;

@@ -11,8 +11,8 @@ import type { DirectoryName, FileEntry, FileName } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, explain, StorageError } from "./disk-runner.ts";
 import {
@@ -45,9 +45,9 @@ export function* truncateHistory(
   io: DiskIo,
   config: ServerConfig,
   zxid: Zxid,
-  mutants: Mutants = NO_MUTANTS,
+  bugs: Bugs = NO_BUGS,
 ): DiskJob<{ readonly refused: string } | undefined> {
-  const plan = yield* attempt(planTruncation(io, config, zxid, mutants));
+  const plan = yield* attempt(planTruncation(io, config, zxid, bugs));
   if (plan instanceof StorageError) return { refused: plan.message };
   const noted = yield* attempt(writeNote(io, `truncate ${zxidHex(zxid)}`));
   if (noted instanceof StorageError) return { refused: noted.message };
@@ -143,9 +143,7 @@ export function* finishRewrite(io: DiskIo, config: ServerConfig): DiskJob {
   if (kind === "aside")
     return yield* finishReplacing(io, config, fileIn(SNAPSHOT_DIRECTORY, subject), when, repair !== undefined);
   const planning =
-    zxid === undefined
-      ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject))
-      : planTruncation(io, config, zxid, NO_MUTANTS);
+    zxid === undefined ? planReset(io, fileIn(SNAPSHOT_DIRECTORY, subject)) : planTruncation(io, config, zxid, NO_BUGS);
   yield* carryOut(io, yield* planning);
 }
 

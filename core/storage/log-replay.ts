@@ -9,7 +9,7 @@ import { ZXID_ZERO, counterOf, epochOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { readTxnEntry } from "../protocol/txns.ts";
 import type { Txn, TxnDigest } from "../protocol/txns.ts";
@@ -61,7 +61,7 @@ export interface ReplayInput {
   readonly mustReach: readonly SnapshotFile[];
   /** Later snapshots that are cut short, newest first. Java's crash leaves such files, so a digest may show no loss. */
   readonly incomplete: readonly SnapshotFile[];
-  readonly mutants: Mutants;
+  readonly bugs: Bugs;
 }
 
 /** A hole that may be where txns are missing. */
@@ -92,7 +92,6 @@ export class LogReplay {
 
   readonly #config: ServerConfig;
   readonly #input: ReplayInput;
-  readonly #isMutant: boolean;
   readonly #committedMax: number;
   readonly #lengthMax: number;
   readonly #committed: Deque<LoggedTxn> = new Deque();
@@ -114,7 +113,6 @@ export class LogReplay {
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
     this.#input = input;
-    this.#isMutant = input.mutants.size > 0;
     this.#committedMax = config.sizes?.committedTxns ?? Math.max(COMMITTED_TXNS_MIN, config.commitLogCount);
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
     this.#entryReader = new Reader(new Uint8Array(0), 0, 0, this.#lengthMax);
@@ -171,7 +169,7 @@ export class LogReplay {
   *#onDamage(io: DiskIo, reader: TxnLogReader): DiskJob {
     const { damage, damageOffset: offset } = reader;
     const next = this.#input.logs[this.#index + 1];
-    if (reader.isContinuedBy(next) || this.#input.mutants.has("damage-taken-for-end")) return;
+    if (reader.isContinuedBy(next) || this.#input.bugs.damageTakenForEnd) return;
     const report = this.#damageAt(damage, offset);
     if (next === undefined && this.#config.description.lostPower?.() === true) {
       const before = { zxid: reader.lastZxid, time: this.#lastTime };
@@ -224,7 +222,7 @@ export class LogReplay {
     this.commits.onLogged(header);
     if (txn.type === OpCode.createSession) this.#input.sessions.set(header.clientId, txn.timeOut);
     else if (txn.type === OpCode.closeSession) this.#input.sessions.delete(header.clientId);
-    this.#input.tree.apply(header, this.#isMutant ? mutated(txn, this.#input.mutants) : txn, NO_LISTENER);
+    this.#input.tree.apply(header, withBugs(txn, this.#input.bugs), NO_LISTENER);
     this.txnsReplayed++;
     this.#compareDigest(zxid, digest);
     // No learner takes it: one that lacks it gets a snapshot.
@@ -274,7 +272,7 @@ export class LogReplay {
     const { tree } = this.#input;
     const same = tree.treeDigest.equals(digest);
     // Releases up to ecc76f8 stored a leader's fuzzy snapshot as if it were exact.
-    const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.mutants.has("snap-fuzziness-unrecorded");
+    const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.bugs.snapFuzzinessUnrecorded;
     if (mayBeUnrecorded && this.fuzzyUntil <= zxid && hasChangeAfter(tree, zxid)) this.fuzzyUntil = FUZZY_END_UNKNOWN;
     this.#hasCompared = true;
     if (same && this.fuzzyUntil === FUZZY_END_UNKNOWN) this.fuzzyUntil = zxid;
@@ -353,10 +351,10 @@ export class LogReplay {
   }
 }
 
-function mutated(txn: Txn, mutants: Mutants): Txn {
-  if (txn.type === OpCode.multi && mutants.has("misreplay-multi")) {
+function withBugs(txn: Txn, bugs: Bugs): Txn {
+  if (txn.type === OpCode.multi && bugs.misreplayMulti) {
     return { type: txn.type, txns: txn.txns.filter((sub) => sub.type !== OpCode.error) };
   }
-  if (txn.type === OpCode.closeSession && mutants.has("close-not-replayed")) return { type: OpCode.error, err: 0 };
+  if (txn.type === OpCode.closeSession && bugs.closeNotReplayed) return { type: OpCode.error, err: 0 };
   return txn;
 }

@@ -14,8 +14,8 @@ import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, displayName, logsFrom, logsIn } from "./files.ts";
@@ -40,7 +40,7 @@ export class LogTail {
   readonly #lengthMax: number;
   readonly #from: Zxid;
   readonly #chunk: number;
-  readonly #skipsChecks: boolean;
+  readonly #bugs: Bugs;
   #snapshots: readonly SnapshotFile[] = [];
   #logs: readonly LogFile[] = [];
   #index = 0;
@@ -50,12 +50,12 @@ export class LogTail {
   #last: Zxid | undefined;
 
   /** Returns what comes after `from`. `chunk`: how many bytes are read at once. */
-  constructor(config: LogTailConfig, from: Zxid, mutants: Mutants = NO_MUTANTS, chunk: number = LOG_CHUNK_BYTES) {
+  constructor(config: LogTailConfig, from: Zxid, bugs: Bugs = NO_BUGS, chunk: number = LOG_CHUNK_BYTES) {
     this.#config = config;
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
     this.#from = from;
     this.#chunk = chunk;
-    this.#skipsChecks = mutants.has("disk-log-trusted");
+    this.#bugs = bugs;
   }
 
   *open(io: DiskIo): DiskJob<TailSizes> {
@@ -129,7 +129,7 @@ export class LogTail {
     let step = reader.next();
     for (; step === "entry"; step = reader.next()) {
       const { lastZxid: zxid, bytes, start, end } = reader;
-      const gap = this.#skipsChecks ? undefined : this.#gapBefore(zxid);
+      const gap = this.#bugs.diskLogTrusted ? undefined : this.#gapBefore(zxid);
       if (gap !== undefined) throw new StorageError(gap);
       this.#last = zxid;
       if (zxid <= this.#from) continue;

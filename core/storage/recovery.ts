@@ -9,8 +9,8 @@ import type { SessionId } from "../base/ids.ts";
 import { ZXID_ZERO, counterOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -62,11 +62,11 @@ export interface Recovered {
 const UNUSABLE = "the data directory cannot be used";
 
 /** What a server does once, when it starts. */
-export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_MUTANTS): DiskJob<Recovered> {
+export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));
   const isMarked = markers.length > 0;
-  const history = yield* attempt(readHistory(io, config, files, mutants));
+  const history = yield* attempt(readHistory(io, config, files, bugs));
   yield* checkStrayFiles(io, config, files, history, isMarked);
   if (history instanceof StorageError) throw history;
   const { tree, loaded, incomplete, isEmpty } = history;
@@ -83,9 +83,9 @@ export function* recover(io: DiskIo, config: ServerConfig, mutants: Mutants = NO
 }
 
 /** Reads the history again, after a running server has changed it. */
-export function* reload(io: DiskIo, config: ServerConfig, mutants: Mutants = NO_MUTANTS): DiskJob<Recovered> {
+export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
-  const history = yield* readHistory(io, config, files, mutants);
+  const history = yield* readHistory(io, config, files, bugs);
   yield* makeDurable(io, config, files.logs, history);
   yield* markReached(io, files.data, history.tree.lastProcessedZxid);
   return recoveredFrom(io, history);

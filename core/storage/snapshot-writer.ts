@@ -15,8 +15,8 @@ import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import { Writer } from "../jute/writer.ts";
 import { SNAPSHOT_NODES_PER_EVENT } from "../limits.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -45,7 +45,7 @@ export class SnapshotWriter {
   file: FileName;
   readonly #temporary: FileName;
   readonly #config: SnapshotConfig;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   readonly #tree: DataTree;
   readonly #body: SnapshotBodyWriter;
   readonly #encoder: SnapshotEncoder;
@@ -72,13 +72,13 @@ export class SnapshotWriter {
     sessions: Iterable<readonly [SessionId, Millis]>,
     zxid: Zxid,
     config: SnapshotConfig,
-    mutants: Mutants = NO_MUTANTS,
+    bugs: Bugs = NO_BUGS,
   ) {
     this.zxid = zxid;
     this.file = snapshotFileName(zxid, config.snapshotCompression);
     this.#temporary = temporaryNameOf(this.file);
     this.#config = config;
-    this.#mutants = mutants;
+    this.#bugs = bugs;
     this.#tree = tree;
     this.#body = new SnapshotBodyWriter(tree, sessions);
     this.#encoder = encoderFor(config.snapshotCompression);
@@ -138,7 +138,7 @@ export class SnapshotWriter {
       this.#stretch = 0;
     }
     if (syncing !== undefined) yield* io.must(syncing);
-    if (!this.#mutants.has("snapshot-not-synced")) yield* io.must(io.cx.sync(this.#temporary));
+    if (!this.#bugs.snapshotNotSynced) yield* io.must(io.cx.sync(this.#temporary));
     this.isFinishing = true;
   }
 
@@ -166,7 +166,7 @@ export class SnapshotWriter {
   #writeEnd(): void {
     const raw = this.#raw;
     const { lastProcessedZxid, treeDigest } = this.#tree;
-    if (this.#mutants.has("snapshot-named-too-late") && counterOf(lastProcessedZxid) > 0) {
+    if (this.#bugs.snapshotNamedTooLate && counterOf(lastProcessedZxid) > 0) {
       this.zxid = lastProcessedZxid;
       this.file = snapshotFileName(lastProcessedZxid, this.#config.snapshotCompression);
     }

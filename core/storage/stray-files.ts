@@ -9,7 +9,7 @@ import type { DirectoryName, FileEntry } from "../actor.ts";
 import { printable, shellQuote } from "../base/printable.ts";
 import { counterOf } from "../base/zxid.ts";
 import type { ServerConfig, ServerDescription } from "../config.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY, baseNameOf, displayName, fileIn, logsIn, snapshotsIn } from "./files.ts";
@@ -138,7 +138,7 @@ function* readMerged(
     snapshots: [...layout.snapshots, ...moved(snapshotsIn)].sort((a, b) => b.zxid - a.zxid),
     logs: [...layout.logs, ...moved(logsIn)].sort((a, b) => a.zxid - b.zxid),
   };
-  const history = yield* attempt(readHistory(io, config, files, NO_MUTANTS));
+  const history = yield* attempt(readHistory(io, config, files, NO_BUGS));
   if (history instanceof StorageError || history.isEmpty || history.replay.digestMismatches > 0) return undefined;
   const { loaded, replay } = history;
   if (loaded === undefined || layout.snapshots.length > 0) return history;

@@ -14,7 +14,7 @@ import { counterOf, epochOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
 import { DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { explain, StorageError } from "./disk-runner.ts";
@@ -38,11 +38,11 @@ interface Cut {
 }
 
 /** Only reads. Throws if the history up to `zxid` would not remain whole. */
-export function planTruncation(io: DiskIo, config: ServerConfig, zxid: Zxid, mutants: Mutants): DiskJob<RewritePlan> {
-  return explain(`nothing was cut off after ${formatZxid(zxid)}`, plan(io, config, zxid, mutants));
+export function planTruncation(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {
+  return explain(`nothing was cut off after ${formatZxid(zxid)}`, plan(io, config, zxid, bugs));
 }
 
-function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, mutants: Mutants): DiskJob<RewritePlan> {
+function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, bugs: Bugs): DiskJob<RewritePlan> {
   const { snapshots, logs } = yield* listHistory(io);
   const removed = snapshots.filter((snapshot) => snapshot.zxid > zxid);
   let readError: DiskError | undefined;
@@ -52,7 +52,7 @@ function* plan(io: DiskIo, config: ServerConfig, zxid: Zxid, mutants: Mutants): 
     if (loaded.kind !== "loaded") continue;
     // A snapshot that does not record its last txn may hold anything.
     if ((loaded.reader.writtenUntil ?? Infinity) > zxid) removed.push(snapshot);
-    else return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, { snapshots, logs }, zxid, mutants)) };
+    else return { snapshots: removed, ...(yield* planLogs(io, config, snapshot, { snapshots, logs }, zxid, bugs)) };
   }
   throw new StorageError(`there is no snapshot from before ${formatZxid(zxid)} to restore`, readError);
 }
@@ -63,7 +63,7 @@ function* planLogs(
   base: SnapshotFile,
   { snapshots, logs }: HistoryFiles,
   zxid: Zxid,
-  mutants: Mutants,
+  bugs: Bugs,
 ): DiskJob<Omit<RewritePlan, "snapshots">> {
   invariant(base.zxid <= zxid, "the remaining snapshot is not newer than the cut");
   const kept = logsFrom(logs, base.zxid).filter((log) => log.zxid <= zxid);
@@ -71,7 +71,7 @@ function* planLogs(
   const unlogged = new Set(snapshots.map((newer) => newer.zxid).filter((name) => name > base.zxid && name <= zxid));
   let last = base.zxid;
   let lastOffset = 0;
-  let keepsNext = mutants.has("truncate-keeps-next");
+  let isLogged = false;
   for (const [index, { file, zxid: first }] of kept.entries()) {
     const name = displayName(file, config.description);
     const reader = new TxnLogReader(first, config.juteMaxBuffer + config.juteMaxBufferExtra);
@@ -86,15 +86,15 @@ function* planLogs(
         }
         break;
       } else if (entry > zxid) {
-        const length = keepsNext ? reader.entryEnd : reader.entryOffset;
-        cuts.push({ file, length: mutants.has("truncate-cuts-too-much") ? lastOffset : length });
+        const length = bugs.truncateKeepsNext && !isLogged ? reader.entryEnd : reader.entryOffset;
+        cuts.push({ file, length: bugs.truncateCutsTooMuch ? lastOffset : length });
         break;
       } else if (entry > last + 1 && epochOf(entry) === epochOf(last)) {
         throw new StorageError(`in the log ${formatZxid(entry)} comes after ${formatZxid(last)}`);
       } else {
         unlogged.delete(entry);
         if (entry > last) last = entry;
-        if (entry === zxid) keepsNext = false;
+        if (entry === zxid) isLogged = true;
         lastOffset = reader.entryOffset;
       }
     }
@@ -106,5 +106,6 @@ function* planLogs(
   const [missing] = unlogged;
   // Damage, so that a member whose start finds this TRUNC noted by an earlier release is repaired by its leader.
   if (missing !== undefined) throw new DamageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
-  return { last, cuts, logs: logs.filter((log) => log.zxid > zxid).slice(keepsNext && cuts.length === 0 ? 1 : 0) };
+  const later = logs.filter((log) => log.zxid > zxid);
+  return { last, cuts, logs: bugs.truncateKeepsNext && !isLogged && cuts.length === 0 ? later.slice(1) : later };
 }

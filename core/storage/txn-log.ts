@@ -13,8 +13,8 @@ import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
 import { Writer } from "../jute/writer.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import { LOG_DIRECTORY, displayName, logFileName } from "./files.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, logHeader } from "./formats.ts";
 import { makeMark, markName } from "./history-marks.ts";
@@ -46,9 +46,7 @@ type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut";
 
 export class TxnLog {
   readonly #config: TxnLogConfig;
-  readonly #syncsDirectory: boolean;
-  /** Failures of the disk. */
-  readonly #reportsErrors: boolean;
+  readonly #bugs: Bugs;
   /** The file that takes entries; undefined until the first one. */
   #file: FileName | undefined;
   /** What {@link #file} holds, how much of it is durable, and how far it is padded. */
@@ -86,10 +84,9 @@ export class TxnLog {
   lastSyncDuration: Millis = 0;
 
   /** `lastZxid` is where recovery ended. Existing files are never appended to. */
-  constructor(config: TxnLogConfig, lastZxid: Zxid, mutants: Mutants = NO_MUTANTS) {
+  constructor(config: TxnLogConfig, lastZxid: Zxid, bugs: Bugs = NO_BUGS) {
     this.#config = config;
-    this.#syncsDirectory = !mutants.has("skip-directory-sync");
-    this.#reportsErrors = !mutants.has("append-error-swallowed");
+    this.#bugs = bugs;
     this.#appendedZxid = lastZxid;
     this.#durableZxid = lastZxid;
     this.#filedZxid = lastZxid;
@@ -171,7 +168,7 @@ export class TxnLog {
     // A file that is already gone is as good as removed.
     if (
       outcome.kind === "failed" &&
-      this.#reportsErrors &&
+      !this.#bugs.appendErrorSwallowed &&
       !(this.#activity === "cutting" && outcome.error === "missing")
     ) {
       this.#failure = `${this.#display()}: ${outcome.detail}`;
@@ -277,7 +274,7 @@ export class TxnLog {
     this.#syncingPosition = this.#position;
     this.#syncingZxid = this.#filedZxid;
     this.#ops.push(cx.sync(this.#file));
-    if (!this.#nameDurable && this.#syncsDirectory) this.#ops.push(cx.syncDirectory(LOG_DIRECTORY));
+    if (!this.#nameDurable && !this.#bugs.skipDirectorySync) this.#ops.push(cx.syncDirectory(LOG_DIRECTORY));
     return true;
   }
 

@@ -64,7 +64,7 @@ export class WatchIndex {
   #watchers = 0;
   #recursive = 0;
 
-  /** `consumed`: the modes that an event uses up. Others than the standard one are a mutant's. */
+  /** `consumed`: the modes of watch that an event removes. Only a planted bug changes the default. */
   constructor(kind: "data" | "child", consumed: number = WatchMode.standard) {
     this.#kind = kind;
     this.#kept = ANY_MODE & ~consumed;

@@ -9,8 +9,8 @@
 import { Deque } from "../base/deque.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
-import type { Mutants } from "../mutants.ts";
-import { NO_MUTANTS } from "../mutants.ts";
+import type { Bugs } from "../mutants.ts";
+import { NO_BUGS } from "../mutants.ts";
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType } from "../protocol/requests.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "./watch-index.ts";
@@ -42,20 +42,17 @@ export const READ_ALL: ReadCheck = { anyoneMayRead: () => true, mayRead: () => t
 export class WatchTable {
   readonly #data: WatchIndex;
   readonly #child: WatchIndex;
-  /** A mutant's. */
-  readonly #tellsTooMuch: boolean;
+  readonly #bugs: Bugs;
   readonly #records = new Map<Watcher, WatcherRecord>();
   readonly #delivery: Delivery;
   /** Unfinished removals of the watches of closed connections. */
   readonly #leftovers = new Deque<Iterator<void>>();
 
-  constructor(check: ReadCheck, mutants: Mutants = NO_MUTANTS) {
-    const consumed = mutants.has("one-shot-stays")
-      ? 0
-      : WatchMode.standard | (mutants.has("persistent-used-up") ? WatchMode.persistent : 0);
+  constructor(check: ReadCheck, bugs: Bugs = NO_BUGS) {
+    const consumed = bugs.oneShotStays ? 0 : WatchMode.standard | (bugs.persistentUsedUp ? WatchMode.persistent : 0);
     this.#data = new WatchIndex("data", consumed);
     this.#child = new WatchIndex("child", consumed);
-    this.#tellsTooMuch = mutants.has("recursive-hears-children");
+    this.#bugs = bugs;
     this.#delivery = new Delivery(check);
   }
 
@@ -76,7 +73,7 @@ export class WatchTable {
   addPersistent(path: string, watcher: Watcher, recursive: boolean): void {
     const record = this.#recordOf(watcher);
     if (recursive) {
-      if (this.#tellsTooMuch) this.#child.add(record, path, WatchMode.persistent);
+      if (this.#bugs.recursiveHearsChildren) this.#child.add(record, path, WatchMode.persistent);
       return this.#data.add(record, path, WatchMode.recursive);
     }
     this.#data.add(record, path, WatchMode.persistent);

@@ -9,7 +9,6 @@ import { formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { EXIT_DATA_DIRECTORY } from "../exit-codes.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
-import type { MutantName } from "../mutants.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../storage/disk-runner.ts";
 import { attempt, explain, StorageError } from "../storage/disk-runner.ts";
 import { replaceKeeping, resetHistory, truncateHistory } from "../storage/history-rewrite.ts";
@@ -43,9 +42,6 @@ export interface Install {
   abandon(cx: Context): boolean;
 }
 
-/** Mutants that, like Java, do not check where a truncation ended. */
-const UNCHECKED: readonly MutantName[] = ["truncate-cuts-too-much", "truncate-keeps-next", "truncate-error-ignored"];
-
 export interface ReceivedSnapshot {
   readonly tree: DataTree;
   readonly sessions: Map<SessionId, Millis>;
@@ -61,12 +57,12 @@ export interface ReceivedSnapshot {
 
 export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedSnapshot, done: Installed): Install {
   const { config, lineage, repair } = host;
-  const { mutants, stats } = host.state;
+  const { bugs, stats } = host.state;
   const { tree, sessions, fuzzyEnd, spans, keepsFiles = false, epoch = Infinity } = received;
   const zxid = tree.lastProcessedZxid;
   const isDamaged = repair.isNeeded && !keepsFiles;
-  const writer = new SnapshotWriter(tree, sessions, zxid, config, mutants);
-  if (!mutants.has("snap-fuzziness-unrecorded")) writer.fuzzyEnd = fuzzyEnd;
+  const writer = new SnapshotWriter(tree, sessions, zxid, config, bugs);
+  if (!bugs.snapFuzzinessUnrecorded) writer.fuzzyEnd = fuzzyEnd;
   const fuzzyUntil = fuzzyEnd === "unknown" ? FUZZY_END_UNKNOWN : fuzzyEnd?.zxid;
   // No client is served meanwhile, so the snapshot's slices follow each other at once.
   function* replace(io: DiskIo): DiskJob {
@@ -152,31 +148,33 @@ export function installTruncation(
   beforeReload: (cx: Context) => void,
   done: Installed,
 ): Install {
-  const { config, mutants } = host.state;
+  const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
     yield* adoptLineage(io, host, spans);
     const cut = explain(
       `the transaction log cannot be cut after ${formatZxid(zxid)}`,
-      truncateHistory(io, config, zxid, mutants),
+      truncateHistory(io, config, zxid, bugs),
     );
-    if (mutants.has("truncate-error-ignored")) yield* attempt(cut);
+    if (bugs.truncateErrorIgnored) yield* attempt(cut);
     else {
       const refusal = yield* cut;
       if (refusal !== undefined) return refusal;
     }
     beforeReload(io.cx);
-    const recovered = yield* reload(io, config, mutants);
+    const recovered = yield* reload(io, config, bugs);
     host.replaceDatabase(io.cx, recovered);
-    return { how: "trunc", zxid: UNCHECKED.some((name) => mutants.has(name)) ? recovered.lastZxid : zxid };
+    // Like Java, a server with one of these bugs does not check where the truncation ended.
+    const isUnchecked = bugs.truncateCutsTooMuch || bugs.truncateKeepsNext || bugs.truncateErrorIgnored;
+    return { how: "trunc", zxid: isUnchecked ? recovered.lastZxid : zxid };
   });
   return { job, written: 0, abandon: () => false };
 }
 
 /** Reads the unchanged history again, as a start does: its tree was freed for a snapshot that was not installed. */
 export function installFromDisk(cx: Context, host: RoleHost, done: Installed): Install {
-  const { config, mutants } = host.state;
+  const { config, bugs } = host.state;
   const job = run(cx, host, done, function* (io) {
-    const recovered = yield* reload(io, config, mutants);
+    const recovered = yield* reload(io, config, bugs);
     host.replaceDatabase(io.cx, recovered);
     return { how: "trunc", zxid: recovered.lastZxid };
   });

@@ -16,7 +16,7 @@ import { Reads } from "../../core/pipeline/reads.ts";
 import { Replies } from "../../core/pipeline/replies.ts";
 import { LOCAL_OWNER, Request } from "../../core/pipeline/request.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
-import { NO_MUTANTS } from "../../core/pipeline/state.ts";
+import { NO_BUGS } from "../../core/mutants.ts";
 import { ServerStats } from "../../core/pipeline/stats.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
@@ -41,7 +41,7 @@ export function stateOf(config: ServerConfig): ServerState {
     watches: new WatchTable({ anyoneMayRead: () => true, mayRead: () => true }),
     auth: new AuthProviders(config.auth),
     stats: new ServerStats(),
-    mutants: NO_MUTANTS,
+    bugs: NO_BUGS,
   };
 }
 

@@ -2,7 +2,6 @@
  * Histories on a disk, made by the storage's own writers: every txn with zxid z creates the node `/z<z>`, so which txns
  * a tree has can be read off it.
  */
-import type { Mutants } from "../../core/mutants.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { epochOf, packZxid } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -15,6 +14,7 @@ import { writeTxnEntry } from "../../core/protocol/txns.ts";
 import type { Txn } from "../../core/protocol/txns.ts";
 import { startFailure } from "../../core/storage/damage.ts";
 import { recover as recoveryJob } from "../../core/storage/recovery.ts";
+import type { Bugs } from "../../core/mutants.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import { SnapshotWriter } from "../../core/storage/snapshot-writer.ts";
 import { TxnLog } from "../../core/storage/txn-log.ts";
@@ -33,8 +33,8 @@ export function newTree(): DataTree {
   return new DataTree({ extendedTypes: false, emulate353: false, digest: true });
 }
 
-export function recover(host: EventHost, config = configWith(), mutants?: Mutants): Recovered | { fatal: string } {
-  const result = runJob(host, (io) => recoveryJob(io, config, mutants));
+export function recover(host: EventHost, config = configWith(), bugs?: Bugs): Recovered | { fatal: string } {
+  const result = runJob(host, (io) => recoveryJob(io, config, bugs));
   if (result === "unfinished") throw new Error("recovery did not end");
   return result instanceof Error ? { fatal: startFailure(result) } : result;
 }

@@ -12,7 +12,7 @@ import { coversHistory } from "./demotion.ts";
 /** The sender says that it leads, and this server could follow it. The leader just left is not retried at once. */
 export function isLeadersOwnClaim(cx: Context, election: Election, from: number, vote: CastVote, own: Vote): boolean {
   if (vote.state !== PeerState.leading || vote.leader !== from || !coversHistory(vote, own)) return false;
-  if (election.mutants.has("votes-compared-strictly")) return false;
+  if (election.bugs.votesComparedStrictly) return false;
   const last = election.vote;
   const isJustLeft = vote.leader === last.leader && vote.round === last.round && vote.peerEpoch === last.peerEpoch;
   return !isJustLeft || election.host.isElectionOverdue(cx);

@@ -10,8 +10,8 @@
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { ServerConfig } from "../../config.ts";
 import { CLOSE_GRACE_MAX } from "../../limits.ts";
-import type { Mutants } from "../../mutants.ts";
-import { NO_MUTANTS } from "../../mutants.ts";
+import type { Bugs } from "../../mutants.ts";
+import { NO_BUGS } from "../../mutants.ts";
 import type { ClientLink } from "./connection.ts";
 
 interface Confirming {
@@ -23,7 +23,7 @@ const NONE: readonly ClientLink[] = [];
 export class SessionLeases {
   readonly #tickTime: Millis;
   readonly #server: Confirming;
-  #mutants: Mutants = NO_MUTANTS;
+  #bugs: Bugs = NO_BUGS;
   /** What the server last answered. It is asked again before a lease ends. */
   #confirmedAt: Millis = 0;
   /** No open connection with a global session has a shorter timeout. */
@@ -34,8 +34,8 @@ export class SessionLeases {
     this.#server = server;
   }
 
-  serve(cx: Context, mutants: Mutants): void {
-    this.#mutants = mutants;
+  serve(cx: Context, bugs: Bugs): void {
+    this.#bugs = bugs;
     this.#confirmedAt = cx.now;
   }
   unserve(): void {
@@ -77,8 +77,8 @@ export class SessionLeases {
   graceOf(cx: Context, link: ClientLink): Millis | undefined {
     if (link.phase !== "open" || link.hasAskedToClose) return undefined;
     const session = link.tracked!;
-    if (session.closing) return this.#mutants.has("backlog-outlives-session") ? undefined : 0;
-    if (this.#mutants.has("backlog-outlives-role")) return undefined;
+    if (session.closing) return this.#bugs.backlogOutlivesSession ? undefined : 0;
+    if (this.#bugs.backlogOutlivesRole) return undefined;
     const grace = Math.min(Math.ceil(link.timeout / 10), CLOSE_GRACE_MAX);
     return session.local ? grace : Math.max(0, Math.min(grace, this.#leftOf(cx, link.timeout)));
   }

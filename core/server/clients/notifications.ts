@@ -3,6 +3,8 @@ import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
 import { Writer } from "../../jute/writer.ts";
+import type { Bugs } from "../../mutants.ts";
+import { NO_BUGS } from "../../mutants.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { ServerStats } from "../../pipeline/stats.ts";
 import { Code } from "../../protocol/codes.ts";
@@ -26,9 +28,8 @@ export class ClientNotifications {
   readonly #output: ClientOutput;
   /** The event at hand, for those whom the watch table calls. */
   cx: Context | undefined;
-  /** Mutants'. */
-  late: LateEvent[] | undefined;
-  waitsForReply = false;
+  bugs: Bugs = NO_BUGS;
+  #late: LateEvent[] = [];
   /** The latest events, one after another. Backlogs refer to these bytes, so a full chunk is replaced, not reused. */
   #events = new Writer(256);
   #start = 0;
@@ -42,10 +43,15 @@ export class ClientNotifications {
     this.#output = output;
   }
 
+  serve(bugs: Bugs): void {
+    this.bugs = bugs;
+    this.#late = [];
+  }
+
   readonly notify = (link: ClientLink, type: number, path: string, zxid: Zxid): void => {
     const cx = this.cx!;
     if (link.phase === "closing") return;
-    if (this.late !== undefined) return void this.late.push({ link, type, path, zxid, at: cx.now });
+    if (this.bugs.eventAfterReply) return void this.#late.push({ link, type, path, zxid, at: cx.now });
     this.#notify(cx, link, type, path, zxid);
   };
 
@@ -55,7 +61,7 @@ export class ClientNotifications {
       this.#encode(type, path, zxid);
     }
     const { bytes, length: end } = this.#events;
-    if (this.waitsForReply) return this.#replies.hold(link.conn, bytes.slice(this.#start, end));
+    if (this.bugs.eventWaitsForReply) return this.#replies.hold(link.conn, bytes.slice(this.#start, end));
     this.#output.event(cx, link, bytes, this.#start, end);
     this.#stats.packetsSent++;
     this.#stats.totals.watchBytes += end - this.#start - 4;
@@ -63,9 +69,9 @@ export class ClientNotifications {
     link.packetsSent++;
   }
 
-  /** Events wait until a client has had time to look. */
+  /** For `bugs.eventAfterReply`: delays events for long enough that a client can read the change first. */
   deliverLate(cx: Context): void {
-    const late = this.late!;
+    const late = this.#late;
     while (late.length > 0 && late[0]!.at + LATENESS <= cx.now) {
       const { link, type, path, zxid } = late.shift()!;
       if (!link.closed && link.phase !== "closing") this.#notify(cx, link, type, path, zxid);

@@ -140,9 +140,8 @@ export class ClientPort implements ConnectionControl {
   serve(cx: Context, state: ServerState, reads: Reads): void {
     this.#state = state;
     this.#timeouts.sessions = state.sessions;
-    if (state.mutants.has("event-after-reply")) this.#notifications.late = [];
-    this.#notifications.waitsForReply = state.mutants.has("event-waits-for-reply");
-    this.#leases.serve(cx, state.mutants);
+    this.#notifications.serve(state.bugs);
+    this.#leases.serve(cx, state.bugs);
     this.#sessions.serve(cx, state);
     this.#requests.serve(state, reads);
   }
@@ -185,7 +184,7 @@ export class ClientPort implements ConnectionControl {
   begin(cx: Context): void {
     this.#notifications.cx = cx;
     this.#timeouts.onEvent(cx, this.#server);
-    if (this.#notifications.late !== undefined) this.#notifications.deliverLate(cx);
+    if (this.#notifications.bugs.eventAfterReply) this.#notifications.deliverLate(cx);
   }
 
   onAccepted(cx: Context, conn: ConnId, from: Address, subject: string | undefined, secure = false): void {

@@ -76,9 +76,6 @@ export class ClientRequests implements ThrottleSink {
   #reads!: Reads;
   #throttle: Throttle | undefined;
   #readOnly = false;
-  /** Mutants': reads go ahead of writes; a single read behind a write is not woken by its answer. */
-  #overtakes = false;
-  #losesWakeUp = false;
   /** What is asked here is prepared elsewhere. */
   #learning = false;
   readonly #waitingReader: Reader;
@@ -114,8 +111,6 @@ export class ClientRequests implements ThrottleSink {
     this.#throttle = this.#config.requestThrottleLimit > 0 ? new Throttle(state, this) : undefined;
     const { mode } = this.#server;
     this.#readOnly = mode === "read-only";
-    this.#overtakes = state.mutants.has("reads-overtake-writes");
-    this.#losesWakeUp = state.mutants.has("wake-up-lost");
     this.#learning = mode === "follower" || mode === "observer";
   }
 
@@ -181,7 +176,7 @@ export class ClientRequests implements ThrottleSink {
       const request = this.#wait(cx, link, xid, type, reader);
       this.#noteLarge(request, size);
       this.#throttle.push(cx, request);
-    } else if (READS.has(type) && (link.parked.length === 0 || this.#overtakes)) {
+    } else if (READS.has(type) && (link.parked.length === 0 || this.#state.bugs.readsOvertakeWrites)) {
       this.#turns.spend(workOf(type, size) + this.#reads.answer(cx, link, xid, type, reader, cx.now));
     } else this.#submit(cx, link, xid, type, reader, size);
     this.#limitOutstanding(link);
@@ -301,7 +296,7 @@ export class ClientRequests implements ThrottleSink {
     if (request.xid > 0) link.outstanding--;
     request.done = true;
     link.inFlight--;
-    if (!this.#losesWakeUp || link.parked.length !== 2) this.answerParked(cx, link);
+    if (!this.#state.bugs.wakeUpLost || link.parked.length !== 2) this.answerParked(cx, link);
   }
 
   /** A write that will never be durable. What became of it must not be guessed: its connection is closed. */

@@ -117,7 +117,7 @@ export class ClientSessions {
     }
     const { shownZxid } = this.#state!.tree;
     if (request.lastZxidSeen <= shownZxid) return true;
-    if (this.#state!.mutants.has("newer-clients-accepted")) return true;
+    if (this.#state!.bugs.newerClientsAccepted) return true;
     cx.facts.log("info", "refused a client that has seen a newer state than this server's", {
       remote: link.remote,
       client: formatZxid(request.lastZxidSeen),
@@ -157,10 +157,10 @@ export class ClientSessions {
     const present = this.#bySession.get(id);
     if (present !== undefined) this.#connections.close(cx, present);
     if (!passwordMatches(id, request.passwd)) return this.#refuse(cx, link);
-    const { sessions, mutants } = this.#state!;
+    const { sessions, bugs } = this.#state!;
     const local = sessions.local.get(id);
     if (local !== undefined) return local.closing ? this.#refuse(cx, link) : this.#resumed(cx, link, local);
-    if (this.#readOnly && mutants.has("read-only-resumes-session") && sessions.isLive(id)) {
+    if (this.#readOnly && bugs.readOnlyResumesSession && sessions.isLive(id)) {
       return this.#resumed(cx, link, sessions.get(id)!);
     }
     // Without a quorum the session may be alive or not, so it is neither resumed nor reported as expired.
@@ -264,8 +264,8 @@ export class ClientSessions {
    * know: its createSession goes ahead of it. Otherwise the code that the write is answered with.
    */
   admitLocal(cx: Context, link: ClientLink, type: number, body: Reader): number {
-    const { mutants } = this.#state!;
-    if (!makesEphemeral(type, body) || (type === OpCode.multi && mutants.has("multi-not-upgraded"))) return Code.OK;
+    const { bugs } = this.#state!;
+    if (!makesEphemeral(type, body) || (type === OpCode.multi && bugs.multiNotUpgraded)) return Code.OK;
     if (this.#config.ensemble?.localSessionsUpgradingEnabled === false) return Code.EPHEMERALONLOCALSESSION;
     return this.#upgrade(cx, link.session) ? Code.OK : Code.SESSIONEXPIRED;
   }

@@ -13,6 +13,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import { decodeUtf8 } from "../../jute/utf8.ts";
+import type { Bugs } from "../../mutants.ts";
 import { LogAndSync } from "../../pipeline/log-and-sync.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { PrepareStage } from "../../pipeline/prepare.ts";
@@ -51,10 +52,7 @@ export class Broadcast implements TxnSink, LogSink {
   readonly #proposals: Proposals;
   readonly #payloads = new ByteArena();
   readonly #barriers = new Deque<Barrier>();
-  /** For mutants. */
-  readonly #isAlone: boolean;
-  readonly #rollsOver: boolean;
-  readonly #stalls: boolean;
+  readonly #bugs: Bugs;
   /** Where the epoch began: no txn has that zxid. */
   readonly begin: Zxid;
   #lastProposed: Zxid;
@@ -73,9 +71,7 @@ export class Broadcast implements TxnSink, LogSink {
     this.#host = host;
     this.#table = table;
     this.#proposals = new Proposals(host.view);
-    this.#isAlone = state.mutants.has("commit-without-quorum");
-    this.#rollsOver = state.mutants.has("counter-rolls-over");
-    this.#stalls = state.mutants.has("one-learner-stalls-all");
+    this.#bugs = state.bugs;
     this.#log = new LogAndSync(state, host.log, host.prng.fork("log"), this);
     const reconfig = new LeaderReconfigGate(
       host.view,
@@ -116,7 +112,7 @@ export class Broadcast implements TxnSink, LogSink {
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void {
     const { zxid } = request;
     if (this.#ending !== undefined) return;
-    if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#rollsOver) {
+    if (counterOf(zxid) === ZXID_COUNTER_MAX && !this.#bugs.counterRollsOver) {
       // One more and the epoch's bits would change without an election (ZOOKEEPER-1277).
       this.#ending = { kind: "leave", reason: "the epoch has run out of zxids" };
       return;
@@ -179,7 +175,7 @@ export class Broadcast implements TxnSink, LogSink {
   }
 
   onLogged(cx: Context, request: Request): void {
-    if (this.#isAlone) {
+    if (this.#bugs.commitWithoutQuorum) {
       for (const id of this.#host.view.voters()) this.#proposals.acknowledge(id, request.zxid);
       return this.#commitReady(cx);
     }
@@ -199,7 +195,7 @@ export class Broadcast implements TxnSink, LogSink {
   // Committing
 
   #commitReady(cx: Context): void {
-    if (this.#stalls && this.#table.links.some(({ state }) => state === "forwarding")) return;
+    if (this.#bugs.oneLearnerStallsAll && this.#table.links.some(({ state }) => state === "forwarding")) return;
     while (this.#ending === undefined) {
       const proposal = this.#proposals.takeCommitted();
       if (proposal === undefined) return;

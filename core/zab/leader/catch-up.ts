@@ -13,7 +13,7 @@ import { counterOf, formatZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
 import { CATCH_UP_BYTES_PER_EVENT, CATCH_UP_QUEUE_BYTES, SNAPSHOT_NODES_PER_EVENT } from "../../limits.ts";
-import type { Mutants } from "../../mutants.ts";
+import type { Bugs } from "../../mutants.ts";
 import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
 import { StorageError } from "../../storage/disk-runner.ts";
@@ -115,7 +115,7 @@ export class CatchUp {
       isAgain: this.#link.isAgain,
     });
     this.#state = "busy";
-    const plan = mutated(sound, peer, last, committedLog, state.mutants);
+    const plan = withBugs(sound, peer, last, committedLog, state.bugs);
     switch (plan.kind) {
       case "snap":
         return this.#beginSnapshot(cx, plan.why);
@@ -170,7 +170,7 @@ export class CatchUp {
     const { config, ensemble } = this.#host;
     // Half of the time that the learner waits. The tree is in memory.
     if (!this.#announced) this.#turnAt = cx.now + Math.ceil((ensemble.initLimit * config.tickTime) / 2);
-    const tail = new LogTail(config, from, this.#host.state.mutants, config.sizes?.batchBytes);
+    const tail = new LogTail(config, from, this.#host.state.bugs, config.sizes?.batchBytes);
     this.#tail = tail;
     this.#read(
       cx,
@@ -222,7 +222,7 @@ export class CatchUp {
   #writeCommitted(): void {
     const log = this.#host.committedLog;
     this.#closeTail();
-    if (this.#host.state.mutants.has("newleader-jumps-queue")) {
+    if (this.#host.state.bugs.newleaderJumpsQueue) {
       this.#state = "done";
       return;
     }
@@ -291,8 +291,7 @@ export class CatchUp {
     const { committedLog, state } = this.#host;
     for (const { zxid, payload } of batch)
       if (zxid > this.#sent && zxid <= committedLog.max) this.#write(zxid, payload);
-    if (!state.mutants.has("disk-batch-dropped"))
-      this.#uncommitted = batch.filter(({ zxid }) => zxid > committedLog.max);
+    if (!state.bugs.diskBatchDropped) this.#uncommitted = batch.filter(({ zxid }) => zxid > committedLog.max);
   }
 
   #send(cx: Context): void {
@@ -322,14 +321,13 @@ export class CatchUp {
   }
 }
 
-function mutated(plan: SyncPlan, peer: Zxid, last: Zxid, committed: CommittedLog, mutants: Mutants): SyncPlan {
-  if (mutants.size === 0) return plan;
+function withBugs(plan: SyncPlan, peer: Zxid, last: Zxid, committed: CommittedLog, bugs: Bugs): SyncPlan {
   if (plan.kind === "diff" || plan.kind === "disk") {
     // No txn has the first zxid of an epoch: nothing has been proposed in it.
     const begins = counterOf(last) === 0;
-    return begins && mutants.has("proposed-from-zero") ? { kind: "diff", after: committed.max } : plan;
+    return begins && bugs.proposedFromZero ? { kind: "diff", after: committed.max } : plan;
   }
-  if (peer > 0 && mutants.has("diff-when-absent")) return { kind: "diff", after: peer };
-  if (peer <= 0 && mutants.has("diff-from-nothing")) return { kind: "diff", after: committed.min };
+  if (peer > 0 && bugs.diffWhenAbsent) return { kind: "diff", after: peer };
+  if (peer <= 0 && bugs.diffFromNothing) return { kind: "diff", after: committed.min };
   return plan;
 }

@@ -8,7 +8,7 @@
  * part of each quorum (ZOOKEEPER-1270).
  */
 import type { Zxid } from "../../base/zxid.ts";
-import type { Mutants } from "../../mutants.ts";
+import type { Bugs } from "../../mutants.ts";
 import type { LearnerInfo } from "../../protocol/quorum-packets.ts";
 import { PROTOCOL_VERSION } from "../../protocol/quorum-packets.ts";
 import type { QuorumConfig } from "../../quorum/config.ts";
@@ -41,7 +41,7 @@ export class Discovery {
   readonly #configs: readonly QuorumConfig[];
   readonly #myId: number;
   readonly #summary: StateSummary;
-  readonly #mutants: Mutants;
+  readonly #bugs: Bugs;
   #epoch = 0;
   readonly #proposers = new Set<number>();
   #fixed = false;
@@ -53,8 +53,8 @@ export class Discovery {
   #promised = false;
 
   /** `configs` have a say, each with a quorum of its own; `summary` is the leader's. */
-  constructor(configs: readonly QuorumConfig[], myId: number, summary: StateSummary, mutants: Mutants) {
-    this.#mutants = mutants;
+  constructor(configs: readonly QuorumConfig[], myId: number, summary: StateSummary, bugs: Bugs) {
+    this.#bugs = bugs;
     this.#configs = configs;
     this.#myId = myId;
     this.#summary = summary;
@@ -77,7 +77,7 @@ export class Discovery {
   /** `id` has accepted epochs up to `accepted`. What comes after the epoch is fixed changes nothing. */
   propose(id: number, accepted: number): void {
     if (this.#fixed) return;
-    const step = this.#mutants.has("epoch-reused") && accepted > 0 ? 0 : 1;
+    const step = this.#bugs.epochReused && accepted > 0 ? 0 : 1;
     if (accepted >= this.#epoch) this.#epoch = accepted + step;
     if (this.#votes(id)) this.#proposers.add(id);
     this.#fixed = this.#isQuorum(this.#proposers);
@@ -93,7 +93,7 @@ export class Discovery {
     const mine = this.#summary;
     const isAhead =
       currentEpoch > mine.currentEpoch || (currentEpoch === mine.currentEpoch && lastZxid > mine.lastZxid);
-    const isNewer = isAhead && !this.#mutants.has("vote-ignores-history");
+    const isNewer = isAhead && !this.#bugs.voteIgnoresHistory;
     if (lastZxid < 0 || !this.#votes(id)) return isNewer ? "newer" : "not-counted";
     (isNewer ? this.#ahead : this.#promisers).add(id);
     this.#promised = this.#isQuorum(this.#promisers) || (this.#isComplete() && this.#isQuorum(this.#all()));

@@ -85,7 +85,7 @@ export class Leader implements Role, LearnerEvents {
     // After a handover this server has all of the last epoch. Its leader reports E:0 if it proposed nothing, and is not ahead.
     const floor = host.restore.expectsLead ? packZxid(epochs.current, 0) : 0;
     this.#summary = { currentEpoch: epochs.current, lastZxid: Math.max(floor, state.tree.lastProcessedZxid) as Zxid };
-    this.#discovery = new Discovery(view.configs(), myId, this.#summary, host.state.mutants);
+    this.#discovery = new Discovery(view.configs(), myId, this.#summary, host.state.bugs);
   }
 
   get epoch(): number {
@@ -101,7 +101,7 @@ export class Leader implements Role, LearnerEvents {
   start(cx: Context): void {
     this.#began = cx.now;
     this.#phaseEnds = cx.now + this.#ticks(this.#host.ensemble.initLimit);
-    if (this.#host.state.mutants.has("epoch-waited-for-forever")) this.#phaseEnds = Infinity;
+    if (this.#host.state.bugs.epochWaitedForForever) this.#phaseEnds = Infinity;
     this.#pingAt = cx.now + this.#pingInterval;
     for (const { conn, from } of this.#early) this.onAccepted(cx, conn, from);
     if (this.#host.log.appendedZxid >= this.#host.committedLog.max) return this.#propose(cx);
@@ -113,7 +113,7 @@ export class Leader implements Role, LearnerEvents {
 
   /** No epoch is agreed on without this server: by now it has on its disk what it will vouch for. */
   #propose(cx: Context): void {
-    if (this.#host.state.mutants.has("restore-without-promise") && this.#restoresUnpromised(cx)) return;
+    if (this.#host.state.bugs.restoreWithoutPromise && this.#restoresUnpromised(cx)) return;
     const { myId, config, epochs, restore, view } = this.#host;
     // The configuration files may have outlived the data. A reconfig's zxid has to exceed their version.
     const configEpoch = config.reconfigEnabled ? epochOf(view.lastSeen.version) : 0;
@@ -121,7 +121,7 @@ export class Leader implements Role, LearnerEvents {
     this.#considerEpoch(cx);
   }
 
-  /** For a mutant: stores the restored tree in a far later epoch, and relies on winning an election with it. */
+  /** For `bugs.restoreWithoutPromise`: stores the restored tree in a far later epoch, and relies on winning an election with it. */
   #restoresUnpromised(cx: Context): boolean {
     const host = this.#host;
     const epoch = host.epochs.current + 100;
@@ -237,7 +237,7 @@ export class Leader implements Role, LearnerEvents {
   onAnnounced(cx: Context, link: LearnerLink, accepted: number): void {
     this.#discovery.propose(link.id, accepted);
     if (this.#phase === "discovering") return this.#considerEpoch(cx);
-    const isLater = accepted > this.#epoch && !this.#host.state.mutants.has("later-promise-ignored");
+    const isLater = accepted > this.#epoch && !this.#host.state.bugs.laterPromiseIgnored;
     if (isLater && this.#host.view.isVoter(link.id)) this.#stepDownFor(cx, link.id, accepted);
     else if (this.#phase !== "accepting") this.#learners.invite(cx, link);
   }
@@ -340,7 +340,7 @@ export class Leader implements Role, LearnerEvents {
    * disk may come again as another server's, whose myid was wrong. (Java goes on counting.)
    */
   onLeft(id: number): void {
-    if (this.#host.state.mutants.has("old-acks-count")) return;
+    if (this.#host.state.bugs.oldAcksCount) return;
     this.#newLeaderAcks?.remove(id);
     this.#broadcast?.withdraw(id);
   }
@@ -364,7 +364,7 @@ export class Leader implements Role, LearnerEvents {
     // Learners are not told the next leader, so an election has to find it.
     if (changes) this.#ending = { kind: "reconfig", designated: undefined };
     // No client could keep a session alive while there was no leader.
-    if (!state.mutants.has("time-runs-without-leader")) state.sessions.beginRole("leader", cx.now);
+    if (!state.bugs.timeRunsWithoutLeader) state.sessions.beginRole("leader", cx.now);
     if (ensemble.localSessionsEnabled) state.sessions.ended.turn();
     this.#broadcast = new Broadcast(host, this.#learners.table, (then) => this.#learners.syncedFollowers(then));
     host.setVoteEpoch(this.#epoch);
@@ -423,7 +423,7 @@ export class Leader implements Role, LearnerEvents {
     answer(cx, this.#host.state.sessions.reopen(session, timeout, LOCAL_OWNER, cx.now));
   }
   confirmedAt(now: Millis): Millis {
-    if (this.#host.state.mutants.has("leader-outlasts-session")) return now;
+    if (this.#host.state.bugs.leaderOutlastsSession) return now;
     return (this.#confirmedAt = Math.max(this.#confirmedAt, this.#learners.quorumHeardAt(now)));
   }
 

@@ -53,8 +53,6 @@ export class Learners {
   readonly table: LearnerTable;
   readonly #host: RoleHost;
   readonly #leader: LearnerEvents;
-  /** For a mutant: the first acknowledgement is taken for that of NEWLEADER. */
-  readonly #isLiteral: boolean;
   #epoch = 0;
   /** Once the leader is established. */
   #broadcast: Broadcast | undefined;
@@ -63,7 +61,6 @@ export class Learners {
   constructor(host: RoleHost, leader: LearnerEvents) {
     this.#host = host;
     this.#leader = leader;
-    this.#isLiteral = host.state.mutants.has("first-ack-must-be-newleader");
     this.table = new LearnerTable(host.ensemble.learnerQueueBytes);
   }
 
@@ -139,11 +136,7 @@ export class Learners {
 
   /** While old pings reach it, a learner serves sessions that this leader no longer renews. */
   #close(cx: Context, link: LearnerLink): void {
-    this.table.close(
-      cx,
-      link,
-      this.#host.state.mutants.has("dropped-learner-keeps-queue") ? undefined : this.#ticks(1),
-    );
+    this.table.close(cx, link, this.#host.state.bugs.droppedLearnerKeepsQueue ? undefined : this.#ticks(1));
   }
 
   #leaves(link: LearnerLink): void {
@@ -282,7 +275,7 @@ export class Learners {
     link.catchUp = undefined;
     const w = new Writer(1024);
     writePacket(w, PacketType.newLeader, packZxid(this.#epoch, 0), encodeUtf8(this.#configToTell.text()));
-    if (this.#host.state.mutants.has("newleader-jumps-queue")) writeCommittedAfter(w, this.#host.committedLog, sent);
+    if (this.#host.state.bugs.newleaderJumpsQueue) writeCommittedAfter(w, this.#host.committedLog, sent);
     const outstanding = link.observer ? 0 : (this.#broadcast?.outstanding ?? 0);
     for (let i = 0; i < outstanding; i++) {
       const { request, payload } = this.#broadcast!.proposalAt(i);
@@ -402,7 +395,8 @@ export class Learners {
     }
     // Of what it was sent to catch up: that was committed long ago.
     if (!link.isLive || link.observer) return;
-    if (link.state === "forwarding" && this.#broadcast === undefined && this.#isLiteral) link.state = "acknowledged";
+    if (link.state === "forwarding" && this.#broadcast === undefined && this.#host.state.bugs.firstAckMustBeNewleader)
+      link.state = "acknowledged";
     if (zxid > link.acknowledged) link.acknowledged = zxid;
     if (link.state === "synced") this.#broadcast!.acknowledge(cx, link.id, zxid);
   }
@@ -466,7 +460,7 @@ function isFollower(link: LearnerLink): boolean {
   return link.id >= 0 && !link.observer && link.state !== "closed";
 }
 
-/** For a mutant: what NEWLEADER has overtaken. */
+/** For `bugs.newleaderJumpsQueue`: the txns that should have been sent before NEWLEADER. */
 function writeCommittedAfter(w: Writer, log: CommittedLog, sent: Zxid): void {
   for (let i = log.indexAfter(sent); i < log.length; i++) {
     writePacket(w, PacketType.proposal, log.zxidAt(i), log.payloadAt(i));

@@ -28,15 +28,12 @@ export class LearnerRequests {
   readonly #broadcast: Broadcast;
   readonly #table: LearnerTable;
   readonly #reader: Reader;
-  /** For a mutant: what clients ask for does not say that they are there. */
-  readonly #isDeaf: boolean;
 
   constructor(state: ServerState, broadcast: Broadcast, table: LearnerTable) {
     this.#state = state;
     this.#broadcast = broadcast;
     this.#table = table;
     const { juteMaxBuffer, juteMaxBufferExtra } = state.config;
-    this.#isDeaf = state.mutants.has("requests-not-heard");
     this.#reader = new Reader(NO_BYTES, 0, 0, juteMaxBuffer + juteMaxBufferExtra);
   }
 
@@ -64,7 +61,7 @@ export class LearnerRequests {
       default:
         this.#broadcast.prepare.prepare(cx, request, body);
         // By now it is known whose session it is.
-        if (!this.#isDeaf) this.#state.sessions.heardThrough(link.owner, session, cx.now);
+        if (!this.#state.bugs.requestsNotHeard) this.#state.sessions.heardThrough(link.owner, session, cx.now);
         return undefined;
     }
   }
@@ -84,9 +81,9 @@ export class LearnerRequests {
   onPing(cx: Context, link: LearnerLink): string | undefined {
     const touches = readTouches(link.stream.data);
     if (touches === undefined) return "its list of sessions is malformed";
-    const { sessions, mutants } = this.#state;
-    if (mutants.has("touches-ignored")) return undefined;
-    const share = mutants.has("session-expires-early") ? 0.5 : 1;
+    const { sessions, bugs } = this.#state;
+    if (bugs.touchesIgnored) return undefined;
+    const share = bugs.sessionExpiresEarly ? 0.5 : 1;
     for (const { id, timeout } of touches) sessions.touchFromLearner(id, timeout * share, cx.now);
     return undefined;
   }

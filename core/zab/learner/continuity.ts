@@ -80,7 +80,7 @@ export class Continuity {
     const isFirst = counterOf(zxid) === 1 || (initialCounter > 0 && counterOf(zxid) === initialCounter + 1);
     if (!isFirst || (epochOf(zxid) === epochOf(last) && counterOf(last) > 0)) return false;
     const after = spanOf(this.#sync!.spans ?? [], zxid)?.after ?? last;
-    return after === last || counterOf(after) === 0 || counterOf(last) === 0 || trustsZxids(this.#host.state.mutants);
+    return after === last || counterOf(after) === 0 || counterOf(last) === 0 || trustsZxids(this.#host.state.bugs);
   }
 
   /** The same leader would send the same DIFF again. */

@@ -78,7 +78,7 @@ export function answerEpoch(
     return { refused: `the leader's epoch ${epoch} is too old to repair a history of epoch ${epochs.current}` };
   }
   if (epoch <= accepted) {
-    const answer = host.state.mutants.has("epoch-reused") ? epochs.current : ALREADY_PROMISED;
+    const answer = host.state.bugs.epochReused ? epochs.current : ALREADY_PROMISED;
     writeAckEpoch(out, host.repair.needsSnapshot ? NO_HISTORY : reportedZxid(host), answer);
     return "answered";
   }

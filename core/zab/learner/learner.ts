@@ -12,6 +12,7 @@ import type { SessionId } from "../../base/ids.ts";
 import { counterOf, epochOf, formatZxid, packZxid } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { Reader } from "../../jute/reader.ts";
+import type { Bugs } from "../../mutants.ts";
 import type { Request } from "../../pipeline/request.ts";
 import {
   PacketType,
@@ -74,8 +75,7 @@ export class Learner implements Role {
   #epoch = 0;
   readonly #ownHistory: OwnHistory;
   readonly #continuity: Continuity;
-  /** For a mutant: {@link LearnerLog.applyLate}. */
-  readonly #lags: boolean;
+  readonly #bugs: Bugs;
   /** Why the role ends as soon as memory and disk are one history again. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
@@ -89,7 +89,7 @@ export class Learner implements Role {
     this.#vote = vote;
     this.#isObserver = observer;
     this.#logs = !observer || ensemble.observerLogs || host.view.isVoter(host.myId);
-    this.#lags = host.state.mutants.has("served-before-applied");
+    this.#bugs = host.state.bugs;
     this.kind = observer ? "observing" : "following";
     this.#link = new LeaderLink({
       addresses: () => host.view.quorumAddressesOf(vote.leader),
@@ -227,15 +227,14 @@ export class Learner implements Role {
     this.#forwarding.createSession(request, timeout);
   }
   submitSync(cx: Context, request: Request): void {
-    if (this.#host.state.mutants.has("sync-is-local") && this.outstanding === 0)
-      return this.#host.answerSync(cx, request);
+    if (this.#bugs.syncIsLocal && this.outstanding === 0) return this.#host.answerSync(cx, request);
     this.#forwarding.sync(request);
   }
   revalidate(_cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     this.#forwarding.revalidate(session, timeout, answer);
   }
   confirmedAt(now: Millis): Millis {
-    return this.#host.state.mutants.has("learner-outlasts-session") ? now : this.#pingAnsweredAt;
+    return this.#bugs.learnerOutlastsSession ? now : this.#pingAnsweredAt;
   }
 
   // What the leader says
@@ -308,7 +307,7 @@ export class Learner implements Role {
     this.#phase = "receiving";
     if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, spans);
     // A DIFF's zxid says where the leader is. What is here moves only by what is received (ZOOKEEPER-2355).
-    if (this.#host.state.mutants.has("memory-zxid-from-diff")) {
+    if (this.#bugs.memoryZxidFromDiff) {
       this.#host.state.tree.lastProcessedZxid = zxid;
       this.#log = this.#newLog();
     }
@@ -348,7 +347,7 @@ export class Learner implements Role {
   #onHistoryPacket(cx: Context, packet: PacketStream): void {
     const { type, zxid, data } = packet;
     const isLive = this.#phase === "broadcasting";
-    if (this.#lags && isLive) this.#log.applyLate(cx);
+    if (this.#bugs.servedBeforeApplied && isLive) this.#log.applyLate(cx);
     switch (type) {
       case PacketType.proposal:
       case PacketType.commit:
@@ -400,7 +399,7 @@ export class Learner implements Role {
   }
 
   #forgetsCommit(): boolean {
-    return this.#phase !== "syncing" && this.#host.state.mutants.has("commits-dropped-in-sync-window");
+    return this.#phase !== "syncing" && this.#bugs.commitsDroppedInSyncWindow;
   }
 
   #onActivation(cx: Context, packet: PacketStream): void {
@@ -442,10 +441,10 @@ export class Learner implements Role {
     if (!this.#logs && this.#host.view.isVoter(this.#host.myId)) {
       return this.#leave(cx, "this server may get a vote: from here on it keeps a log");
     }
-    const patience = this.#host.state.mutants.has("silence-put-up-with") ? 10 : 1;
+    const patience = this.#bugs.silencePutUpWith ? 10 : 1;
     this.#link.silenceMax = patience * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
     this.#phase = "adopting";
-    if (this.#host.state.mutants.has("epoch-before-log")) {
+    if (this.#bugs.epochBeforeLog) {
       return adoptEpoch(cx, this.#host, this.#epoch, (then) =>
         this.#log.adopt(then, (later) => this.#onAdopted(later)),
       );

@@ -14,6 +14,7 @@ import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import { Reader } from "../../jute/reader.ts";
 import { LEARNER_BACKLOG_BYTES } from "../../limits.ts";
+import type { Bugs } from "../../mutants.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { LogAndSync } from "../../pipeline/log-and-sync.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -55,11 +56,9 @@ export class LearnerLog implements LogSink {
   readonly #logAndSync: LogAndSync;
   readonly #arena = new ByteArena();
   readonly #reader: Reader;
-  /** For mutants. */
-  readonly #acksOnReceipt: boolean;
-  readonly #acksAtOnce: boolean;
-  #isLate: boolean;
-  readonly #late: PendingTxn[] = [];
+  readonly #bugs: Bugs;
+  /** For `bugs.servedBeforeApplied`: the committed txns that wait for {@link applyLate}. */
+  #late: PendingTxn[] | undefined = [];
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
   /** The newest of those, while they are kept out of the log: the first digest may show that they are of another history. */
@@ -96,9 +95,7 @@ export class LearnerLog implements LogSink {
     this.#config = learnerConfig;
     this.#options = options;
     this.#isFuzzy = options.isFuzzy;
-    this.#acksOnReceipt = state.mutants.has("ack-proposal-before-sync");
-    this.#acksAtOnce = state.mutants.has("first-ack-must-be-newleader");
-    this.#isLate = state.mutants.has("served-before-applied");
+    this.#bugs = state.bugs;
     this.#logAndSync = new LogAndSync(state, host.log, host.prng.fork("log"), this);
     this.#reader = new Reader(new Uint8Array(0), 0, 0, config.juteMaxBuffer + config.juteMaxBufferExtra);
     this.#last = state.tree.lastProcessedZxid;
@@ -145,7 +142,7 @@ export class LearnerLog implements LogSink {
     this.#backlog += payload.length;
     if (this.#backlog > (this.#host.config.sizes?.batchBytes ?? LEARNER_BACKLOG_BYTES))
       this.#link.pause(cx, Pause.backlog);
-    if (this.#acksFlow && this.#acksOnReceipt) this.#link.ack(request.zxid);
+    if (this.#acksFlow && this.#bugs.ackProposalBeforeSync) this.#link.ack(request.zxid);
   }
 
   #appendHeld(cx: Context, count: number = Infinity): void {
@@ -174,7 +171,7 @@ export class LearnerLog implements LogSink {
     const { stats } = this.#host.state;
     stats.totals.commitsReceived++;
     stats.commitLatency.addElapsed(cx.wall - head.request.time);
-    if (this.#isLate) this.#late.push(head);
+    if (this.#bugs.servedBeforeApplied && this.#late !== undefined) this.#late.push(head);
     else this.#host.apply(cx, head);
     const { continuity } = this.#options;
     if (continuity.isInDoubt) {
@@ -185,10 +182,11 @@ export class LearnerLog implements LogSink {
     return designated === undefined ? undefined : this.#config.onCommitted(cx, head.request, designated);
   }
 
-  /** For a mutant: what was committed before this server served is applied after it has begun to. */
+  /** For `bugs.servedBeforeApplied`: applies the txns of the synchronization when the server already serves. */
   applyLate(cx: Context): void {
-    this.#isLate = false;
-    for (const each of this.#late.splice(0)) this.#host.apply(cx, each);
+    const late = this.#late ?? [];
+    this.#late = undefined;
+    for (const each of late) this.#host.apply(cx, each);
   }
 
   /**
@@ -199,7 +197,7 @@ export class LearnerLog implements LogSink {
     this.#appendHeld(cx);
     this.#adopted = this.#last;
     this.#isFuzzy = false;
-    if (this.#host.state.mutants.has("newleader-ack-before-log")) return then(cx);
+    if (this.#bugs.newleaderAckBeforeLog) return then(cx);
     this.#onSettled = then;
     const barrier = Request.internal(OpCode.sync, cx.now);
     if (this.#options.logs) this.#logAndSync.barrier(cx, barrier);
@@ -236,7 +234,7 @@ export class LearnerLog implements LogSink {
   stop(): readonly Proposal[] {
     this.#onSettled = undefined;
     if (!this.#options.logs) return [];
-    const left: Proposal[] = this.#late.splice(0);
+    const left: Proposal[] = this.#late?.splice(0) ?? [];
     for (let next = this.#pending.shift(); next !== undefined; next = this.#pending.shift())
       if (!this.#held.includes(next)) left.push(next);
     return left;
@@ -251,7 +249,7 @@ export class LearnerLog implements LogSink {
       return then?.(cx);
     }
     if (!this.#options.acknowledges) return;
-    if (this.#acksFlow || this.#acksAtOnce) this.#link.ack(request.zxid);
+    if (this.#acksFlow || this.#bugs.firstAckMustBeNewleader) this.#link.ack(request.zxid);
     else if (this.#adopted !== undefined && request.zxid > this.#adopted) this.#early.push(request.zxid);
   }
 

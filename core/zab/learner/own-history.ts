@@ -4,7 +4,7 @@
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
-import type { Mutants } from "../../mutants.ts";
+import type { Bugs } from "../../mutants.ts";
 import type { Relation, Spans } from "../../storage/lineage.ts";
 import { agreeOn, lastTxnAt, relate, spanOf } from "../../storage/lineage.ts";
 import { TreeSample } from "../../tree/ancestry.ts";
@@ -14,8 +14,8 @@ import type { RoleHost } from "../role.ts";
 type Host = Pick<RoleHost, "lineage" | "state">;
 
 /** Planted bugs of a leader that this learner would correct. Like Apache's, where they were found, it then checks nothing. */
-export function trustsZxids(mutants: Mutants): boolean {
-  return mutants.has("other-history-mixed") || mutants.has("diff-when-absent") || mutants.has("disk-log-trusted");
+export function trustsZxids(bugs: Bugs): boolean {
+  return bugs.otherHistoryMixed || bugs.diffWhenAbsent || bugs.diskLogTrusted;
 }
 
 /** Ask it before the history changes. */
@@ -32,11 +32,11 @@ export class OwnHistory {
   whyNotContinued(theirs: Spans | undefined, cut: Zxid | undefined): string | undefined {
     const { lineage, state } = this.#host;
     const last = state.tree.lastProcessedZxid;
-    if (cut !== undefined && cut < lineage.committed && !state.mutants.has("other-history-deleted")) {
+    if (cut !== undefined && cut < lineage.committed && !state.bugs.otherHistoryDeleted) {
       this.#wasCutRefused = true;
       return `the leader lacks ${formatZxid(lineage.committed)}, which was committed`;
     }
-    if (last <= 0 || trustsZxids(state.mutants)) return undefined;
+    if (last <= 0 || trustsZxids(state.bugs)) return undefined;
     const relation = this.#relate(theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
     // Every standalone server uses the zxids of epoch 0.
@@ -55,7 +55,7 @@ export class OwnHistory {
   isProven(theirs: Spans | undefined): boolean {
     const { lineage, state } = this.#host;
     const last = lastTxnAt(lineage.spans, state.tree.lastProcessedZxid);
-    if (last <= 0 || trustsZxids(state.mutants)) return true;
+    if (last <= 0 || trustsZxids(state.bugs)) return true;
     const relation = this.#relate(theirs, last);
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
@@ -65,7 +65,7 @@ export class OwnHistory {
     const { lineage, state } = this.#host;
     const { committed } = lineage;
     const last = state.tree.lastProcessedZxid;
-    if ((last <= 0 && !lineage.isOther) || state.mutants.has("other-history-deleted")) return () => false;
+    if ((last <= 0 && !lineage.isOther) || state.bugs.otherHistoryDeleted) return () => false;
     const lacksCommits = zxid < committed || ["dropped", "other"].includes(this.#relate(theirs, committed));
     if (lineage.isOther || this.#wasCutRefused || lacksCommits || this.#relate(theirs, last) === "other")
       return () => true;

@@ -111,12 +111,12 @@ export class SyncReceiver {
       spans,
       reader: { tree },
     } = snapshot;
-    const { mutants } = this.#host.state;
+    const { bugs } = this.#host.state;
     this.#snapshot = undefined;
     tree.lastProcessedZxid = snapshot.zxid;
-    const sessions = mutants.has("sessions-not-synced") ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
+    const sessions = bugs.sessionsNotSynced ? new Map<SessionId, Millis>() : snapshot.reader.sessions;
     const received = { tree, sessions, fuzzyEnd, epoch, spans, keepsFiles: snapshot.keepsFiles(tree) };
-    if (mutants.has("tree-kept-after-half-snap")) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
+    if (bugs.treeKeptAfterHalfSnap) this.#host.replaceDatabase(cx, databaseOf(tree, sessions));
     this.#begin(cx, () => installSnapshot(cx, this.#host, received, this.#onInstalled));
   }
 

@@ -16,7 +16,8 @@ export interface Mutation {
 const SERVER = /^(?!client\/|mutants\.js|index\.js).*\.js$/;
 
 /** Changing these cannot change what a correct server does. */
-const NOT_BEHAVIOUR = /^(invariant|.*facts\.log|.*mutants\.has)$/;
+const NOT_BEHAVIOUR = /^(invariant|.*facts\.log)$/;
+const PLANTED_BUG = /\bbugs\.\w+$/;
 
 const quiet = { debug() {}, info() {}, warn() {}, isDebugEnabled: () => false };
 const OPTIONS = {
@@ -25,7 +26,13 @@ const OPTIONS = {
   ignorers: [
     {
       shouldIgnore(found: unknown) {
-        const node = found as { isCallExpression(): boolean; get(key: string): { toString(): string } };
+        const node = found as {
+          isCallExpression(): boolean;
+          isMemberExpression(): boolean;
+          get(key: string): { toString(): string };
+          toString(): string;
+        };
+        if (node.isMemberExpression() && PLANTED_BUG.test(node.toString())) return "a planted bug";
         return node.isCallExpression() && NOT_BEHAVIOUR.test(node.get("callee").toString())
           ? "not behaviour"
           : undefined;

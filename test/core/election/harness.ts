@@ -12,7 +12,6 @@ import { Election } from "../../../core/election/election.ts";
 import type { ElectionHost } from "../../../core/election/election.ts";
 import type { Vote } from "../../../core/election/vote.ts";
 import { Writer } from "../../../core/jute/writer.ts";
-import type { Mutants } from "../../../core/mutants.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
 import { Outbox } from "../../../core/outbox.ts";
 import type { Notification } from "../../../core/protocol/election-messages.ts";
@@ -34,7 +33,6 @@ export interface HarnessOptions {
   readonly epoch?: number;
   readonly down?: readonly number[];
   readonly ensemble?: Partial<EnsembleConfig>;
-  readonly mutants?: Mutants;
 }
 
 export type Said = Partial<Notification>;
@@ -81,7 +79,7 @@ export class Harness implements ElectionHost {
     const facts: Facts = { ...NO_FACTS, log: (level, message) => void this.lines.push(`${level} ${message}`) };
     this.#outbox = new Outbox(facts, () => this.queued);
     this.#sink = this.#makeSink();
-    this.election = new Election(this, new Prng(1), options.mutants);
+    this.election = new Election(this, new Prng(1));
   }
 
   lastZxid(): Zxid {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { DiskRunner } from "../../../core/storage/disk-runner.ts";
-import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { Membership } from "../../../core/server/membership.ts";
 import { emptyTree } from "../../../core/storage/empty-tree.ts";
 import { NO_FACTS } from "../../../core/actor.ts";
@@ -15,7 +15,7 @@ test("a change that is in the history is pending, and stays in the tree for whoe
   const members = [line(1), line(2), line(3), "version=100000000"].join("\n");
   const ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, members };
   const config = { ...DEFAULT_SERVER_CONFIG, serverId: 1, reconfigEnabled: true, ensemble };
-  const membership = new Membership(config, new DiskRunner(), NO_MUTANTS);
+  const membership = new Membership(config, new DiskRunner(), NO_BUGS);
   const tree = emptyTree(config);
   const changed = [line(3), line(4), line(5), "version=100000004"].join("\n");
   tree.fillConfig(encodeUtf8(changed), 0x1_0000_0004 as Zxid, 0);

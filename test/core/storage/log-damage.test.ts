@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { adler32 } from "../../../core/base/checksums.ts";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { intactEntries } from "../../../core/storage/log-scan.ts";
 import { LogTail } from "../../../core/storage/log-tail.ts";
 import { planTruncation } from "../../../core/storage/truncation.ts";
@@ -113,7 +113,7 @@ test("a zeroed extent before the last byte is damage to a start and to a TRUNC",
       const changed = log.slice().fill(0, from, to);
       const last = (ends.length - 1) as Zxid;
       expectDamageOrAll(diskWith(changed), configFor(false, chunk), last);
-      const plan = runJob(diskWith(changed), (io) => planTruncation(io, configWith(), last, NO_MUTANTS));
+      const plan = runJob(diskWith(changed), (io) => planTruncation(io, configWith(), last, NO_BUGS));
       expect(plan instanceof Error).toBe("fatal" in recover(diskWith(changed)));
     }),
     RUNS,

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
-import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { LogTail } from "../../../core/storage/log-tail.ts";
 import type { TailSizes } from "../../../core/storage/log-tail.ts";
 import type { LoggedTxn } from "../../../core/storage/log-replay.ts";
@@ -15,7 +15,7 @@ import type { Files } from "../../support/sim-storage.ts";
 const CHUNK = 300;
 
 function begin(disk: MemoryDisk, from: number, chunk = CHUNK, config = configWith()) {
-  const log = new LogTail(config, from as Zxid, NO_MUTANTS, chunk);
+  const log = new LogTail(config, from as Zxid, NO_BUGS, chunk);
   const sizes = runJob(disk, (io) => log.open(io));
   const reason = sizes instanceof Error ? sizes.message : "";
   return { ...(sizes as TailSizes), log, state: reason ? "gap" : "ready", reason, batch: [] as LoggedTxn[] };

@@ -6,6 +6,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { Writer } from "../../../core/jute/writer.ts";
+import { bugsOf } from "../../../core/mutants.ts";
 import { OPEN_ACL_UNSAFE } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writeTxnEntry } from "../../../core/protocol/txns.ts";
@@ -650,7 +651,7 @@ test("a multi that failed is undone in replay too, and the mutant that forgets i
   });
   keeper.commit();
   expect(recovered(keeper.disk).tree.find("/a")).not.toBe(NO_NODE);
-  const result = recover(keeper.disk, configWith(), new Set(["misreplay-multi"]));
+  const result = recover(keeper.disk, configWith(), bugsOf(new Set(["misreplay-multi"])));
   expect((result as Recovered).tree.find("/a")).toBe(NO_NODE);
   expect((result as Recovered).digestMismatches).toBe(1);
 });

@@ -14,7 +14,6 @@ import { Reader } from "../../../core/jute/reader.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 import { Request } from "../../../core/pipeline/request.ts";
-import type { Mutants } from "../../../core/mutants.ts";
 import { OPEN_ACL_UNSAFE, writeAclVector } from "../../../core/protocol/data.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { LearnerInfo } from "../../../core/protocol/quorum-packets.ts";
@@ -54,7 +53,6 @@ export interface BenchOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Of every node in the history. */
   readonly bytesOfData?: number;
-  readonly mutants?: Mutants;
 }
 
 /** `z("1:5")` */
@@ -76,7 +74,7 @@ export class LeaderBench extends RoleBench {
   readonly journal: string[];
 
   constructor(options: BenchOptions = {}) {
-    const { voters = [1, 2, 3], observers = [], history = [], mutants } = options;
+    const { voters = [1, 2, 3], observers = [], history = [] } = options;
     const lines = [
       ...voters.map((id) => `server.${id}=10.0.0.${id}:2888:3888:participant;0.0.0.0:2181`),
       ...observers.map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;0.0.0.0:2181`),
@@ -94,7 +92,7 @@ export class LeaderBench extends RoleBench {
     };
     const journal: string[] = [];
     const config = { digestEnabled: false, ...options.config };
-    super(factsInto(journal), { myId: 3, members, ensemble, config, mutants });
+    super(factsInto(journal), { myId: 3, members, ensemble, config });
     this.journal = journal;
     this.boot();
     this.#log(history, options.bytesOfData ?? 0);

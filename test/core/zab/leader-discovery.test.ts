@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { packZxid } from "../../../core/base/zxid.ts";
-import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
 import { configOf } from "../election/members.ts";
 
@@ -11,7 +11,7 @@ const z = (counter: number): Zxid => packZxid(1, counter);
 /** Server 1 leads with 1:5, and has promised its own epoch. */
 function discovery(...voters: readonly (readonly number[])[]): Discovery {
   const configs = voters.map((ids) => configOf(ids));
-  const found = new Discovery(configs, 1, { currentEpoch: 1, lastZxid: z(5) }, NO_MUTANTS);
+  const found = new Discovery(configs, 1, { currentEpoch: 1, lastZxid: z(5) }, NO_BUGS);
   found.promise(1, 1, z(5));
   return found;
 }

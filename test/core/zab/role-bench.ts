@@ -9,8 +9,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../../core/base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
-import type { Mutants } from "../../../core/mutants.ts";
-import { NO_MUTANTS } from "../../../core/mutants.ts";
+import { NO_BUGS } from "../../../core/mutants.ts";
 import { ApplyStage } from "../../../core/pipeline/apply.ts";
 import { Replies } from "../../../core/pipeline/replies.ts";
 import type { Request } from "../../../core/pipeline/request.ts";
@@ -46,7 +45,6 @@ export interface Server {
   readonly members: QuorumConfig;
   readonly ensemble: EnsembleConfig;
   readonly config: Partial<ServerConfig>;
-  readonly mutants?: Mutants | undefined;
 }
 
 export abstract class RoleBench extends MemoryDisk implements RoleHost {
@@ -66,7 +64,6 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   readonly prng: Prng = new Prng(7);
   protected database!: Database;
   readonly #stats = new ServerStats();
-  readonly #mutants: Mutants;
   #apply!: ApplyStage;
 
   /** Why the role ended, once it has. */
@@ -82,10 +79,9 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
   /** What {@link activateConfig} answers. */
   changesRole = false;
 
-  constructor(facts: Facts, { myId, members, ensemble, config, mutants = NO_MUTANTS }: Server) {
+  constructor(facts: Facts, { myId, members, ensemble, config }: Server) {
     super(facts);
     this.myId = myId;
-    this.#mutants = mutants;
     this.ensemble = ensemble;
     this.config = {
       ...DEFAULT_SERVER_CONFIG,
@@ -108,11 +104,11 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     this.disk = new DiskRunner();
     this.epochs = new Epochs(this.disk);
     this.restore = new Restore(this.config);
-    this.repair = new Repair({ config: this.config, mutants: this.#mutants, stats: this.#stats, disk: this.disk });
+    this.repair = new Repair({ config: this.config, bugs: NO_BUGS, stats: this.#stats, disk: this.disk });
     const result = runJob(this, (io) => this.epochs.load(io, this.repair.recover(io, this.view)));
     if (result === "unfinished" || result instanceof Error)
       throw new Error(`this server does not start: ${String(result)}`);
-    this.event((cx) => (this.database = new Database(cx, this.config, result, this.#mutants)));
+    this.event((cx) => (this.database = new Database(cx, this.config, result, NO_BUGS)));
     this.newState();
   }
 
@@ -120,7 +116,7 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     const { tree, sessions } = this.database;
     const watches = new WatchTable({ anyoneMayRead: () => true, mayRead: () => true });
     const auth = new AuthProviders(this.config.auth);
-    this.state = { config: this.config, tree, sessions, watches, auth, stats: this.#stats, mutants: this.#mutants };
+    this.state = { config: this.config, tree, sessions, watches, auth, stats: this.#stats, bugs: NO_BUGS };
     this.#apply = new ApplyStage(this.state, undefined, this.replies);
   }
 

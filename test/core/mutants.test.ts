@@ -1,0 +1,39 @@
+import { readdirSync, readFileSync } from "node:fs";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { bugsOf, MUTANT_NAMES, NO_BUGS } from "../../core/mutants.ts";
+
+const CORE = path.join(import.meta.dirname, "../../core");
+/** The lines of core that are code, apart from the list of planted bugs and the imports of it. */
+const LINES = readdirSync(CORE, { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".ts") && name !== "mutants.ts")
+  .flatMap((name) => readFileSync(path.join(CORE, name), "utf8").split("\n"))
+  .map((line) => line.trim())
+  .filter((line) => !/^(\/\/|\/?\*|import |export .* from )/.test(line));
+
+test("planted bugs: the list does not grow, since a new bug is a patch in bench/search/bugs.json", () => {
+  expect(MUTANT_NAMES).toHaveLength(90);
+});
+
+test("planted bugs: a name sets its own flag and no other", () => {
+  expect(Object.values(bugsOf())).not.toContain(true);
+  expect(bugsOf(new Set(["commit-without-quorum"]))).toEqual({ ...NO_BUGS, commitWithoutQuorum: true });
+});
+
+test("planted bugs: core tests for each one as bugs.name", () => {
+  const used = new Set(LINES.flatMap((line) => line.match(/(?<=\bbugs\.)\w+/g) ?? []));
+  expect([...used].toSorted()).toEqual(Object.keys(NO_BUGS).toSorted());
+});
+
+test("planted bugs: core reads the set of names only to make the flags", () => {
+  const allowed = /^readonly mutants\?: Mutants;$|bugsOf\(options\.mutants\)/;
+  expect(LINES.filter((line) => /mutant/i.test(line) && !allowed.test(line))).toEqual([]);
+});
+
+test("planted bugs: core gives no flag another name", () => {
+  const inField = /^this\.[\w#.]+ = .*\bbugs\.\w/;
+  const inVariableOrArgument = /[=,] !?[\w#.]*\bbugs\.\w+[;,)]/;
+  const destructured = /\} = [\w#.]*\bbugs;|\bbugs\[/;
+  const forms = [inField, inVariableOrArgument, destructured];
+  expect(LINES.filter((line) => forms.some((form) => form.test(line)))).toEqual([]);
+});
