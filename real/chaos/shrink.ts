@@ -2,7 +2,7 @@
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
-import { dropFaults } from "../drop-faults.ts";
+import { dropFromStart } from "../../sim/base/delta-debugging.ts";
 import { counted, retriedStep } from "./landing.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
@@ -43,7 +43,7 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
     kept = [single];
     break;
   }
-  await dropFaults(kept, stillFails, () => !isDone);
+  await dropFromStart(kept, stillFails, () => !isDone);
   return isDone;
 }
 

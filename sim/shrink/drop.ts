@@ -6,6 +6,7 @@ import { isRequest } from "../workload/steps.ts";
 import type { Step } from "../workload/steps.ts";
 import { merged, withoutClient, withoutServer } from "./hosts.ts";
 import type { Failure, Search } from "./search.ts";
+import { drop } from "../base/delta-debugging.ts";
 
 export function* onlyStruck({ scenario, struck }: Failure): Iterable<Scenario> {
   yield { ...scenario, faults: scenario.faults.filter(({ fault }) => struck.has(fault)) };
@@ -78,23 +79,5 @@ export function* fewerHosts({ scenario }: Failure): Iterable<Scenario> {
   // Two at a time: an odd number is what people have.
   for (let one = voters; one > 1; one--) {
     for (let other = one - 1; other > 0; other--) yield withoutServer(withoutServer(scenario, one), other);
-  }
-}
-
-/** Keeps as few of `items` as `fails` allows, which is asked for every attempt and remembers what it said yes to. */
-export function drop<T>(items: readonly T[], fails: (kept: readonly T[]) => boolean): void {
-  let kept = items;
-  let size = Math.ceil(items.length / 2);
-  while (size > 0 && kept.length > 0) {
-    let found = false;
-    // The end first: most of what comes late is not what it began with.
-    for (let end = kept.length; end > 0; end -= size) {
-      const rest = [...kept.slice(0, Math.max(0, end - size)), ...kept.slice(end)];
-      if (!fails(rest)) continue;
-      kept = rest;
-      found = true;
-    }
-    if (size > 1) size = Math.ceil(size / 2);
-    else if (!found) return;
   }
 }

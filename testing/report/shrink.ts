@@ -4,7 +4,7 @@ import { kindOf } from "../../sim/faults/table.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
-import { dropFaults } from "../../real/drop-faults.ts";
+import { dropFromStart } from "../../sim/base/delta-debugging.ts";
 import { runOnce } from "../run.ts";
 
 /** Runs at most. */
@@ -27,7 +27,7 @@ export async function shrinkFaults(
     return true;
   };
   const isOver = (): boolean => runs >= RUNS || performance.now() >= until;
-  await dropFaults(best.faults, attempt, isOver);
+  await dropFromStart(best.faults, attempt, isOver);
   for (let i = 0; i < best.faults.length; i++) {
     for (let simpler = true; simpler && !isOver();) {
       simpler = false;

@@ -2,6 +2,7 @@
  * Cuts a sequence that shows a difference down to a short one, by playing parts of it on fresh servers: first whole
  * stretches of steps, halving, then the requests inside each step that is left.
  */
+import { removalsFromEnd } from "../../../sim/base/delta-debugging.ts";
 import { nameOf } from "./ops.ts";
 import type { Step } from "./side.ts";
 
@@ -18,20 +19,12 @@ export async function shrink(
   deadline: number,
 ): Promise<readonly Step[]> {
   let best = await shrinkByTrait(await lastSteps(steps, differs, deadline), differs, deadline);
-  for (let size = Math.ceil(best.length / 2); size >= 1;) {
-    let removedAny = false;
-    // From the end: what comes last is the difference itself, what matters stands near it.
-    for (let end = best.length - 1; end > 0 && Date.now() < deadline; end -= size) {
-      const start = Math.max(0, end - size);
-      const candidate = [...best.slice(0, start), ...best.slice(end)];
-      if (await differs(candidate)) {
-        best = candidate;
-        removedAny = true;
-      }
-    }
-    if (Date.now() >= deadline) return best;
-    if (size === 1 && !removedAny) break;
-    size = size === 1 ? 1 : Math.ceil(size / 2);
+  // The last step shows the difference, so it stays.
+  const candidates = removalsFromEnd(best, 1);
+  for (let next = candidates.next(); !next.done && Date.now() < deadline;) {
+    const stillDiffers = await differs(next.value);
+    if (stillDiffers) best = next.value;
+    next = candidates.next(stillDiffers);
   }
   return shrinkOps(best, differs, deadline);
 }

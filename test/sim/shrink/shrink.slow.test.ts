@@ -9,7 +9,7 @@ import type { Scenario } from "../../../sim/scenario/scenario.ts";
 import { readScenario, scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
 import { runScenario } from "../../../sim/replay/run-scenario.ts";
 import type { Failure } from "../../../sim/shrink/search.ts";
-import { drop } from "../../../sim/shrink/drop.ts";
+import { drop } from "../../../sim/base/delta-debugging.ts";
 import { merged, withoutClient, withoutServer } from "../../../sim/shrink/hosts.ts";
 import { rounderThan } from "../../../sim/shrink/plainer.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
