@@ -10,7 +10,7 @@ import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import { attempt, StorageError } from "../storage/disk-runner.ts";
 import { storedCurrentEpoch } from "../storage/epochs.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
-import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-file.ts";
+import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
@@ -23,7 +23,7 @@ export class JoinedMembers {
   /** This server has seen a member join since it last sent the set to the other voters. */
   hasNews = false;
   readonly #view: QuorumView;
-  readonly #disk: DiskRunner;
+  readonly #file: SmallFileWriter;
   readonly #ids = new Set<number>();
   /** Members whose last election message had no report: Apache's servers, and earlier releases. */
   readonly #withoutReport = new Set<number>();
@@ -32,13 +32,16 @@ export class JoinedMembers {
    * members. Before that it would keep the empty members of a clone from voting.
    */
   #ofSource: readonly number[] = [];
-  #stored = "";
-  #isWriting = false;
   #retryAt: Millis = Infinity;
 
   constructor(view: QuorumView, disk: DiskRunner) {
     this.#view = view;
-    this.#disk = disk;
+    this.#file = new SmallFileWriter(
+      disk,
+      JOINED_MEMBERS,
+      () => this.#text,
+      (cx, error) => this.#onFailure(cx, error),
+    );
   }
 
   /** Ascending. A server that has left the configuration starts anew if it is added again. */
@@ -64,7 +67,7 @@ export class JoinedMembers {
     const loaded = this.#text;
     const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
     if (error instanceof StorageError) this.#onFailure(io.cx, error);
-    else this.#stored = loaded;
+    else this.#file.stored = loaded;
     return text !== undefined;
   }
 
@@ -92,14 +95,14 @@ export class JoinedMembers {
   retry(cx: Context): void {
     if (cx.now < this.#retryAt) return;
     this.#retryAt = Infinity;
-    this.#store(cx);
+    this.#file.store(cx);
   }
 
   /** True if the set has grown. */
   #addAll(cx: Context, ids: readonly number[]): boolean {
     const { size } = this.#ids;
     for (const id of ids) this.#add(id);
-    if (this.#ids.size > size) this.#store(cx);
+    if (this.#ids.size > size) this.#file.store(cx);
     return this.#ids.size > size;
   }
 
@@ -109,22 +112,6 @@ export class JoinedMembers {
 
   get #text(): string {
     return `${[...new Set([...this.ids, ...this.#ofSource])].sort((a, b) => a - b).join(" ")}\n`;
-  }
-
-  #store(cx: Context): void {
-    const text = this.#text;
-    if (this.#isWriting || text === this.#stored) return;
-    this.#isWriting = true;
-    this.#disk.run(
-      cx,
-      (io) => writeSmallFile(io, JOINED_MEMBERS, text),
-      (then, error) => {
-        this.#isWriting = false;
-        if (error instanceof StorageError) return this.#onFailure(then, error);
-        this.#stored = text;
-        this.#store(then);
-      },
-    );
   }
 
   /** Not fatal: the set stays in memory until a retry succeeds. */

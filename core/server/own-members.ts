@@ -13,9 +13,9 @@ import { usableAddresses } from "../election/addresses.ts";
 import { encodeUtf8 } from "../jute/utf8.ts";
 import type { QuorumConfig } from "../quorum/config.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
-import { attempt, StorageError } from "../storage/disk-runner.ts";
+import { attempt } from "../storage/disk-runner.ts";
 import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
-import { readSmallFile, smallFileText, writeSmallFile } from "../storage/small-file.ts";
+import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
 
 const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
 /** As many fit into a small file. */
@@ -31,15 +31,19 @@ export interface FoundData {
 }
 
 export class OwnMembers {
-  readonly #disk: DiskRunner;
+  readonly #file: SmallFileWriter;
   /** Infinity while the directory has data, and has not served under the members in this server's files. */
   #since = 0;
   #lists: string[] = [];
-  #stored: string | undefined;
-  #isWriting = false;
 
   constructor(disk: DiskRunner) {
-    this.#disk = disk;
+    this.#file = new SmallFileWriter(
+      disk,
+      OWN_MEMBERS,
+      () => this.#text,
+      (cx, error) =>
+        cx.facts.log("warn", "the record of this ensemble's members could not be written", { failure: error.message }),
+    );
   }
 
   counts(version: Zxid): boolean {
@@ -63,24 +67,24 @@ export class OwnMembers {
     this.#note(own);
     // If this fails, the next start comes to the same result.
     if (text === this.#text || (yield* attempt(writeSmallFile(io, OWN_MEMBERS, this.#text))) === undefined)
-      this.#stored = this.#text;
+      this.#file.stored = this.#text;
   }
 
   onActivated(cx: Context, config: QuorumConfig): void {
     this.#note(config);
-    this.#store(cx);
+    this.#file.store(cx);
   }
 
   /** Whatever is proposed from `first` on is proposed to this ensemble. */
   onServing(cx: Context, first: Zxid): void {
     if (this.#since === Infinity) this.#since = first;
-    this.#store(cx);
+    this.#file.store(cx);
   }
 
   /** No configuration in the present history counts any more. */
   disown(cx: Context): void {
     this.#since = Infinity;
-    this.#store(cx);
+    this.#file.store(cx);
   }
 
   /** The first list stays: a container is made anew with its first zoo.cfg. */
@@ -91,26 +95,6 @@ export class OwnMembers {
 
   get #text(): string {
     return `since ${this.#since === Infinity ? "none" : zxidHex(this.#since as Zxid)}\nlists ${this.#lists.join(" ")}\n`;
-  }
-
-  /** A write that fails is repeated with the next change or role. */
-  #store(cx: Context): void {
-    const text = this.#text;
-    if (this.#isWriting || text === this.#stored) return;
-    this.#isWriting = true;
-    this.#disk.run(
-      cx,
-      (io) => writeSmallFile(io, OWN_MEMBERS, text),
-      (then, error) => {
-        this.#isWriting = false;
-        if (error instanceof StorageError)
-          return then.facts.log("warn", "the record of this ensemble's members could not be written", {
-            failure: error.message,
-          });
-        this.#stored = text;
-        this.#store(then);
-      },
-    );
   }
 }
 

@@ -4,7 +4,8 @@
  */
 import type { Context, DiskOp, DiskOutcome, FileName } from "../actor.ts";
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
-import type { DiskIo, DiskJob } from "./disk-runner.ts";
+import type { DiskIo, DiskJob, DiskRunner } from "./disk-runner.ts";
+import { StorageError } from "./disk-runner.ts";
 import { SNAPSHOT_DIRECTORY, temporaryNameOf } from "./files.ts";
 
 const BYTES_MAX = 256;
@@ -23,6 +24,46 @@ export function* replaceFile(io: DiskIo, file: FileName, bytes: Uint8Array): Dis
 export function* writeSmallFile(io: DiskIo, file: FileName, text: string): DiskJob {
   yield* replaceFile(io, file, encodeUtf8(text));
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
+}
+
+/** Keeps a small file equal to `text()` in the background, with one write at a time. */
+export class SmallFileWriter {
+  /** The file's content, if that is known. */
+  stored: string | undefined;
+  readonly #disk: DiskRunner;
+  readonly #file: FileName;
+  readonly #text: () => string;
+  readonly #onFailure: (cx: Context, error: StorageError) => void;
+  #isWriting = false;
+
+  constructor(
+    disk: DiskRunner,
+    file: FileName,
+    text: () => string,
+    onFailure: (cx: Context, error: StorageError) => void,
+  ) {
+    this.#disk = disk;
+    this.#file = file;
+    this.#text = text;
+    this.#onFailure = onFailure;
+  }
+
+  /** A write that fails is repeated only by the next call. */
+  store(cx: Context): void {
+    const text = this.#text();
+    if (this.#isWriting || text === this.stored) return;
+    this.#isWriting = true;
+    this.#disk.run(
+      cx,
+      (io) => writeSmallFile(io, this.#file, text),
+      (then, error) => {
+        this.#isWriting = false;
+        if (error instanceof StorageError) return this.#onFailure(then, error);
+        this.stored = text;
+        this.store(then);
+      },
+    );
+  }
 }
 
 /** Asks for the whole of such a file; {@link smallFileText} understands the outcome. */
