@@ -1,4 +1,4 @@
-/** Every bound in one place, with what follows from reaching it. Bytes and milliseconds. */
+/** The limits of core, and what happens when each is reached. Sizes are bytes and times are milliseconds. */
 import { invariant } from "./invariant.ts";
 
 /** Smaller values for some bounds. Only the simulator sets them, so that short runs cross those bounds. */
@@ -24,7 +24,7 @@ export const BACKLOG_UNREAD_MAX: number = 60_000;
 /** When the server closes a session's connection, its client gets a tenth of the timeout to read, and at most this. */
 export const CLOSE_GRACE_MAX: number = 1000;
 /** A connection is not read while its reads that wait behind a write are expected to return more than this. */
-export const PARKED_REPLY_BYTES: number = 256 * 1024;
+const PARKED_REPLY_BYTES = 256 * 1024;
 /** With more than this unsent, it is closed over reads that cannot wait: a write behind them is under way. */
 export const REPLY_QUEUE_MAX_BYTES: number = 128 * 1024 * 1024;
 /** Work in one turn for each of small requests, large requests and watch events. A unit is a byte of a reply. */
@@ -36,10 +36,12 @@ export const EVENT_WORK: number = 256;
 export const EXPIRIES_PER_TURN: number = 256;
 /** Watches of closed connections that are removed, or containers and TTL nodes that are examined, in one turn. */
 export const ITEMS_PER_TURN: number = 2500;
-/** The pause between two such slices. No client waits for them. */
+/** A connection with more watches leaves the rest to later turns. Many connections may close in one turn. */
+const WATCHES_REMOVED_AT_ONCE = 100;
+/** The pause between two slices of such work. No client waits for them. */
 export const ITEMS_PAUSE: number = 1;
 /** The child list of a node with so many children is cached, up to a total size. */
-export const CHILD_LIST_CACHED_FROM: number = 500;
+const CHILD_LIST_CACHED_FROM = 500;
 export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;
 /** A multiRead whose results come to more than this is answered with an error instead. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
@@ -54,6 +56,13 @@ export const CLIENT_IDS_LENGTH: number = 64 * 1024;
 export const SNAPSHOT_NODES_PER_EVENT: number = 1000;
 /** The pause between two such slices: a snapshot takes at most a share of the processor. */
 export const SNAPSHOT_SLICE_PAUSE: number = 2;
+/** One read of a log. */
+export const LOG_CHUNK_BYTES: number = 1024 * 1024;
+/** One read of a snapshot: a few thousand nodes, some milliseconds of work. */
+export const SNAPSHOT_CHUNK_BYTES: number = 512 * 1024;
+export const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
+/** A lower `commitLogCount` is raised to this (Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT). */
+const COMMITTED_TXNS_MIN = 500;
 /** How often a server whose disk was full looks whether there is room again. */
 export const DISK_RETRY_INTERVAL: number = 1000;
 /** What that look writes, and so the least room it wants to find. */
@@ -73,7 +82,7 @@ export const EARLY_LEARNER_HOLD: number = 1000;
  */
 export const LEADER_CONNECT_TRIES: number = 10;
 /** Beyond this much logged and not durable, a learner reads no more of what its leader sends until all of it is. */
-export const LEARNER_BACKLOG_BYTES: number = 32 * 1024 * 1024;
+const LEARNER_BACKLOG_BYTES = 32 * 1024 * 1024;
 /** Bytes of proposals gathered for learners before they are handed to the host in the middle of an event. */
 export const LEARNER_BATCH_BYTES: number = 256 * 1024;
 /** What one learner is sent per event while it is brought up to date: a tree, or txns it missed. */
@@ -81,10 +90,56 @@ export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
 /** Beyond this much unsent, nothing more is produced for a learner that is brought up to date until all has gone out. */
 export const CATCH_UP_QUEUE_BYTES: number = 1024 * 1024;
 /** A learner frees a tree larger than this before it loads another, and reads it from disk again if the sync fails. */
-export const STALE_TREE_KEPT_BYTES: number = 8 * 1024 * 1024;
+const STALE_TREE_KEPT_BYTES = 8 * 1024 * 1024;
 /** The delay before an election doubles with each role that fails, from the first of these up to the second. */
 export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;
+
+/** The limits that {@link Sizes} can lower. By default each is the constant of the same name. */
+export interface Limits {
+  readonly turnWork: number;
+  readonly replyBatchBytes: number;
+  readonly heldInputBytes: number;
+  readonly catchUpBytesPerEvent: number;
+  readonly learnerBacklogBytes: number;
+  readonly logChunkBytes: number;
+  readonly snapshotChunkBytes: number;
+  readonly compressedChunkBytes: number;
+  readonly sendQueueHighBytes: number;
+  readonly parkedReplyBytes: number;
+  readonly catchUpQueueBytes: number;
+  readonly staleTreeKeptBytes: number;
+  readonly snapshotNodesPerEvent: number;
+  readonly expiriesPerTurn: number;
+  readonly itemsPerTurn: number;
+  readonly watchesRemovedAtOnce: number;
+  readonly childListCachedFrom: number;
+  readonly committedTxns: number;
+}
+
+export function limitsOf(config: { readonly sizes?: Sizes; readonly commitLogCount: number }): Limits {
+  const { batchBytes, queueBytes, snapshotNodes, committedTxns }: Partial<Sizes> = config.sizes ?? {};
+  return {
+    turnWork: batchBytes ?? TURN_WORK,
+    replyBatchBytes: batchBytes ?? REPLY_BATCH_BYTES,
+    heldInputBytes: batchBytes ?? HELD_INPUT_BYTES,
+    catchUpBytesPerEvent: batchBytes ?? CATCH_UP_BYTES_PER_EVENT,
+    learnerBacklogBytes: batchBytes ?? LEARNER_BACKLOG_BYTES,
+    logChunkBytes: batchBytes ?? LOG_CHUNK_BYTES,
+    snapshotChunkBytes: batchBytes ?? SNAPSHOT_CHUNK_BYTES,
+    compressedChunkBytes: batchBytes ?? COMPRESSED_CHUNK_BYTES,
+    sendQueueHighBytes: queueBytes ?? SEND_QUEUE_HIGH_BYTES,
+    parkedReplyBytes: queueBytes ?? PARKED_REPLY_BYTES,
+    catchUpQueueBytes: queueBytes ?? CATCH_UP_QUEUE_BYTES,
+    staleTreeKeptBytes: queueBytes ?? STALE_TREE_KEPT_BYTES,
+    snapshotNodesPerEvent: snapshotNodes ?? SNAPSHOT_NODES_PER_EVENT,
+    expiriesPerTurn: snapshotNodes ?? EXPIRIES_PER_TURN,
+    itemsPerTurn: snapshotNodes ?? ITEMS_PER_TURN,
+    watchesRemovedAtOnce: snapshotNodes ?? WATCHES_REMOVED_AT_ONCE,
+    childListCachedFrom: snapshotNodes ?? CHILD_LIST_CACHED_FROM,
+    committedTxns: committedTxns ?? Math.max(COMMITTED_TXNS_MIN, config.commitLogCount),
+  };
+}
 
 invariant(REPLY_BATCH_BYTES <= SEND_QUEUE_HIGH_BYTES, "one batch of replies fits under the high-water mark");
 invariant(SEND_QUEUE_HIGH_BYTES < BACKLOG_MAX_BYTES, "a connection is held before it is closed");

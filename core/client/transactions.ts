@@ -107,6 +107,7 @@ function encoderOf(operation: WriteOperation): (root: Chroot) => MultiOp {
       return (root) => ({ type: OpCode.setData, request: { path: root.toServer(path), data, version } });
     }
     default:
+      operation satisfies never;
       throw badArguments(`not part of a transaction: ${String((operation as WriteOperation).type)}`, path);
   }
 }
@@ -139,7 +140,10 @@ function writeResultOf(result: MultiResult, root: Chroot): WriteResult {
       return { type: "setData", stat: result.stat };
     case OpCode.delete:
       return { type: "delete" };
-    default:
+    case OpCode.check:
+    case OpCode.getData:
+    case OpCode.getChildren:
+    case OpCode.error:
       return { type: "check" };
   }
 }

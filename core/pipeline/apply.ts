@@ -131,8 +131,15 @@ export class ApplyStage implements TreeListener {
         return this.#state.tree.writeStat(w, result.node);
       case OpCode.multi:
         return writeResults(w, result, request.body);
-      default:
+      case OpCode.delete:
+      case OpCode.deleteContainer:
+      case OpCode.check:
+      case OpCode.createSession:
+      case OpCode.closeSession:
+      case OpCode.error:
         return;
+      default:
+        txn satisfies never;
     }
   }
 

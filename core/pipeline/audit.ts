@@ -7,6 +7,7 @@ import { Code } from "../protocol/codes.ts";
 import { Perms } from "../protocol/data.ts";
 import type { RawAcl } from "../protocol/data.ts";
 import { readMultiRequest } from "../protocol/multi.ts";
+import type { WriteOpCode } from "../protocol/op-codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { readCreateRequest, readSetAclRequest } from "../protocol/requests.ts";
 import type { ApplyResult } from "../tree/data-tree.ts";
@@ -15,17 +16,18 @@ import type { ServerState } from "./state.ts";
 
 type Fields = Readonly<Record<string, string | null | undefined>>;
 
-const OPERATIONS: Readonly<Record<number, string>> = {
+const OPERATIONS: Readonly<Record<number, string | undefined>> = {
   [OpCode.create]: "create",
   [OpCode.create2]: "create",
   [OpCode.createContainer]: "create",
   [OpCode.createTTL]: "create",
   [OpCode.delete]: "delete",
+  [OpCode.deleteContainer]: undefined,
   [OpCode.setData]: "setData",
   [OpCode.setACL]: "setAcl",
   [OpCode.multi]: "multiOperation",
   [OpCode.reconfig]: "reconfig",
-};
+} satisfies Record<WriteOpCode, unknown>;
 /** By a create's flags. */
 const MODES = [
   "persistent",

@@ -15,6 +15,7 @@ import { Writer } from "../jute/writer.ts";
 import { Code } from "../protocol/codes.ts";
 import type { Acl, Id, RawAcl } from "../protocol/data.ts";
 import { ACL_BYTES_MIN, Perms } from "../protocol/data.ts";
+import type { WriteOpCode } from "../protocol/op-codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import {
   readCreateRequest,
@@ -147,18 +148,20 @@ export class PrepareStage {
 
   /** The txn, or the code of the error that wins. */
   #derive(cx: Context, request: Request, body: Reader): Txn | number {
-    switch (request.type) {
+    // A learner may forward any number as the type.
+    const type = request.type as WriteOpCode | typeof OpCode.closeSession | typeof OpCode.check;
+    switch (type) {
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer: {
         const r = readCreateRequest(body);
         if (body.failed) return Code.MARSHALLINGERROR;
-        return this.create({ type: request.type, path: r.path, data: r.data, acl: r.acl, flags: r.flags, ttl: -1 });
+        return this.create({ type, path: r.path, data: r.data, acl: r.acl, flags: r.flags, ttl: -1 });
       }
       case OpCode.createTTL: {
         const r = readCreateTtlRequest(body);
         if (body.failed) return Code.MARSHALLINGERROR;
-        return this.create({ type: request.type, path: r.path, data: r.data, acl: r.acl, flags: r.flags, ttl: r.ttl });
+        return this.create({ type, path: r.path, data: r.data, acl: r.acl, flags: r.flags, ttl: r.ttl });
       }
       case OpCode.delete: {
         const r = readDeleteRequest(body);
@@ -188,6 +191,7 @@ export class PrepareStage {
         return body.failed || path === null ? Code.MARSHALLINGERROR : this.#deleteContainer(path, cx.wall);
       }
       default:
+        void (type satisfies never);
         return Code.BADARGUMENTS;
     }
   }

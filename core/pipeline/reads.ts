@@ -8,7 +8,7 @@ import { ZXID_ZERO, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
-import { CHILD_LIST_CACHED_FROM, MULTI_READ_REPLY_MAX_BYTES } from "../limits.ts";
+import { MULTI_READ_REPLY_MAX_BYTES } from "../limits.ts";
 import { Code } from "../protocol/codes.ts";
 import { Perms, writeAclVector, writeStringVector, STAT_BYTES } from "../protocol/data.ts";
 import { Xids } from "../protocol/headers.ts";
@@ -19,6 +19,7 @@ import {
   writeMultiHeader,
   writeMultiResult,
 } from "../protocol/multi.ts";
+import type { ReadOpCode } from "../protocol/op-codes.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import {
   AddWatchMode,
@@ -61,7 +62,7 @@ export class Reads {
   constructor(state: ServerState, replies: Replies) {
     this.#state = state;
     this.#replies = replies;
-    this.#childLists = new ChildLists(state.tree, state.config.sizes?.snapshotNodes ?? CHILD_LIST_CACHED_FROM);
+    this.#childLists = new ChildLists(state.tree, state.limits.childListCachedFrom);
     this.#namespaces = new NamespaceCounter(state.stats.reads, state.tree);
   }
 
@@ -85,7 +86,7 @@ export class Reads {
     const w = this.#replies.begin(cx, origin.conn, type === OpCode.ping ? Xids.ping : xid, zxid, Code.OK);
     const bodyStart = w.length;
     const from = body.offset;
-    const err = early !== 0 ? early : this.#writeBody(w, origin, type, body);
+    const err = early !== 0 ? early : this.#writeBody(w, origin, type as ReadOpCode, body);
     if (err !== Code.OK) {
       // Drops a half-written body. A multiRead that is a multi keeps its terminator, as Apache's answer does.
       w.length = bodyStart;
@@ -112,7 +113,7 @@ export class Reads {
     origin.replied(xid, type, zxid, 0);
   }
 
-  #writeBody(w: Writer, origin: Origin, type: number, body: Reader): number {
+  #writeBody(w: Writer, origin: Origin, type: ReadOpCode, body: Reader): number {
     switch (type) {
       case OpCode.ping:
       case OpCode.setWatches:
@@ -141,6 +142,7 @@ export class Reads {
       case OpCode.whoAmI:
         return this.#whoAmI(w, origin);
       default:
+        void (type satisfies never);
         return Code.UNIMPLEMENTED;
     }
   }

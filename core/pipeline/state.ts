@@ -3,6 +3,7 @@ import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import type { AuthProviders } from "../auth/providers.ts";
 import type { Reader } from "../jute/reader.ts";
+import type { Limits } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import type { Txn } from "../protocol/txns.ts";
 import type { SessionTracker } from "../session/tracker.ts";
@@ -17,6 +18,7 @@ export { MUTANT_NAMES, NO_MUTANTS } from "../mutants.ts";
 
 export interface ServerState {
   readonly config: ServerConfig;
+  readonly limits: Limits;
   readonly tree: DataTree;
   readonly sessions: SessionTracker;
   readonly watches: WatchTable;

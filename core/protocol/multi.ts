@@ -136,11 +136,16 @@ export function writeMultiResult(w: Writer, result: MultiResult): void {
     case OpCode.delete:
     case OpCode.check:
       return;
+    default:
+      result satisfies never;
   }
 }
 
 /** `readOne` gives undefined for a type that has no place there. Each header takes bytes, so the loop ends. */
-function readUntilDone<T>(r: Reader, readOne: (r: Reader, type: number) => T | undefined): T[] | undefined {
+function readUntilDone<Type extends number, T>(
+  r: Reader,
+  readOne: (r: Reader, type: Type) => T | undefined,
+): T[] | undefined {
   const items: T[] = [];
   for (;;) {
     const type = r.int();
@@ -148,14 +153,14 @@ function readUntilDone<T>(r: Reader, readOne: (r: Reader, type: number) => T | u
     r.int();
     if (r.failed) return undefined;
     if (done) return items;
-    const item = readOne(r, type);
+    const item = readOne(r, type as Type);
     if (item === undefined) r.fail();
     if (r.failed || item === undefined) return undefined;
     items.push(item);
   }
 }
 
-function readMultiOp(r: Reader, type: number): MultiOp | undefined {
+function readMultiOp(r: Reader, type: MultiOp["type"]): MultiOp | undefined {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:
@@ -178,6 +183,7 @@ function readMultiOp(r: Reader, type: number): MultiOp | undefined {
     case OpCode.check:
       return { type, request: readCheckVersionRequest(r) };
     default:
+      void (type satisfies never);
       return undefined;
   }
 }
@@ -204,10 +210,12 @@ function writeMultiOp(w: Writer, op: MultiOp): void {
       return writeSetDataRequest(w, op.request);
     case OpCode.check:
       return writeCheckVersionRequest(w, op.request);
+    default:
+      op satisfies never;
   }
 }
 
-function readMultiResult(r: Reader, type: number): MultiResult | undefined {
+function readMultiResult(r: Reader, type: MultiResult["type"]): MultiResult | undefined {
   switch (type) {
     case OpCode.create:
       return { type, path: r.string() };
@@ -225,6 +233,7 @@ function readMultiResult(r: Reader, type: number): MultiResult | undefined {
     case OpCode.error:
       return { type, err: r.int() };
     default:
+      void (type satisfies never);
       return undefined;
   }
 }

@@ -35,6 +35,59 @@ export const OpCode = {
   error: -1,
 } as const;
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
+type OpName = keyof typeof OpCode;
+
+/**
+ * A read is answered by the client's own server, and a write becomes a txn. The others have a path of their own in
+ * server/clients/requests.ts, or are refused there.
+ */
+const KINDS = {
+  notification: "other",
+  create: "write",
+  delete: "write",
+  exists: "read",
+  getData: "read",
+  setData: "write",
+  getACL: "read",
+  setACL: "write",
+  getChildren: "read",
+  sync: "other",
+  ping: "read",
+  getChildren2: "read",
+  check: "other",
+  multi: "write",
+  create2: "write",
+  reconfig: "write",
+  checkWatches: "read",
+  removeWatches: "read",
+  createContainer: "write",
+  deleteContainer: "write",
+  createTTL: "write",
+  multiRead: "read",
+  auth: "other",
+  setWatches: "read",
+  sasl: "other",
+  getEphemerals: "read",
+  getAllChildrenNumber: "read",
+  setWatches2: "read",
+  addWatch: "read",
+  whoAmI: "read",
+  createSession: "other",
+  closeSession: "other",
+  error: "other",
+} as const;
+
+type NamesOfKind<Kind> = { [Name in OpName]: (typeof KINDS)[Name] extends Kind ? Name : never }[OpName];
+export type ReadOpCode = (typeof OpCode)[NamesOfKind<"read">];
+export type WriteOpCode = (typeof OpCode)[NamesOfKind<"write">];
+
+export const READS: ReadonlySet<number> = codesOfKind("read");
+export const WRITES: ReadonlySet<number> = codesOfKind("write");
+
+function codesOfKind(kind: "read" | "write"): Set<number> {
+  const names = Object.keys(OpCode) as OpName[];
+  return new Set(names.filter((name) => KINDS[name] === kind).map((name) => OpCode[name]));
+}
 
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 

@@ -159,7 +159,8 @@ export function writeTxnDigest(w: Writer, digest: TxnDigest): void {
 }
 
 /** The record of a txn of the given type; undefined, and the reader failed, if it is none. */
-export function readTxn(r: Reader, type: number): Txn | undefined {
+export function readTxn(r: Reader, code: number): Txn | undefined {
+  const type = code as Txn["type"];
   switch (type) {
     case OpCode.createSession:
       return complete(r, { type, timeOut: r.int() });
@@ -200,7 +201,7 @@ function readMultiTxn(r: Reader): MultiTxn | undefined {
   if (count < 0) r.fail();
   const txns: SubTxn[] = [];
   for (let i = 0; i < count; i++) {
-    const type = r.int();
+    const type = r.int() as SubTxn["type"];
     const length = r.int();
     if (r.failed || length < 0 || length > r.remaining) return failed(r);
     // The sub-record is read in place, with the reader ending early, so that its data stays a view of the entry.
@@ -216,7 +217,7 @@ function readMultiTxn(r: Reader): MultiTxn | undefined {
   return complete(r, { type: OpCode.multi, txns });
 }
 
-function readSubTxn(r: Reader, type: number): SubTxn | undefined {
+function readSubTxn(r: Reader, type: SubTxn["type"]): SubTxn | undefined {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:
@@ -248,6 +249,7 @@ function readSubTxn(r: Reader, type: number): SubTxn | undefined {
     case OpCode.error:
       return complete(r, { type, err: r.int() });
     default:
+      void (type satisfies never);
       return failed(r);
   }
 }
@@ -283,6 +285,8 @@ function writeSubTxn(w: Writer, txn: SubTxn): void {
       return w.int(txn.version);
     case OpCode.check:
       return w.int(txn.version);
+    default:
+      txn satisfies never;
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
+import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { SessionTracker } from "../session/tracker.ts";
@@ -76,7 +77,6 @@ export class Database {
     return new TxnLog(this.#config, this.tree.lastProcessedZxid, this.#bugs);
   }
   #newCommittedLog(recovered: Recovered): CommittedLog {
-    const { commitLogCount, sizes } = this.#config;
-    return new CommittedLog(commitLogCount, recovered.committed, recovered.lastZxid, sizes?.committedTxns);
+    return new CommittedLog(limitsOf(this.#config).committedTxns, recovered.committed, recovered.lastZxid);
   }
 }

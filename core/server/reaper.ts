@@ -4,7 +4,7 @@
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
-import { EXPIRIES_PER_TURN, ITEMS_PAUSE, ITEMS_PER_TURN } from "../limits.ts";
+import { EXPIRIES_PER_TURN, ITEMS_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
 import { OwnerKind, hasHadItsTime } from "../tree/owner.ts";
@@ -64,9 +64,9 @@ export class Reaper {
   }
 
   #scanSlice(cx: Context, scan: Iterator<NodeRef>): void {
-    const { tree, config } = this.#state;
+    const { tree, limits } = this.#state;
     this.#scanAt = cx.now + ITEMS_PAUSE;
-    for (let left = config.sizes?.snapshotNodes ?? ITEMS_PER_TURN; left > 0; left--) {
+    for (let left = limits.itemsPerTurn; left > 0; left--) {
       const next = scan.next();
       if (next.done === true) {
         this.#scan = undefined;

@@ -9,7 +9,6 @@ import { formatSession } from "../base/ids.ts";
 import { invariant } from "../invariant.ts";
 import { Reader } from "../jute/reader.ts";
 import { Writer } from "../jute/writer.ts";
-import { EXPIRIES_PER_TURN } from "../limits.ts";
 import { ApplyStage } from "../pipeline/apply.ts";
 import { Reads } from "../pipeline/reads.ts";
 import type { Origin } from "../pipeline/request.ts";
@@ -39,14 +38,14 @@ export class RoleState {
   #proposer: Proposer | undefined;
 
   constructor(parts: ServerParts, database: Pick<Database, "tree" | "sessions">, now: Millis) {
-    const { config, auth, stats, replies, bugs } = parts;
+    const { config, limits, auth, stats, replies, bugs } = parts;
     const { tree, sessions } = database;
     const check: ReadCheck = {
       anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NOBODY, config.skipAcl),
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
     const watches = new WatchTable(check, bugs);
-    this.state = { config, tree, sessions, watches, auth, stats, bugs };
+    this.state = { config, limits, tree, sessions, watches, auth, stats, bugs };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);
     this.snapshots = new Snapshots(this.state, parts.disk, now);
@@ -67,9 +66,9 @@ export class RoleState {
   }
 
   expire(cx: Context): void {
-    const { config, sessions, stats, bugs } = this.state;
+    const { limits, sessions, stats, bugs } = this.state;
     if (sessions.earliest() <= cx.now) {
-      for (const session of sessions.takeExpired(cx.now, config.sizes?.snapshotNodes ?? EXPIRIES_PER_TURN)) {
+      for (const session of sessions.takeExpired(cx.now, limits.expiriesPerTurn)) {
         stats.count("stale_sessions_expired");
         cx.facts.log("info", "session expired", { session: formatSession(session) });
         if (!bugs.expiredNotClosed) this.closeSession(cx, session);

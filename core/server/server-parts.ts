@@ -4,6 +4,8 @@ import { AuthProviders } from "../auth/providers.ts";
 import type { Prng } from "../base/prng.ts";
 import type { ServerConfig } from "../config.ts";
 import { EXIT_INVALID_INVOCATION } from "../exit-codes.ts";
+import type { Limits } from "../limits.ts";
+import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { Replies } from "../pipeline/replies.ts";
 import type { Request } from "../pipeline/request.ts";
@@ -17,6 +19,7 @@ import { Monitor } from "./monitoring/monitor.ts";
 
 export class ServerParts {
   readonly config: ServerConfig;
+  readonly limits: Limits;
   readonly bugs: Bugs;
   readonly stats: ServerStats = new ServerStats();
   readonly replies: Replies = new Replies(this.stats);
@@ -27,9 +30,18 @@ export class ServerParts {
 
   constructor(config: ServerConfig, bugs: Bugs, prng: Prng, server: PortServer, describe: () => ServerFacts) {
     this.config = config;
+    this.limits = limitsOf(config);
     this.bugs = bugs;
     this.auth = new AuthProviders(config.auth);
-    this.port = new ClientPort(config, this.auth, server, this.stats, this.replies, prng.fork("connections"));
+    this.port = new ClientPort(
+      config,
+      this.limits,
+      this.auth,
+      server,
+      this.stats,
+      this.replies,
+      prng.fork("connections"),
+    );
     this.monitor = new Monitor(config, this.stats, this.port, this.disk, describe);
   }
 

@@ -31,12 +31,12 @@ export class Snapshots {
   /** `zxid` is the last txn applied. It differs from the tree's zxid on a leader that has just begun its epoch. */
   take(cx: Context, zxid: Zxid = this.#state.tree.lastProcessedZxid): void {
     if (this.#current !== undefined) return;
-    const { tree, sessions, config, bugs, stats } = this.#state;
+    const { tree, sessions, config, limits, bugs, stats } = this.#state;
     const startedAt = cx.now;
     const writer = new SnapshotWriter(tree, sessions.committed(), zxid, config, bugs);
     function* write(io: DiskIo): DiskJob {
       yield* io.sleep(0);
-      yield* writer.write(io, SNAPSHOT_SLICE_PAUSE, config.sizes?.snapshotNodes);
+      yield* writer.write(io, SNAPSHOT_SLICE_PAUSE, limits.snapshotNodesPerEvent);
     }
     const job = this.#disk.run(cx, write, (then, error) => {
       this.#current = undefined;

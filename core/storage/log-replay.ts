@@ -9,6 +9,8 @@ import { ZXID_ZERO, counterOf, epochOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
+import type { Limits } from "../limits.ts";
+import { limitsOf } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { readTxnEntry } from "../protocol/txns.ts";
@@ -73,9 +75,6 @@ interface SuspectGap {
 
 export const FUZZY_END_UNKNOWN: Zxid = Infinity as Zxid;
 
-/** Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT, also the least. */
-const COMMITTED_TXNS_MIN = 500;
-
 export class LogReplay {
   txnsReplayed = 0;
   digestMismatches = 0;
@@ -92,7 +91,7 @@ export class LogReplay {
 
   readonly #config: ServerConfig;
   readonly #input: ReplayInput;
-  readonly #committedMax: number;
+  readonly #limits: Limits;
   readonly #lengthMax: number;
   readonly #committed: Deque<LoggedTxn> = new Deque();
   readonly #entryReader: Reader;
@@ -113,7 +112,7 @@ export class LogReplay {
   constructor(config: ServerConfig, input: ReplayInput) {
     this.#config = config;
     this.#input = input;
-    this.#committedMax = config.sizes?.committedTxns ?? Math.max(COMMITTED_TXNS_MIN, config.commitLogCount);
+    this.#limits = limitsOf(config);
     this.#lengthMax = config.juteMaxBuffer + config.juteMaxBufferExtra;
     this.#entryReader = new Reader(new Uint8Array(0), 0, 0, this.#lengthMax);
     this.#lastZxid = input.tree.lastProcessedZxid;
@@ -128,7 +127,7 @@ export class LogReplay {
   *run(io: DiskIo): DiskJob {
     const progress = progressLog(io.cx, "replaying the transaction log");
     for (; this.#index < this.#input.logs.length; this.#index++) {
-      const reader = new TxnLogReader(this.#log.zxid, this.#lengthMax, this.#config.sizes?.batchBytes);
+      const reader = new TxnLogReader(this.#log.zxid, this.#lengthMax, this.#limits.logChunkBytes);
       this.#reader = reader;
       this.#repeats = false;
       do {
@@ -228,7 +227,7 @@ export class LogReplay {
     // No learner takes it: one that lacks it gets a snapshot.
     if (end - start > this.#lengthMax) this.#committed.clear();
     else this.#committed.push({ zxid, payload: bytes.subarray(start, end) });
-    if (this.#committed.length > this.#committedMax) this.#committed.shift();
+    if (this.#committed.length > this.#limits.committedTxns) this.#committed.shift();
   }
 
   /** An older copy beside the log, or a stretch that was logged twice. Java applies it again, on top of what came later. */

@@ -2,18 +2,21 @@
 import { adler32 } from "../base/checksums.ts";
 import { Reader } from "../jute/reader.ts";
 import { OpCode } from "../protocol/op-codes.ts";
+import type { Txn } from "../protocol/txns.ts";
 import { TXN_DIGEST_BYTES, TXN_HEADER_BYTES, readTxn } from "../protocol/txns.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.ts";
 import { intAt } from "./snapshot-body.ts";
 import { firstFilled } from "./zeros.ts";
 
-const WITH_VALUE: readonly number[] = [
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.setData,
-];
+/** Whether a txn begins with a path and a value that a client chose. */
+const WITH_VALUE: Readonly<Record<number, boolean>> = {
+  [OpCode.create]: true,
+  [OpCode.create2]: true,
+  [OpCode.createContainer]: true,
+  [OpCode.createTTL]: true,
+  [OpCode.setData]: true,
+  [OpCode.reconfig]: false,
+} satisfies Record<Extract<Txn, { data: unknown }>["type"], boolean>;
 
 export interface FoundEntry {
   readonly offset: number;
@@ -47,7 +50,7 @@ export function valuesEnd(bytes: Uint8Array, offset: number): number {
   let at = offset + ENTRY_PREFIX_BYTES + TXN_HEADER_BYTES;
   const type = intAt(bytes, at - 4);
   const isMulti = type === OpCode.multi;
-  if (!isMulti && !WITH_VALUE.includes(type)) return offset;
+  if (!isMulti && WITH_VALUE[type] !== true) return offset;
   // A path and a value, or the operations of a multi, each behind its type.
   let buffers = isMulti ? intAt(bytes, at) : 2;
   if (isMulti) at += 4;

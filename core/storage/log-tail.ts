@@ -14,6 +14,7 @@ import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerConfig } from "../config.ts";
 import { invariant } from "../invariant.ts";
+import { LOG_CHUNK_BYTES } from "../limits.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -22,7 +23,7 @@ import { LOG_DIRECTORY, displayName, logsFrom, logsIn } from "./files.ts";
 import type { LogFile, SnapshotFile } from "./files.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { LoggedTxn } from "./log-replay.ts";
-import { LOG_CHUNK_BYTES, TxnLogReader } from "./txn-log-reader.ts";
+import { TxnLogReader } from "./txn-log-reader.ts";
 
 export type LogTailConfig = Pick<ServerConfig, "juteMaxBuffer" | "juteMaxBufferExtra" | "description">;
 

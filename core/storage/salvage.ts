@@ -6,6 +6,7 @@
  */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
+import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { marksIn } from "./history-marks.ts";
 import { replaceLostEpochs } from "./epochs.ts";
 import { asideName, DamageError } from "./damage.ts";
@@ -16,7 +17,6 @@ import { Lineage } from "./lineage-file.ts";
 import { entriesOf, listHistory } from "./listing.ts";
 import type { Recovered } from "./recovery.ts";
 import { recover } from "./recovery.ts";
-import { LOG_CHUNK_BYTES } from "./txn-log-reader.ts";
 
 const CURRENT_EPOCH: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
 

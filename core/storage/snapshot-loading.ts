@@ -5,6 +5,7 @@
 import type { DiskOp } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
 import type { ServerConfig } from "../config.ts";
+import { COMPRESSED_CHUNK_BYTES, limitsOf, SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import { attempt, StorageError } from "./disk-runner.ts";
@@ -18,9 +19,6 @@ import type { ByteSink } from "./snapshot-codecs.ts";
 import { decoderFor, joined } from "./snapshot-codecs.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 
-/** One read: a few thousand nodes, some milliseconds of work. */
-const CHUNK_BYTES: number = 512 * 1024;
-const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
 const READS_AHEAD = 2;
 
 export interface LoadedSnapshot {
@@ -60,7 +58,7 @@ export function* hasValidChecksum(
   isAbandoned?: () => boolean,
 ): DiskJob<boolean> {
   const decoder = decoderFor(compression);
-  const chunk = compression === "none" ? CHUNK_BYTES : COMPRESSED_CHUNK_BYTES;
+  const chunk = compression === "none" ? SNAPSHOT_CHUNK_BYTES : COMPRESSED_CHUNK_BYTES;
   let sum = 1;
   let seal: Uint8Array = new Uint8Array(0);
   const add: ByteSink = (plain, start, end) => {
@@ -84,7 +82,8 @@ function* readWhole(
 ): DiskJob<LoadedSnapshot> {
   const tree = emptyTree(config);
   const reader = new SnapshotReader(tree, compression, config.juteMaxBuffer + config.juteMaxBufferExtra);
-  const chunk = config.sizes?.batchBytes ?? (compression === "none" ? CHUNK_BYTES : COMPRESSED_CHUNK_BYTES);
+  const limits = limitsOf(config);
+  const chunk = compression === "none" ? limits.snapshotChunkBytes : limits.compressedChunkBytes;
   const progress = progressLog(io.cx, "loading a snapshot");
   const name = displayName(file, config.description);
   const reads: DiskOp[] = [];

@@ -7,6 +7,7 @@ import { ADLER_BASE, adler32 } from "../base/checksums.ts";
 import type { Zxid } from "../base/zxid.ts";
 import type { ServerDescription } from "../config.ts";
 import { Reader } from "../jute/reader.ts";
+import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
 import { asideName } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -16,7 +17,7 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "./formats.t
 import { hasIntactPayload, intactEntries, valuesEnd } from "./log-scan.ts";
 import { replaceFile } from "./small-file.ts";
 import { intAt } from "./snapshot-body.ts";
-import { LOG_CHUNK_BYTES, zxidIn } from "./txn-log-reader.ts";
+import { zxidIn } from "./txn-log-reader.ts";
 import { filledEnd, firstFilled } from "./zeros.ts";
 
 export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";

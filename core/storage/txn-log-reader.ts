@@ -8,6 +8,7 @@ import type { FileName } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
 import { counterOf, epochOf, formatZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
+import { LOG_CHUNK_BYTES } from "../limits.ts";
 import { TXN_HEADER_BYTES } from "../protocol/txns.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
 import type { LogFile } from "./files.ts";
@@ -23,8 +24,6 @@ import { hasDamagedFrame, skipZeros, valuesEnd } from "./log-scan.ts";
 import { intAt } from "./snapshot-body.ts";
 import { filledEnd, firstFilled } from "./zeros.ts";
 
-/** How much of a log is read at once. */
-export const LOG_CHUNK_BYTES: number = 1024 * 1024;
 /**
  * Java refuses entries longer than jute.maxbuffer and its extra, although it writes them: a closeSession lists all of
  * the session's ephemerals. Here a length is believed up to this, if checksum and end byte confirm it.

@@ -161,7 +161,9 @@ export class TxnApplier {
         return Code.OK;
       case OpCode.error:
         return txn.err;
-      default:
+      case OpCode.check:
+      case OpCode.createSession:
+      case OpCode.multi:
         return Code.OK;
     }
   }

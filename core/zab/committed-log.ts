@@ -11,8 +11,6 @@ import { counterOf, epochOf } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 import type { LoggedTxn } from "../storage/log-replay.ts";
 
-/** Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT, also the least. */
-const COMMITTED_TXNS_MIN = 500;
 const NOTHING = new Uint8Array(0);
 
 export class CommittedLog {
@@ -25,8 +23,8 @@ export class CommittedLog {
   #base: Zxid | undefined;
 
   /** `recovered` is what the log on disk held last, oldest first; `lastZxid` is where the history ends. */
-  constructor(limit: number, recovered: readonly LoggedTxn[], lastZxid: Zxid, exactLimit?: number) {
-    this.#limit = exactLimit ?? Math.max(COMMITTED_TXNS_MIN, limit);
+  constructor(limit: number, recovered: readonly LoggedTxn[], lastZxid: Zxid) {
+    this.#limit = limit;
     this.#last = lastZxid;
     this.#base = lastZxid;
     const from = Math.max(unbrokenFrom(recovered), recovered.length - this.#limit);

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
 import type { ServerConfig } from "../../core/config.ts";
+import { LOG_CHUNK_BYTES } from "../../core/limits.ts";
 import { emptyTree } from "../../core/storage/empty-tree.ts";
 import type { LogFile } from "../../core/storage/files.ts";
 import { compressionOf, logsIn } from "../../core/storage/files.ts";
@@ -10,7 +11,7 @@ import type { FoundEntry } from "../../core/storage/log-scan.ts";
 import { intactEntries, valuesEnd } from "../../core/storage/log-scan.ts";
 import type { LoadedSnapshot } from "../../core/storage/snapshot-loading.ts";
 import { SnapshotReader } from "../../core/storage/snapshot-reader.ts";
-import { LOG_CHUNK_BYTES, TxnLogReader } from "../../core/storage/txn-log-reader.ts";
+import { TxnLogReader } from "../../core/storage/txn-log-reader.ts";
 
 export interface Damage {
   readonly damage: string;

@@ -16,6 +16,7 @@ import { Reads } from "../../core/pipeline/reads.ts";
 import { Replies } from "../../core/pipeline/replies.ts";
 import { LOCAL_OWNER, Request } from "../../core/pipeline/request.ts";
 import type { ServerState } from "../../core/pipeline/state.ts";
+import { limitsOf } from "../../core/limits.ts";
 import { NO_BUGS } from "../../core/mutants.ts";
 import { ServerStats } from "../../core/pipeline/stats.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -41,6 +42,7 @@ export function stateOf(config: ServerConfig): ServerState {
     watches: new WatchTable({ anyoneMayRead: () => true, mayRead: () => true }),
     auth: new AuthProviders(config.auth),
     stats: new ServerStats(),
+    limits: limitsOf(config),
     bugs: NO_BUGS,
   };
 }
@@ -138,7 +140,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.state = stateOf(this.config);
     const { stats, auth } = this.state;
     this.#replies = new Replies(stats);
-    this.port = new ClientPort(this.config, auth, this, stats, this.#replies, new Prng(1));
+    this.port = new ClientPort(this.config, limitsOf(this.config), auth, this, stats, this.#replies, new Prng(1));
     this.#apply = new ApplyStage(this.state, undefined, this.#replies);
     if (mode === "leader") {
       this.#prepare = new PrepareStage(this.state, {

@@ -7,15 +7,8 @@ import type { Context, Millis } from "../../actor.ts";
 import { Buckets } from "../../base/buckets.ts";
 import { formatSession } from "../../base/ids.ts";
 import { RoundRobin } from "../../base/round-robin.ts";
-import type { ServerConfig } from "../../config.ts";
-import {
-  BACKLOG_MAX_BYTES,
-  BACKLOG_UNREAD_MAX,
-  EVENT_WORK,
-  REPLY_BATCH_BYTES,
-  SEND_QUEUE_HIGH_BYTES,
-  TURN_WORK,
-} from "../../limits.ts";
+import type { Limits } from "../../limits.ts";
+import { BACKLOG_MAX_BYTES, BACKLOG_UNREAD_MAX, EVENT_WORK, SEND_QUEUE_HIGH_BYTES } from "../../limits.ts";
 import { Backlog } from "../../pipeline/backlog.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import type { ClientLink } from "./connection.ts";
@@ -34,11 +27,11 @@ export class ClientOutput {
   readonly #onSent: (cx: Context, link: ClientLink) => void;
 
   /** `onSent` is told when the host has all of an open connection's backlog. */
-  constructor({ sizes }: ServerConfig, replies: Replies, onSent: (cx: Context, link: ClientLink) => void) {
+  constructor(limits: Limits, replies: Replies, onSent: (cx: Context, link: ClientLink) => void) {
     this.#replies = replies;
-    this.#turns = new RoundRobin(sizes?.batchBytes ?? TURN_WORK);
-    this.#queueBytes = sizes?.queueBytes ?? SEND_QUEUE_HIGH_BYTES;
-    this.#batchBytes = sizes?.batchBytes ?? REPLY_BATCH_BYTES;
+    this.#turns = new RoundRobin(limits.turnWork);
+    this.#queueBytes = limits.sendQueueHighBytes;
+    this.#batchBytes = limits.replyBatchBytes;
     this.#backlogMax = (this.#queueBytes * BACKLOG_MAX_BYTES) / SEND_QUEUE_HIGH_BYTES;
     this.#onSent = onSent;
   }

@@ -10,14 +10,8 @@ import type { SessionId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import {
-  EXPIRIES_PER_TURN,
-  HELD_INPUT_BYTES,
-  ITEMS_PAUSE,
-  ITEMS_PER_TURN,
-  REPLY_BATCH_BYTES,
-  REQUEST_WORK,
-} from "../../limits.ts";
+import type { Limits } from "../../limits.ts";
+import { ITEMS_PAUSE, REQUEST_WORK } from "../../limits.ts";
 import { TEXT_WORK } from "../../pipeline/backlog.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
@@ -74,13 +68,12 @@ export interface PortServer {
 /** What a request begins with, before its type. */
 const XID_BYTES = 4;
 const LENGTH_BYTES = 4;
-/** A connection with more watches leaves the rest to later turns. Many connections may close in one turn. */
-const WATCHES_REMOVED_AT_ONCE = 100;
 /** Refused clients come again at once: one line in this time is enough. */
 const REFUSAL_LOG_INTERVAL: Millis = 10_000;
 
 export class ClientPort implements ConnectionControl {
   readonly #config: ServerConfig;
+  readonly #limits: Limits;
   readonly #stats: ServerStats;
   readonly #server: PortServer;
   readonly #replies: Replies;
@@ -104,6 +97,7 @@ export class ClientPort implements ConnectionControl {
 
   constructor(
     config: ServerConfig,
+    limits: Limits,
     auth: AuthProviders,
     server: PortServer,
     stats: ServerStats,
@@ -111,6 +105,7 @@ export class ClientPort implements ConnectionControl {
     prng: Prng,
   ) {
     this.#config = config;
+    this.#limits = limits;
     this.#auth = auth;
     this.#server = server;
     this.#stats = stats;
@@ -118,8 +113,8 @@ export class ClientPort implements ConnectionControl {
     this.#leases = new SessionLeases(config, server);
     this.#sessions = new ClientSessions(config, server, stats, replies, prng, this, this.#leases);
     this.#clientAuth = new ClientAuth(config.auth, auth, stats, replies, this);
-    this.#turns = new Turns(config);
-    this.#output = new ClientOutput(config, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
+    this.#turns = new Turns(limits);
+    this.#output = new ClientOutput(limits, replies, (cx, link) => this.#resume(cx, link, Hold.drain));
     this.#timeouts = new ClientTimeouts(config, this.#output);
     this.#requests = new ClientRequests(
       config,
@@ -216,7 +211,7 @@ export class ClientPort implements ConnectionControl {
     this.#parse(cx, link);
     link.frames.keep();
     this.applyBackpressure(cx, link);
-    if (link.holds !== 0 && link.frames.buffered > (this.#config.sizes?.batchBytes ?? HELD_INPUT_BYTES)) {
+    if (link.holds !== 0 && link.frames.buffered > this.#limits.heldInputBytes) {
       this.#pause(cx, link);
     }
   }
@@ -266,7 +261,7 @@ export class ClientPort implements ConnectionControl {
     this.#timeouts.forget(link);
     this.#turns.forget(link);
     this.#output.forget(link);
-    this.#state?.watches.removeWatcher(link, this.#config.sizes?.snapshotNodes ?? WATCHES_REMOVED_AT_ONCE);
+    this.#state?.watches.removeWatcher(link, this.#limits.watchesRemovedAtOnce);
     this.#requests.forget(link);
   }
 
@@ -284,10 +279,9 @@ export class ClientPort implements ConnectionControl {
   }
 
   onDeadline(cx: Context): void {
-    const slice = this.#config.sizes?.snapshotNodes;
     this.#lastTurnAt = cx.now;
     this.#timeouts.onDeadline(cx);
-    for (const link of this.#timeouts.idle.takeExpired(cx.now, slice ?? EXPIRIES_PER_TURN)) {
+    for (const link of this.#timeouts.idle.takeExpired(cx.now, this.#limits.expiriesPerTurn)) {
       this.#stats.count("sessionless_connections_expired");
       this.close(cx, link);
     }
@@ -295,7 +289,7 @@ export class ClientPort implements ConnectionControl {
     this.#sessions.onDeadline(cx);
     this.#requests.onDeadline(cx);
     this.#clientAuth.onDeadline(cx);
-    this.#state?.watches.removeLeftovers(slice ?? ITEMS_PER_TURN);
+    this.#state?.watches.removeLeftovers(this.#limits.itemsPerTurn);
     this.#output.onDeadline(cx);
     this.#turns.nextTurn((link) => this.#resume(cx, link, Hold.turn));
   }
@@ -344,7 +338,7 @@ export class ClientPort implements ConnectionControl {
       this.#reader.reset(bytes, start, end);
       if (link.phase === "greeting") this.#sessions.onConnectRequest(cx, link, this.#reader);
       else this.#requests.onRequest(cx, link, this.#reader, end - start);
-      if (this.#replies.size >= (this.#config.sizes?.batchBytes ?? REPLY_BATCH_BYTES)) this.flush(cx, link);
+      if (this.#replies.size >= this.#limits.replyBatchBytes) this.flush(cx, link);
     }
     // A throttled client, or one in the middle of a long request, is alive too.
     if (link.phase === "open" && link.frames.buffered > 0) this.touch(cx, link);

@@ -8,7 +8,7 @@ import { ByteArena } from "../../base/arena.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import { Reader } from "../../jute/reader.ts";
-import { PARKED_REPLY_BYTES, REPLY_BATCH_BYTES, REPLY_QUEUE_MAX_BYTES, REQUEST_WORK } from "../../limits.ts";
+import { REPLY_QUEUE_MAX_BYTES, REQUEST_WORK } from "../../limits.ts";
 import type { Reads } from "../../pipeline/reads.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
@@ -17,7 +17,7 @@ import type { ServerStats } from "../../pipeline/stats.ts";
 import { Throttle } from "../../pipeline/throttle.ts";
 import type { ThrottleSink } from "../../pipeline/throttle.ts";
 import { Code } from "../../protocol/codes.ts";
-import { OpCode } from "../../protocol/op-codes.ts";
+import { OpCode, READS, WRITES } from "../../protocol/op-codes.ts";
 import { readReconfigRequest } from "../../protocol/requests.ts";
 import type { ClientAuth } from "./auth.ts";
 import type { ClientLink, ConnectionControl } from "./connection.ts";
@@ -26,36 +26,6 @@ import type { PortServer } from "./port.ts";
 import type { ClientSessions } from "./sessions.ts";
 import type { Turns } from "./turns.ts";
 
-/** Types that become transactions. */
-const WRITES: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-  OpCode.delete,
-  OpCode.deleteContainer,
-  OpCode.setData,
-  OpCode.setACL,
-  OpCode.multi,
-  OpCode.reconfig,
-]);
-const READS: ReadonlySet<number> = new Set([
-  OpCode.ping,
-  OpCode.exists,
-  OpCode.getData,
-  OpCode.getACL,
-  OpCode.getChildren,
-  OpCode.getChildren2,
-  OpCode.multiRead,
-  OpCode.checkWatches,
-  OpCode.removeWatches,
-  OpCode.setWatches,
-  OpCode.setWatches2,
-  OpCode.addWatch,
-  OpCode.getEphemerals,
-  OpCode.getAllChildrenNumber,
-  OpCode.whoAmI,
-]);
 /** A connection with one of these holds gets no reply that can wait. */
 const NO_REPLIES = Hold.drain | Hold.turn;
 /** The zxid of a reply to an unknown opcode (Java: UnimplementedRequestProcessor). */
@@ -323,8 +293,7 @@ export class ClientRequests implements ThrottleSink {
         this.#answerHere(cx, link, next);
       } else if (!next.done) break;
       link.parked.shift();
-      if (this.#replies.size >= (this.#config.sizes?.batchBytes ?? REPLY_BATCH_BYTES))
-        this.#connections.flush(cx, link);
+      if (this.#replies.size >= this.#state.limits.replyBatchBytes) this.#connections.flush(cx, link);
     }
     if (link.parked.length === 0) link.largestWrite = 0;
   }
@@ -403,7 +372,7 @@ export class ClientRequests implements ThrottleSink {
 
   /** Large reads hold their connection so that no write follows them, and they can wait for a turn. */
   #isOverLimit(link: ClientLink): boolean {
-    if (link.parkedBytes > (this.#config.sizes?.queueBytes ?? PARKED_REPLY_BYTES)) return true;
+    if (link.parkedBytes > this.#state.limits.parkedReplyBytes) return true;
     return link.outstanding > 0 && this.#inside > this.#config.globalOutstandingLimit;
   }
 

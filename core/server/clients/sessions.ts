@@ -9,7 +9,6 @@ import type { Prng } from "../../base/prng.ts";
 import { formatZxid } from "../../base/zxid.ts";
 import type { ServerConfig } from "../../config.ts";
 import type { Reader } from "../../jute/reader.ts";
-import { EXPIRIES_PER_TURN } from "../../limits.ts";
 import type { Replies } from "../../pipeline/replies.ts";
 import { Request } from "../../pipeline/request.ts";
 import type { ServerState } from "../../pipeline/state.ts";
@@ -249,10 +248,7 @@ export class ClientSessions {
 
   onDeadline(cx: Context): void {
     if (this.#state === undefined || this.deadline() > cx.now) return;
-    for (const id of this.#state.sessions.local.takeExpired(
-      cx.now,
-      this.#config.sizes?.snapshotNodes ?? EXPIRIES_PER_TURN,
-    )) {
+    for (const id of this.#state.sessions.local.takeExpired(cx.now, this.#state.limits.expiriesPerTurn)) {
       this.#stats.count("stale_sessions_expired");
       cx.facts.log("info", "local session expired", { session: formatSession(id) });
       this.onClosed(cx, id);

@@ -3,8 +3,8 @@
  * never waits for the listings of a thousand other clients. Work is counted in bytes: see docs/internals/limits.md.
  */
 import { RoundRobin } from "../../base/round-robin.ts";
-import type { ServerConfig } from "../../config.ts";
-import { REQUEST_WORK, TURN_WORK } from "../../limits.ts";
+import type { Limits } from "../../limits.ts";
+import { REQUEST_WORK } from "../../limits.ts";
 import type { ClientLink } from "./connection.ts";
 import { Hold } from "./connection.ts";
 
@@ -13,8 +13,8 @@ export class Turns {
   readonly #large: RoundRobin<ClientLink>;
   readonly #smallMax: number;
 
-  constructor({ sizes }: ServerConfig) {
-    const budget = sizes?.batchBytes ?? TURN_WORK;
+  constructor(limits: Limits) {
+    const budget = limits.turnWork;
     this.#small = new RoundRobin(budget);
     this.#large = new RoundRobin(budget);
     this.#smallMax = REQUEST_WORK + Math.max(100, budget / 32);

@@ -4,38 +4,40 @@ import { formatZxid } from "../../base/zxid.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { ClientLink } from "../clients/connection.ts";
 
+type Unnamed = (typeof OpCode)["notification" | "auth" | "sasl" | "error"];
+
 /** Java: Request.op2String, cut to what `cons` shows. */
-const OPS = new Map<number, string>([
-  [OpCode.createSession, "SESS"],
-  [OpCode.ping, "PING"],
-  [OpCode.create, "CREA"],
-  [OpCode.create2, "CREA"],
-  [OpCode.createContainer, "CREA"],
-  [OpCode.createTTL, "CREA"],
-  [OpCode.delete, "DELE"],
-  [OpCode.deleteContainer, "DELE"],
-  [OpCode.exists, "EXIS"],
-  [OpCode.getData, "GETD"],
-  [OpCode.setData, "SETD"],
-  [OpCode.getACL, "GETA"],
-  [OpCode.setACL, "SETA"],
-  [OpCode.getChildren, "GETC"],
-  [OpCode.getChildren2, "GETC"],
-  [OpCode.sync, "SYNC"],
-  [OpCode.multi, "MULT"],
-  [OpCode.multiRead, "MLTR"],
-  [OpCode.check, "CHEC"],
-  [OpCode.reconfig, "RECO"],
-  [OpCode.setWatches, "SETW"],
-  [OpCode.setWatches2, "STW2"],
-  [OpCode.addWatch, "ADDW"],
-  [OpCode.checkWatches, "CHKW"],
-  [OpCode.removeWatches, "REMW"],
-  [OpCode.getEphemerals, "GETE"],
-  [OpCode.getAllChildrenNumber, "GETACN"],
-  [OpCode.whoAmI, "HOMI"],
-  [OpCode.closeSession, "CLOS"],
-]);
+const OPS: Readonly<Record<number, string>> = {
+  [OpCode.createSession]: "SESS",
+  [OpCode.ping]: "PING",
+  [OpCode.create]: "CREA",
+  [OpCode.create2]: "CREA",
+  [OpCode.createContainer]: "CREA",
+  [OpCode.createTTL]: "CREA",
+  [OpCode.delete]: "DELE",
+  [OpCode.deleteContainer]: "DELE",
+  [OpCode.exists]: "EXIS",
+  [OpCode.getData]: "GETD",
+  [OpCode.setData]: "SETD",
+  [OpCode.getACL]: "GETA",
+  [OpCode.setACL]: "SETA",
+  [OpCode.getChildren]: "GETC",
+  [OpCode.getChildren2]: "GETC",
+  [OpCode.sync]: "SYNC",
+  [OpCode.multi]: "MULT",
+  [OpCode.multiRead]: "MLTR",
+  [OpCode.check]: "CHEC",
+  [OpCode.reconfig]: "RECO",
+  [OpCode.setWatches]: "SETW",
+  [OpCode.setWatches2]: "STW2",
+  [OpCode.addWatch]: "ADDW",
+  [OpCode.checkWatches]: "CHKW",
+  [OpCode.removeWatches]: "REMW",
+  [OpCode.getEphemerals]: "GETE",
+  [OpCode.getAllChildrenNumber]: "GETACN",
+  [OpCode.whoAmI]: "HOMI",
+  [OpCode.closeSession]: "CLOS",
+} satisfies Record<Exclude<OpCode, Unnamed>, string>;
 
 /** Interest bits: reading is 1; the connection that asks has none left. */
 export function connectionLine(link: ClientLink, form: "brief" | "full", asking: boolean): string {
@@ -45,7 +47,7 @@ export function connectionLine(link: ClientLink, form: "brief" | "full", asking:
 }
 
 export function lastOperation(link: ClientLink): string {
-  return OPS.get(link.lastType) ?? "NA";
+  return OPS[link.lastType] ?? "NA";
 }
 
 function details(link: ClientLink): string {

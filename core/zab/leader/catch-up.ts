@@ -12,7 +12,7 @@ import type { Zxid } from "../../base/zxid.ts";
 import { counterOf, formatZxid } from "../../base/zxid.ts";
 import { encodeUtf8 } from "../../jute/utf8.ts";
 import { Writer } from "../../jute/writer.ts";
-import { CATCH_UP_BYTES_PER_EVENT, CATCH_UP_QUEUE_BYTES, SNAPSHOT_NODES_PER_EVENT } from "../../limits.ts";
+import { CATCH_UP_BYTES_PER_EVENT, SNAPSHOT_NODES_PER_EVENT } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import { PacketType, writePacket, writeSnapEnd } from "../../protocol/quorum-packets.ts";
 import type { DiskIo, DiskJob, RunningJob } from "../../storage/disk-runner.ts";
@@ -68,8 +68,8 @@ export class CatchUp {
   constructor(host: CatchUpHost, table: LearnerTable, link: LearnerLink, onRead: (cx: Context) => void) {
     this.#onRead = onRead;
     this.#host = host;
-    this.#batchBytes = host.config.sizes?.batchBytes ?? CATCH_UP_BYTES_PER_EVENT;
-    this.#queueBytes = host.config.sizes?.queueBytes ?? CATCH_UP_QUEUE_BYTES;
+    this.#batchBytes = host.state.limits.catchUpBytesPerEvent;
+    this.#queueBytes = host.state.limits.catchUpQueueBytes;
     this.#table = table;
     this.#link = link;
     this.#sent = link.lastZxid;
@@ -170,7 +170,7 @@ export class CatchUp {
     const { config, ensemble } = this.#host;
     // Half of the time that the learner waits. The tree is in memory.
     if (!this.#announced) this.#turnAt = cx.now + Math.ceil((ensemble.initLimit * config.tickTime) / 2);
-    const tail = new LogTail(config, from, this.#host.state.bugs, config.sizes?.batchBytes);
+    const tail = new LogTail(config, from, this.#host.state.bugs, this.#host.state.limits.logChunkBytes);
     this.#tail = tail;
     this.#read(
       cx,

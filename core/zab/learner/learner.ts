@@ -345,7 +345,8 @@ export class Learner implements Role {
 
   /** Once it is known what this server's history goes on from: the same packets before UPTODATE and after. */
   #onHistoryPacket(cx: Context, packet: PacketStream): void {
-    const { type, zxid, data } = packet;
+    const { zxid, data } = packet;
+    const type = packet.type as PacketType;
     const isLive = this.#phase === "broadcasting";
     if (this.#bugs.servedBeforeApplied && isLive) this.#log.applyLate(cx);
     switch (type) {
@@ -378,6 +379,15 @@ export class Learner implements Role {
       case PacketType.commitAndActivate:
       case PacketType.informAndActivate:
         return this.#onActivation(cx, packet);
+      case PacketType.request:
+      case PacketType.ack:
+      case PacketType.followerInfo:
+      case PacketType.observerInfo:
+      case PacketType.leaderInfo:
+      case PacketType.ackEpoch:
+      case PacketType.diff:
+      case PacketType.trunc:
+      case PacketType.snap:
       case PacketType.snapEnd:
         return this.#leaveForType(cx, packet);
       case PacketType.requestLead:
@@ -385,7 +395,7 @@ export class Learner implements Role {
       case PacketType.handOver:
         return this.#onExtension(cx, packet);
       default:
-        if (type >= PacketType.request && type <= PacketType.informAndActivate) return this.#leaveForType(cx, packet);
+        void (type satisfies never);
         return cx.facts.log("warn", "the leader sent a packet of an unknown type", { type });
     }
   }

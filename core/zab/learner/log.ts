@@ -13,7 +13,6 @@ import { formatZxid } from "../../base/zxid.ts";
 import { EXIT_UNEXPECTED_ERROR } from "../../exit-codes.ts";
 import { invariant } from "../../invariant.ts";
 import { Reader } from "../../jute/reader.ts";
-import { LEARNER_BACKLOG_BYTES } from "../../limits.ts";
 import type { Bugs } from "../../mutants.ts";
 import type { LogSink } from "../../pipeline/log-and-sync.ts";
 import { LogAndSync } from "../../pipeline/log-and-sync.ts";
@@ -140,8 +139,7 @@ export class LearnerLog implements LogSink {
     stats.proposalLatency.addElapsed(cx.wall - request.time);
     this.#logAndSync.logTxn(cx, request, payload, payload.length);
     this.#backlog += payload.length;
-    if (this.#backlog > (this.#host.config.sizes?.batchBytes ?? LEARNER_BACKLOG_BYTES))
-      this.#link.pause(cx, Pause.backlog);
+    if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) this.#link.pause(cx, Pause.backlog);
     if (this.#acksFlow && this.#bugs.ackProposalBeforeSync) this.#link.ack(request.zxid);
   }
 

@@ -10,7 +10,6 @@ import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { invariant } from "../../invariant.ts";
-import { STALE_TREE_KEPT_BYTES } from "../../limits.ts";
 import type { PacketStream } from "../../protocol/quorum-packets.ts";
 import { PacketType, readSnapEndDigest } from "../../protocol/quorum-packets.ts";
 import { emptyTree } from "../../storage/empty-tree.ts";
@@ -163,7 +162,7 @@ export class SyncReceiver {
     const { config, state, repair } = this.#host;
     const bytes = state.tree.approximateDataSize + NODE_BYTES * state.tree.nodeCount;
     // A damaged history could not be read again.
-    if (repair.isNeeded || bytes <= (config.sizes?.queueBytes ?? STALE_TREE_KEPT_BYTES)) return;
+    if (repair.isNeeded || bytes <= state.limits.staleTreeKeptBytes) return;
     const standIn = emptyTree(config);
     standIn.lastProcessedZxid = state.tree.lastProcessedZxid;
     this.#host.replaceDatabase(cx, databaseOf(standIn, new Map()));

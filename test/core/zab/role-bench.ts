@@ -9,6 +9,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../../core/base/zxid.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
+import { limitsOf } from "../../../core/limits.ts";
 import { NO_BUGS } from "../../../core/mutants.ts";
 import { ApplyStage } from "../../../core/pipeline/apply.ts";
 import { Replies } from "../../../core/pipeline/replies.ts";
@@ -116,7 +117,16 @@ export abstract class RoleBench extends MemoryDisk implements RoleHost {
     const { tree, sessions } = this.database;
     const watches = new WatchTable({ anyoneMayRead: () => true, mayRead: () => true });
     const auth = new AuthProviders(this.config.auth);
-    this.state = { config: this.config, tree, sessions, watches, auth, stats: this.#stats, bugs: NO_BUGS };
+    this.state = {
+      config: this.config,
+      limits: limitsOf(this.config),
+      tree,
+      sessions,
+      watches,
+      auth,
+      stats: this.#stats,
+      bugs: NO_BUGS,
+    };
     this.#apply = new ApplyStage(this.state, undefined, this.replies);
   }
 
