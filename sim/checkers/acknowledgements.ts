@@ -1,7 +1,7 @@
 /**
- * What a learner tells its leader it has, it has (D2): the acknowledgement of a txn leaves after the txn is durable,
- * that of NEWLEADER after everything that brought the learner up to date is, and then the epoch. Held against the disk,
- * not against what the server says of it.
+ * A learner acknowledges only what is durable (D2). The ACK of a txn follows the txn's fsync. The ACK of NEWLEADER
+ * follows the fsync of everything that synchronized the learner, and then of the epoch. The check reads the disk's
+ * state, not the server's own reports.
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -18,13 +18,13 @@ interface Server {
   observes: boolean;
   promised: number;
   adopted: number;
-  /** The newest txn of an earlier epoch that was given to the log and must be durable before the epoch is adopted. */
+  /** The newest logged txn of an earlier epoch. It must be durable before the new epoch is adopted. */
   history: number;
-  /** The zxid of the snapshot that it must have durably; -1: none. */
+  /** The zxid of the SNAP that must be durable; -1 if there is none. */
   snapshot: number;
-  /** Where its leader's history ended when it was last told how it will be brought up to date. */
+  /** The leader's last zxid in the latest DIFF, TRUNC or SNAP. */
   told: number;
-  /** It was told anew how it will be brought up to date since it last began to note an epoch on its disk. */
+  /** Another synchronization began after the server last started to write currentEpoch. */
   begunAnew: boolean;
 }
 
@@ -35,7 +35,7 @@ export class Acknowledgements implements Checker {
   readonly #truth: DiskTruth;
   readonly #electorate: () => Electorate;
   readonly #servers: Map<string, Server> = new Map();
-  /** Epochs whose leader had its quorum. */
+  /** Epochs whose leader has reached a quorum. */
   readonly #established: Set<number> = new Set();
   premises = 0;
 
@@ -54,7 +54,7 @@ export class Acknowledgements implements Checker {
       case "logged": {
         const server = this.#server(host);
         if (epochOf(value as Zxid) >= server.promised) return;
-        // Who has no vote may follow an earlier epoch than it promised: then what its leader goes on to say is no history.
+        // A non-voter may follow an epoch below its promise. That leader's new proposals are not synchronized history.
         if (value <= server.told || this.#isBound(host, epochOf(value as Zxid))) server.history = value;
         return;
       }
@@ -69,7 +69,7 @@ export class Acknowledgements implements Checker {
       case "role": {
         const server = this.#server(host);
         server.observes = value === ROLE_CODES.observing;
-        // A tree that did not arrive whole is nobody's: the server goes on with what it had, and may lead with that.
+        // An incomplete SNAP is discarded: the server keeps its old state, and may lead with it.
         if (value === ROLE_CODES.looking) server.snapshot = -1;
         return;
       }
@@ -84,7 +84,7 @@ export class Acknowledgements implements Checker {
     }
   }
 
-  /** Its disk has the first bytes of an epoch that it adopts. */
+  /** `host` has started to write its currentEpoch file. */
   adopting(host: string): void {
     this.#server(host).begunAnew = false;
   }
@@ -95,7 +95,7 @@ export class Acknowledgements implements Checker {
     server.snapshot = -1;
   }
 
-  /** One that stood still meanwhile may hear late of an epoch that it adopted with what it was told before. */
+  /** A paused server may report the adoption late, after its next synchronization has begun. */
   #onAdopted(host: string, epoch: number): void {
     const server = this.#server(host);
     server.adopted = epoch;
@@ -119,8 +119,8 @@ export class Acknowledgements implements Checker {
   }
 
   /**
-   * No quorum ever counts the promise, or the acknowledgement, of a server without a vote: it follows whoever leads. Nor
-   * that of one that observes and has not heard yet that it has a vote, once its leader has a quorum without it.
+   * Whether a quorum may count this server's promise or ACK. It never counts a non-voter, which may follow any leader.
+   * Nor does it count an observer that is unaware of its new vote, once the leader has a quorum without it.
    */
   #isBound(host: string, epoch: number): boolean {
     if (this.#server(host).observes && this.#established.has(epoch)) return false;

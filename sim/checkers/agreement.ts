@@ -1,10 +1,10 @@
 /**
- * What servers apply is one sequence: after the same zxid the same tree, before it the same zxid (TLA+:
- * PrefixConsistency, Agreement, TotalOrder and GlobalPrimaryOrder are I3, I5, I6 and I8). A txn that is applied without
- * being committed, when a role ends, obeys too: a zxid is one txn with one history behind it, whoever has it.
+ * All servers apply one sequence of txns: a zxid has the same predecessor and yields the same tree everywhere (TLA+:
+ * PrefixConsistency, Agreement, TotalOrder and GlobalPrimaryOrder are I3, I5, I6 and I8). This includes the uncommitted
+ * txns that a server applies when its role ends.
  *
- * Snapshots are fuzzy: a tree that came from one has changes that are newer than its zxid. Such a tree is compared again
- * from the first zxid on that is newer than whatever it can contain.
+ * Snapshots are fuzzy: a tree loaded from one may contain changes after its zxid. Its digests are compared again only
+ * past the newest change that it can contain.
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -16,11 +16,11 @@ import { formatZxid } from "../base/names.ts";
 const HEARS = ["applied", "recovered", "synced", "established", "adopted"] as const;
 
 interface Server {
-  /** The last zxid applied; -1 when what is there came in one piece. */
+  /** The last zxid applied; -1 after a SNAP or TRUNC replaced the tree. */
   last: number;
   /** The newest zxid it ever applied. */
   newest: number;
-  /** Up to here its digests mean nothing. Infinity: while a snapshot arrives. */
+  /** Digests up to this zxid are not comparable. Infinity while a snapshot arrives. */
   fuzzyTo: number;
 }
 
@@ -37,13 +37,13 @@ export class Agreement implements Checker {
   readonly #servers: Map<string, Server> = new Map();
   readonly #applied: Map<number, Applied> = new Map();
   readonly #before: Map<number, number> = new Map();
-  /** What the history ended with that each epoch was established with. */
+  /** The last zxid of each epoch's initial history. */
   readonly #tips: Map<number, number> = new Map();
   #newest = 0;
   /** Digests and predecessors compared. */
   premises = 0;
 
-  /** `firstCounter`: where the counters of servers that lead for the first time begin (testingonly.initialZxid). */
+  /** `firstCounter`: the zxid counter that a server starts from when it first leads (testingonly.initialZxid). */
   constructor(blame: ReportViolation, firstCounter = 0) {
     this.#blame = blame;
     this.#firstCounter = firstCounter;
@@ -71,19 +71,14 @@ export class Agreement implements Checker {
     return this.#server(host).last;
   }
 
-  /**
-   * Whether the history that ends with `tip` has `zxid`; undefined when nobody who applied the part in between said how
-   * it goes on.
-   */
+  /** Whether the history that ends with `tip` contains `zxid`; undefined if a predecessor in between is unknown. */
   contains(tip: number, zxid: number): boolean | undefined {
     let at: number | undefined = tip;
     while (at !== undefined && at > zxid) at = this.#predecessor(at);
     return at === undefined ? undefined : at === zxid;
   }
 
-  /**
-   * The zxids that lead to `tip`, in order; undefined when the way back is lost. `known`: every txn that was ever logged.
-   */
+  /** The zxids up to `tip`, in order; undefined if a predecessor is unknown. `known`: every txn ever logged. */
   historyUpTo(tip: number, known: ReadonlyMap<number, unknown>): number[] | undefined {
     const chain: number[] = [];
     let at: number | undefined = tip;
@@ -95,13 +90,13 @@ export class Agreement implements Checker {
     return at === undefined ? undefined : chain.reverse();
   }
 
-  /** The zxid that an epoch begins from is no txn's. */
+  /** Whether `zxid` is the start of an epoch, which belongs to no txn. */
   isNobodys(zxid: number): boolean {
     const counter = counterOf(zxid as Zxid);
     return counter === 0 || counter === this.#firstCounter;
   }
 
-  /** Txns that were recovered by all and applied by none are known by their numbers, and by how their epoch began. */
+  /** For a txn that servers only recovered and never applied, it follows from the counter or the epoch's history. */
   #predecessor(zxid: number): number | undefined {
     const seen = this.#before.get(zxid);
     if (seen !== undefined) return seen;
@@ -123,7 +118,7 @@ export class Agreement implements Checker {
         return;
       case "adopted": {
         const server = this.#server(host);
-        // The snapshot has arrived; it cannot have more than somebody had applied by now.
+        // The snapshot is complete. It contains nothing newer than the newest txn that any server has applied.
         if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
         return;
       }
@@ -140,8 +135,8 @@ export class Agreement implements Checker {
     server.last = zxid;
     server.newest = Math.max(server.newest, zxid);
     this.#newest = Math.max(this.#newest, zxid);
-    // An epoch's own zxid is nobody's txn; what came before it is not known from it. Before zxid 0 there is nothing, and
-    // the txn after it may have any number (testingonly.initialZxid).
+    // The start of an epoch is not a txn, so it is no predecessor. The txn after zxid 0 may have any counter
+    // (testingonly.initialZxid).
     if (last === 0 || (last > 0 && !this.isNobodys(last))) this.#follows(host, zxid, last);
     else if (last < 0 || epochOf(last as Zxid) !== epochOf(zxid as Zxid)) this.premises++;
     if (zxid > server.fuzzyTo) this.#compare(host, zxid, digest);
@@ -174,7 +169,7 @@ export class Agreement implements Checker {
   #onRecovered(host: string, zxid: number, digest: number): void {
     const server = this.#server(host);
     server.last = zxid;
-    // The snapshot it began from may have been written while txns were applied that the log does not have.
+    // The recovered snapshot may contain txns that were applied but never reached the log.
     if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
     server.fuzzyTo = server.newest > zxid ? Math.max(server.newest, server.fuzzyTo) : server.fuzzyTo;
     if (zxid > server.fuzzyTo && this.#applied.has(zxid)) this.#compare(host, zxid, digest);

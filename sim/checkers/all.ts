@@ -1,4 +1,4 @@
-/** Every online checker of an ensemble, made together because some look into others' books. */
+/** Creates the checkers that watch an ensemble during a run. Some of them query each other's state. */
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -24,11 +24,11 @@ export interface EnsembleCheckers {
   readonly commits: Commits;
   readonly repairs: Repairs;
   readonly all: readonly Checker[];
-  /** To be given to the world. */
+  /** Register it with the simulator. */
   readonly listener: FactListener;
 }
 
-/** Tells each checker the facts that it listens to. */
+/** Dispatches each fact to the checkers that subscribe to it. */
 export function tellingOf(checkers: readonly Checker[]): FactListener["fact"] {
   const hearing = new Map<FactName, Checker[]>();
   for (const checker of checkers) {
@@ -40,7 +40,7 @@ export function tellingOf(checkers: readonly Checker[]): FactListener["fact"] {
   };
 }
 
-/** `servers`: whose facts count; clients have nothing to say here. `firstCounter`: see {@link Agreement}. */
+/** `servers`: the hosts to check; facts from clients are ignored. `firstCounter`: see {@link Agreement}. */
 export function ensembleCheckers(
   blame: ReportViolation,
   filesOf: FilesOf,
@@ -65,7 +65,7 @@ export function ensembleCheckers(
     recovery,
     new DamageIsNoEnd(blame, truth, filesOf),
   ];
-  // The order is that of dependence: who is asked has heard of the fact before who asks.
+  // In dependency order: a checker receives a fact before the checkers that query it.
   const all: readonly Checker[] = [truth, leaders, agreement, commits, ...rest];
   const fact = tellingOf(all);
   const listener: FactListener = {

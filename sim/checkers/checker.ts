@@ -1,12 +1,12 @@
-/** What every checker is: somebody who listens to facts, names what is wrong, and counts what there was to check. */
+/** A checker receives protocol events (facts), reports violations and counts its checks. */
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 
 export interface Checker extends FactListener {
-  /** The invariants it holds servers to. */
+  /** The ids of the invariants that it checks. */
   readonly name: string;
-  /** It is told of these facts and of no others. */
+  /** The only facts that it receives. */
   readonly hears: readonly FactName[];
-  /** How often its premise occurred. A checker that stands at 0 after a campaign has checked nothing. */
+  /** How many checks it made. If this is 0 after a campaign, the campaign never exercised the checker. */
   readonly premises: number;
 }

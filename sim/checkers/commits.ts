@@ -1,7 +1,7 @@
 /**
- * Commits happen with a quorum behind them and stay (Zab, section 4; TLA+: the commit rule): when a leader calls a txn
- * committed, a quorum of voters has it durable, as their disks tell it; commits come in order; what a learner is told
- * is committed was; every later leader's history has it; nobody cuts it off; and a quorum keeps it.
+ * Checks the commit rule (Zab, section 4). A leader commits a txn only when it is durable on a quorum of voters' disks,
+ * and in order. A learner receives a COMMIT only for a committed txn. A committed txn is in every later leader's
+ * history, is never truncated, and stays durable on a quorum.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -21,7 +21,7 @@ export const TOO_FEW_COPIES = "was not durable on a quorum";
 interface Established {
   readonly host: string;
   readonly epoch: number;
-  /** The end of its history at that moment; -1 when there was none. */
+  /** The last zxid of the leader's initial history; -1 if unknown. */
   readonly tip: number;
 }
 
@@ -33,7 +33,7 @@ export class Commits implements Checker {
   readonly #agreement: Agreement;
   readonly #electorate: () => Electorate;
   readonly #established: Established[] = [];
-  /** By each epoch's leader. */
+  /** The last zxid that each epoch's leader committed. */
   readonly #lastOf: Map<number, number> = new Map();
   /** The epoch that a server leads. */
   readonly #leads: Map<string, number> = new Map();
@@ -52,7 +52,7 @@ export class Commits implements Checker {
   get premises(): number {
     return this.#found + this.#told;
   }
-  /** The newest txn that some leader has committed, or that lay in a history it was established with. */
+  /** The newest txn that a leader has committed, or that was in an established leader's initial history. */
   get newest(): number {
     return this.#newest;
   }
@@ -80,7 +80,7 @@ export class Commits implements Checker {
     this.#kept(`when ${host} exited`);
   }
 
-  /** A role has its epoch from the moment it serves. */
+  /** The `role` fact carries an epoch once the server is serving. */
   #onRole(host: string, role: number, epoch: number): void {
     if (role !== ROLE_CODES.looking && role !== ROLE_CODES.readonly && epoch > 0) return void this.#serving.add(host);
     this.#serving.delete(host);
@@ -100,7 +100,7 @@ export class Commits implements Checker {
     const payload = this.#truth.payloads.get(zxid);
     const next = payload === undefined ? undefined : votersIn(payload);
     if (next !== undefined) this.#hasQuorum(host, zxid, next, " of the new voters");
-    // A leader may find its quorum after a later one was established, if that one's history has the txn.
+    // A leader may commit after a later leader was established, but only if the later history contains the txn.
     for (const later of this.#established) {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
         this.#blame(
@@ -119,7 +119,7 @@ export class Commits implements Checker {
     this.#blame("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
   }
 
-  /** Who looks for a leader may go by what it hears of; who serves, by what it has applied (ZOOKEEPER-2212). */
+  /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
   #onActivated(host: string, version: number): void {
     if (!this.#serving.has(host) || !this.#truth.payloads.has(version)) return;
     this.#found++;
@@ -129,7 +129,7 @@ export class Commits implements Checker {
     this.#blame("Q1", `${goes} while serving, but has applied only ${formatZxid(last)}`);
   }
 
-  /** While it is brought up to date a learner takes its leader's history as committed, before a quorum has: it serves nobody. */
+  /** A synchronizing learner is exempt: it treats the leader's history as committed early, but serves no client. */
   #onTold(host: string, zxid: number): void {
     if (!this.#serving.has(host)) return;
     this.#told++;
@@ -158,7 +158,7 @@ export class Commits implements Checker {
     this.#kept(`when ${host} was established`);
   }
 
-  /** A server that stood still may find that it leads when a later epoch has begun; it owes nobody that epoch's txns. */
+  /** A paused leader may be established after a later epoch has begun. It need not have that epoch's txns. */
   #newestBefore(epoch: number): number {
     if (epochOf(this.#newest as Zxid) < epoch) return this.#newest;
     let newest = 0;
@@ -170,8 +170,8 @@ export class Commits implements Checker {
   }
 
   /**
-   * Whatever is cut off must not have been committed, unless a quorum of the others holds it: their leader may have
-   * committed it between saying so and being heard, and proposes it to this server again.
+   * A server may truncate a committed txn only if a quorum of the others holds it. The leader may have committed it
+   * while the TRUNC was in flight, and then proposes it to this server again.
    */
   #onTruncated(host: string, zxid: number): void {
     this.#found++;

@@ -1,7 +1,6 @@
 /**
- * A server begins with all of its log, or says what is wrong with it and does not begin (ZOOKEEPER-3231). Disks may
- * forget and change what they have: this is about not noticing. A torn end is no damage: what was written last and
- * never acknowledged may be there in part.
+ * A server starts with its whole log, or reports the corruption and does not start (D9, ZOOKEEPER-3231). The violation
+ * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial.
  */
 import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
@@ -14,7 +13,7 @@ import { formatZxid } from "../base/names.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
 
 const HEARS = ["recovered"] as const;
-/** Of a txn's header: session, cxid, zxid, time, type. */
+/** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
 
 export class DamageIsNoEnd implements Checker {
@@ -32,7 +31,7 @@ export class DamageIsNoEnd implements Checker {
   }
 
   fact(host: string, _name: "recovered", a: number | bigint): void {
-    // What a killed process wrote may be in the page cache only, and the server is about to vote with it.
+    // A killed process's writes may be only in the page cache, and the server is about to vote with them.
     const [truth, zxid] = [this.#truth, Number(a)];
     if (truth.logged(host, zxid) && !truth.holds(host, zxid) && !truth.mayBeDamaged(host))
       this.#blame("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
@@ -49,13 +48,13 @@ export class DamageIsNoEnd implements Checker {
   }
 }
 
-/** Where zeros begin, a log ends. */
+/** Whether zeros start at `at`, which is the regular end of a log. */
 function isClean(bytes: Uint8Array, at: number): boolean {
   for (let i = at; i < at + ENTRY_PREFIX_BYTES; i++) if ((bytes[i] ?? 0) !== 0) return false;
   return true;
 }
 
-/** The zxid of the first entry from `from` on that was complete once: its end is where its length says. */
+/** The zxid of the first intact entry at or after the offset `from`. */
 function wholeFrom(bytes: Uint8Array, from: number): number | undefined {
   for (let at = from; at + ENTRY_OVERHEAD_BYTES + HEADER_BYTES <= bytes.length; at++) {
     const length = intAt(bytes, at + 8);

@@ -1,9 +1,10 @@
 /**
- * A client takes its session for alive while bytes arrive, so none may arrive long after the session's end (S1). From
- * then on the client's read timeout does the rest (K3).
+ * A client assumes that its session is alive while bytes arrive, so none may arrive long after the session has ended
+ * (S1). The client's read timeout then detects the loss (K3).
  *
- * A partitioned server cannot know of the end. It gets two thirds of the session's timeout, and a tick for what its
- * leader had queued. Time does not count while a fault delays a process, a disk or a link. A slow client excuses nothing.
+ * A partitioned server cannot learn of the end. It is allowed two thirds of the session timeout, plus a tick for the
+ * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link. A slow
+ * client does not extend the limit.
  */
 import type { Millis } from "../../core/actor.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
@@ -20,14 +21,14 @@ import type { ClientHistory, InSession } from "../workload/history.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatSession } from "../base/names.ts";
 
-/** For bytes that are under way, on a narrow link too. */
+/** Allowance for bytes in flight, also on a link with limited bandwidth. */
 const UNDER_WAY: Millis = 150;
 const DELAYING: ReadonlySet<Fault["kind"]> = new Set(["pause", "slowProcess", "slow", "slowDisk", "drift"]);
 
 interface Ended {
   readonly at: Micros;
   readonly epoch: number;
-  /** When its client's server was first seen without a leader that could keep it from learning of the end. */
+  /** When the client's server was first seen without a connection to a leader. */
   aloneAt?: Micros | undefined;
 }
 
@@ -60,7 +61,7 @@ export class DeadSessions implements FactListener {
     history.onHeard = (client) => this.#onHeard(client, history);
   }
 
-  /** Only a leader that serves, or a standalone server, applies nothing but committed txns. */
+  /** Only a serving leader or a standalone server is trusted here, because they apply only committed txns. */
   fact(host: string, name: FactName, a: number | bigint, epoch: number): void {
     if (name === "role") return void this.#roles.set(host, { role: Number(a), epoch });
     const own = this.#roles.get(host);
@@ -101,14 +102,14 @@ export class DeadSessions implements FactListener {
     this.#blame("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 
-  /** A learner gets pings but not the end of the session, if its link is narrow or its leader is deposed. C8 bounds that. */
+  /** A learner may get pings but no closeSession if its link is congested or its leader is deposed. C8 bounds that. */
   #mayLag(server: string, ended: Ended): boolean {
     const own = this.#roles.get(server);
     if (own?.role !== ROLE_CODES.following && own?.role !== ROLE_CODES.observing) return false;
     return own.epoch > 0 && (own.epoch < ended.epoch || this.#narrowUntil > ended.at);
   }
 
-  /** A leader has not closed its end of a connection from `server`. */
+  /** Whether `server` has a quorum connection that the leader has not closed. */
   #hasLeader(server: string): boolean {
     const { network } = this.#world();
     for (const { host, peer, to } of network.standing()) {

@@ -1,7 +1,7 @@
 /**
- * What is durable on every server, from the operations of its disk and nothing else: the checkers' own books, so that a
- * server which says `durable` too early is found out. A txn counts when the bytes of its entry are synced in a log file
- * whose name is, or a snapshot that has it is. Also every txn's content, which is the same on all servers (I4, I7).
+ * Tracks what is durable on each server from its disk operations alone, to catch a server that reports `durable` too
+ * early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot that contains it
+ * is. Also checks that a zxid has the same content on all servers (I4, I7).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
@@ -23,37 +23,38 @@ const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "lo
 
 type EpochFile = "acceptedEpoch" | "currentEpoch";
 
-/** What a name says of its file. */
+/** The parts of a file name. */
 interface Label {
-  /** With the one volume that all plans have. */
+  /** The path, with `log/` normalized to `data/`. */
   readonly name: string;
   readonly isLog: boolean;
-  /** Of a snapshot; undefined for everything else. */
+  /** The zxid, if the file is a snapshot. */
   readonly snapshot: number | undefined;
   readonly epoch: EpochFile | undefined;
-  /** An epoch that is being written, and gets its name later. */
+  /** An epoch file that is still being written, and is renamed afterwards. */
   readonly isTemporary: boolean;
 }
 
 interface Entry {
   readonly zxid: number;
-  /** The offset behind it. */
+  /** The offset after the entry. */
   readonly end: number;
 }
 
-/** One file as far as a loss of power is concerned. */
+/** How much of one file would survive a power loss. */
 interface Book {
   label: Label;
   entries: Entry[];
   /** Bytes appended, and how many of them are durable. */
   size: number;
   synced: number;
+  /** Its directory entry is durable. */
   named: boolean;
-  /** A sync of it failed: later ones prove nothing. */
+  /** An fsync has failed, so later ones prove nothing. */
   doubtful: boolean;
-  /** An append failed: nothing is written, and nothing synced, until this run of the server has ended. */
+  /** An append has failed, so the server writes and syncs nothing more until it restarts. */
   stuck: boolean;
-  /** Of an epoch file. */
+  /** The content, if it is an epoch file. */
   text: string;
 }
 
@@ -64,12 +65,12 @@ class Server {
   acceptedEpoch = -1;
   currentEpoch = -1;
   mayBeDamaged = false;
-  /** What was durable before damage, until the server is back with a history of its own. */
+  /** The txns that were durable before damage. Kept until the server has a valid history again. */
   readonly lostTxns: Set<number> = new Set();
   lostSnapshot = -1;
 }
 
-/** Every operation of a disk asks, and there are few names. */
+/** A cache: every disk operation needs a parsed name, and there are few names. */
 class Labels {
   readonly #labels: Map<string, Label> = new Map();
 
@@ -105,7 +106,7 @@ export class DiskTruth implements Checker {
   readonly #payloads: Map<number, Uint8Array> = new Map();
   /** Txns that a server logged under a zxid that `payloads` has for another txn. */
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
-  /** Entries of two servers compared. */
+  /** How many log entries were compared between servers. */
   premises = 0;
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
@@ -120,7 +121,7 @@ export class DiskTruth implements Checker {
     return this.#payloads;
   }
 
-  /** Would `host` have `zxid` after losing power this very moment? */
+  /** Whether `host` would have `zxid` after a power loss now. */
   holds(host: string, zxid: number): boolean {
     const server = this.#servers.get(host);
     if (server === undefined) return false;
@@ -151,7 +152,7 @@ export class DiskTruth implements Checker {
     this.#server(host).lostTxns.clear();
     this.#server(host).lostSnapshot = -1;
   }
-  /** A fault has changed, or may have dropped, bytes that the server had reason to believe written. */
+  /** A fault has changed, or may have dropped, bytes that the disk had confirmed. */
   mayBeDamaged(host: string): boolean {
     return this.#server(host).mayBeDamaged;
   }
@@ -162,7 +163,7 @@ export class DiskTruth implements Checker {
   noteDamage(host: string): void {
     this.#server(host).mayBeDamaged = true;
   }
-  /** Does the log of `host` have `zxid`, durable or not? */
+  /** Whether the log of `host` has `zxid`, durable or not. */
   logged(host: string, zxid: number): boolean {
     for (const book of this.#servers.get(host)?.books.values() ?? []) {
       if (book.label.isLog && find(book.entries, zxid) !== undefined) return true;
@@ -173,7 +174,7 @@ export class DiskTruth implements Checker {
     const book = this.#server(host).books.get(plain(file));
     return book !== undefined && book.named && book.entries.some(({ end }) => end <= book.synced);
   }
-  /** The newest log file, and where its last entry ends that can be read. */
+  /** The newest log file, and the end of its last readable entry. */
   newestLogOf(host: string): { readonly file: string; readonly end: number } | undefined {
     let newest: Book | undefined;
     for (const book of this.#servers.get(host)?.books.values() ?? []) {
@@ -226,7 +227,8 @@ export class DiskTruth implements Checker {
     if (verb === "rename") {
       const other = this.#labels.of(request.otherName);
       const replaced = server.books.get(other.name);
-      // The name is there already, and whichever of the two it leads to after a loss of power is that snapshot.
+      // The rename replaces a durable file. After a power loss the name points to either one, and both are that
+      // snapshot.
       const isThere = replaced?.named === true && replaced.synced >= replaced.size && book.synced >= book.size;
       book.named = isThere && other.snapshot !== undefined;
       book.label = other;
@@ -239,7 +241,7 @@ export class DiskTruth implements Checker {
     this.reread(host, power);
   }
 
-  /** What is there is read anew. After a loss of power all of it is durable. */
+  /** Rebuilds the state from the files on the disk. After a power loss all of them are durable. */
   reread(host: string, power: boolean): void {
     const server = this.#server(host);
     if (server.mayBeDamaged) this.rememberHeld(host);
@@ -300,7 +302,7 @@ export class DiskTruth implements Checker {
     }
   }
 
-  /** A write that failed may have been whole all the same. */
+  /** Records the txns found on the disk: a write that failed may still have been complete. */
   #learn(bytes: Uint8Array, entries: readonly Entry[]): void {
     let at = FILE_HEADER_BYTES;
     for (const { zxid, end } of entries) {
@@ -342,12 +344,12 @@ export class DiskTruth implements Checker {
   }
 }
 
-/** `log/…` and `data/…` are the same volume in some plans, and never hold files of one name in others. */
+/** `log/…` and `data/…` are one volume in some scenarios. In the others they never hold files of the same name. */
 function plain(name: string): string {
   return name.startsWith("log/") ? `data/${name.slice(4)}` : name;
 }
 
-/** A snapshot or an epoch counts from the moment its bytes and its name are durable. */
+/** Records a snapshot or an epoch once its bytes and its directory entry are durable. */
 function settle(server: Server, book: Book): void {
   if (!book.named || book.synced < book.size) return;
   const { snapshot, epoch, isTemporary } = book.label;
@@ -363,7 +365,7 @@ function newestSnapshot(server: Server): number {
   return newest;
 }
 
-/** The entries up to the first that is not whole. */
+/** The entries before the first incomplete or corrupt one. */
 function readEntries(bytes: Uint8Array): Entry[] {
   const entries: Entry[] = [];
   let at = FILE_HEADER_BYTES;

@@ -1,6 +1,6 @@
 /**
- * Zab's two quorum rules for a new epoch, checked on the disks when they are decided (Q2). Breaking one loses data only
- * after several more faults.
+ * Checks Zab's two quorum rules for a new epoch against the voters' disks (Q2). A direct check is needed because
+ * breaking either rule loses data only after several more faults.
  */
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -8,7 +8,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
-/** `inForce`: the newest configuration that any server has activated, even if the new leader does not know of that. */
+/** `inForce`: the newest configuration that any server has activated, even if the new leader is unaware of it. */
 export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame: ReportViolation): FactListener {
   return {
     hears: ["adopted", "established"],

@@ -1,6 +1,6 @@
 /**
- * Epochs never go back, neither in what a server says nor on its disk: what was promised stays promised through
- * crashes; promised ≥ adopted ≥ the epoch of the last txn (D3).
+ * Epochs never decrease, in a server's reports or on its disk, even across crashes (D3): acceptedEpoch (promised) ≥
+ * currentEpoch (adopted) ≥ the epoch of the last txn.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -63,7 +63,7 @@ export class EpochsNeverGoBack implements Checker {
       this.#blame("D3", `${host} adopted epoch ${epoch}, but its durable currentEpoch is ${durable}`);
   }
 
-  /** A txn is taken only from a leader whose epoch was accepted. */
+  /** A server logs a txn only from a leader whose epoch it has accepted. */
   #onLogged(host: string, zxid: number): void {
     const { promised } = this.#server(host);
     if (epochOf(zxid as Zxid) > promised) {

@@ -1,6 +1,6 @@
 /**
- * Autopurge removes only what the retained snapshots make obsolete (F1), and leaves nothing obsolete behind (F2). Removals
- * by TRUNC, SNAP and repair, which happen under a note, are checked by F4, D1, D4 and D8.
+ * Autopurge removes only files that the retained snapshots make obsolete (F1), and removes all of those (F2). TRUNC,
+ * SNAP and repair remove files while the `rewriting` marker file exists; F4, D1, D4 and D8 check those.
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -18,7 +18,7 @@ const NOTE = "data/version-2/rewriting";
 const NOTE_TEMPORARY = `${NOTE}.tmp`;
 const PURGE_TAKES: Millis = 1000;
 
-/** Must listen before `truth` does, which forgets a removed file. */
+/** Register it before `truth`, which forgets a removed file. */
 export class Files implements FactListener {
   readonly hears: readonly FactName[] = ["role"];
   readonly #retain: number;
@@ -30,7 +30,7 @@ export class Files implements FactListener {
   readonly #changedAt = new Map<string, Micros>();
   /** Servers that failed to read a file, and so may not count a snapshot. */
   readonly #unreadable = new Set<string>();
-  /** The last note that each running server wrote. */
+  /** The content of the last marker file that each running server wrote. */
   readonly #notes = new Map<string, string>();
 
   constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, blame: ReportViolation) {

@@ -1,8 +1,7 @@
 /**
- * What a learner makes of its leader. It serves nobody before it has applied all that the leader began with (TLA+:
- * PrimaryIntegrity; ZOOKEEPER-3023). And it is told nothing that makes no sense (TLA+: proposalInconsistent,
- * commitInconsistent): our learners are careful, leave such a leader and come again, which hides the bug unless
- * somebody listens.
+ * A learner serves no client before it has applied its leader's initial history (I9; TLA+: PrimaryIntegrity;
+ * ZOOKEEPER-3023), and receives proposals and commits in order (A3; TLA+: proposalInconsistent, commitInconsistent). A
+ * learner reconnects after an out-of-order packet, which would hide the leader's bug, so this checker reads its log.
  */
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
@@ -12,7 +11,7 @@ import { formatZxid } from "../base/names.ts";
 
 const HEARS = ["established", "role"] as const;
 
-/** How a learner says that its leader has sent it something out of order. */
+/** The log messages of a learner that received a packet out of order. */
 const NONSENSE = / has to come$| had not proposed$/;
 
 export class Following implements Checker {
@@ -20,7 +19,7 @@ export class Following implements Checker {
   readonly hears: typeof HEARS = HEARS;
   readonly #blame: ReportViolation;
   readonly #agreement: Agreement;
-  /** What each epoch's leader began with. */
+  /** The last zxid of each epoch's initial history. */
   readonly #began: Map<number, number> = new Map();
   premises = 0;
 
@@ -35,7 +34,7 @@ export class Following implements Checker {
   }
 
   log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
-    // Apache's leaders do that.
+    // The learner tolerates a gap, because Apache ZooKeeper's leaders skip zxids. Vivarium's must not.
     if (message === "the leader skipped zxids") {
       return this.#blame(
         "A3",
@@ -47,7 +46,7 @@ export class Following implements Checker {
     if (NONSENSE.test(reason)) this.#blame("A3", `${host} leaves its leader because ${reason}`);
   }
 
-  /** A role has its epoch from the moment it serves. A tree that came in one piece has no last txn of its own. */
+  /** The `role` fact carries an epoch once the server is serving. After SNAP or TRUNC the last txn is unknown (-1). */
   #onServing(host: string, epoch: number): void {
     const began = this.#began.get(epoch);
     const last = this.#agreement.lastOf(host);

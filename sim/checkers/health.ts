@@ -1,4 +1,4 @@
-/** When each server had a role, and when faults may have affected each host and link. It errs towards "affected". */
+/** Records when each server was serving, and when a fault may have affected each host and link (overestimated). */
 import type { Millis } from "../../core/actor.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
@@ -12,7 +12,7 @@ interface Period {
   to: Micros;
 }
 interface Affected extends Period {
-  /** A host is `(host, host)`. */
+  /** Whether the fault affects a link. Pass `(host, host)` for a host. */
   readonly affects: (one: string, other: string) => boolean;
 }
 interface Serving extends Period {
@@ -29,7 +29,7 @@ export class Health implements FactListener {
   readonly #affected: Affected[] = [];
   readonly #serving: Serving[] = [];
 
-  /** `aftermath`: how long a fault that has ended may still show. */
+  /** `aftermath`: how long the effects of a fault may last after its end. */
   constructor(now: () => Micros, aftermath: Millis) {
     this.#now = now;
     this.#aftermath = aftermath * MICROS_PER_MILLI;

@@ -1,6 +1,6 @@
 /**
- * At most one leader per epoch over a whole run, and only it proposes, one txn after the other (TLA+: Leadership1,
- * Leadership2 and LocalPrimaryOrder are I1, I2 and I7).
+ * An epoch has at most one leader over a whole run. Only that leader proposes, with consecutive zxids (TLA+:
+ * Leadership1, Leadership2 and LocalPrimaryOrder are I1, I2 and I7).
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -23,7 +23,7 @@ export class OneLeader implements Checker {
     this.#blame = blame;
   }
 
-  /** Who led an epoch, once it was established. */
+  /** The established leader of an epoch. */
   leaderOf(epoch: number): string | undefined {
     return this.#leaders.get(epoch);
   }

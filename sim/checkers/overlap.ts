@@ -10,7 +10,7 @@ export interface Inside {
   readonly awake: Millis;
 }
 
-/** Describes the holders that can act, if they may not be inside together. */
+/** Describes a violation: running holders of a critical section whose kinds are incompatible. Else undefined. */
 export function overlapOf(
   inside: readonly Inside[],
   grace: Millis,

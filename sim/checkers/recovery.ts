@@ -1,4 +1,4 @@
-/** What a server has acknowledged or called durable is there after every crash, and no more than it had (D4). */
+/** After a crash a server recovers every txn that it reported as durable, and none that it never had (D4). */
 import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
@@ -10,9 +10,9 @@ const HEARS = ["logged", "applied", "durable", "synced", "adopted", "recovered",
 interface Server {
   durable: number;
   logged: number;
-  /** A sync is replacing what it has. */
+  /** A TRUNC or SNAP is replacing its history. */
   replacing: boolean;
-  /** The zxid of the tree that it is sent; -1: none. */
+  /** The zxid of the SNAP that it is receiving; -1 if there is none. */
   sent: number;
 }
 
@@ -48,12 +48,12 @@ export class RecoversWhatWasDurable implements Checker {
         return this.#onSynced(host, value, b);
       case "adopted": {
         const server = this.#server(host);
-        // A tree is on the disk before the epoch is that it stands for.
+        // The snapshot is durable before the epoch is adopted.
         server.durable = Math.max(server.durable, server.sent);
         server.replacing = false;
         return;
       }
-      // One that did not arrive whole is nobody's.
+      // An incomplete SNAP is discarded.
       case "role":
         if (value === ROLE_CODES.looking) this.#server(host).sent = -1;
         return;
@@ -66,9 +66,9 @@ export class RecoversWhatWasDurable implements Checker {
   #onSynced(host: string, how: number, zxid: number): void {
     const server = this.#server(host);
     server.sent = how === SYNC_CODES.snap ? zxid : -1;
-    // What is cut off or replaced may be found for as long as that is not durable.
+    // After TRUNC or SNAP, recovery may still find the old txns until their removal is durable.
     if (how === SYNC_CODES.diff) return;
-    // Nobody logs the first zxid of an epoch: what is there before it, the other checkers know.
+    // The start of an epoch is never logged. Other checkers cover the txns before it.
     server.durable = this.#agreement.isNobodys(zxid) ? 0 : Math.min(server.durable, zxid);
     server.replacing = true;
     if (how === SYNC_CODES.snap) server.logged = Math.max(server.logged, zxid);
@@ -80,7 +80,7 @@ export class RecoversWhatWasDurable implements Checker {
     if (zxid < server.durable) {
       this.#blame("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
     }
-    // A leader's snapshot may bear its epoch's own zxid, which is nobody's txn.
+    // A leader's snapshot may be named after the start of its epoch, which is not a txn.
     if (zxid > server.logged && !this.#agreement.isNobodys(zxid)) {
       this.#blame(
         "D4",

@@ -1,6 +1,7 @@
 /**
- * A server that is being repaired neither leads, serves, nor reports a history to a leader (R1), and no server asks for a
- * repair whose disk was never damaged (R2). A voter that returns empty is such a server too (R4). Whether it has everything again afterwards is for D1 and D2 to say.
+ * A server under repair does not lead, serve or report a history to a leader (R1). A server asks for a repair only if
+ * its disk was damaged (R2). A voter that returns with an empty disk needs a repair too (R4). D1 and D2 check that a
+ * repair restores all data.
  */
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
@@ -42,9 +43,9 @@ export class Repairs implements Checker {
     }
     if (message !== REPAIR_STARTED && message !== REPAIR_OF_EMPTY) return;
     this.premises++;
-    // Under a wrong myid, an empty disk and a member that has joined get the same id.
+    // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
     if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#truth.noteDamage(host);
-    // A power loss can tear a log, but it cannot take what was synced.
+    // A power loss can tear a log's tail, but cannot lose synced data.
     const mayBeTorn = this.#lostPower.has(host) && !String(fields?.["damage"]).startsWith(HISTORY_ENDS_EARLY);
     if (!this.#truth.mayBeDamaged(host) && !mayBeTorn) {
       this.#blame("R2", `${host} reports damage, but no fault has touched its disk`);

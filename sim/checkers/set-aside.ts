@@ -1,4 +1,7 @@
-/** H6: while there is one history, a server has nothing to set aside, unless its snapshot has txns that were never committed. */
+/**
+ * A server moves its data files to a `set-aside` directory when they belong to another history. While there is only one
+ * history, it may do so only if its snapshot contains txns that were never committed (H6).
+ */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";

@@ -1,4 +1,4 @@
-/** A server whose deadline stays overdue although it does nothing would use a whole processor (L6). */
+/** Detects busy waiting: a server whose deadline stays overdue while it does nothing would use a whole CPU (L6). */
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 

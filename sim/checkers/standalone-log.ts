@@ -25,26 +25,26 @@ const NOTHING_GIVEN_UP = -1;
 export class StandaloneLog implements FactListener {
   readonly #server: string;
   readonly #blame: ReportViolation;
-  /** The log, in order: entry i has the zxid i + 1 after {@link #base}. What recovery gave up is cut off. */
+  /** The log, in order: entry i has the zxid i + 1 after {@link #base}. Entries lost in recovery are removed. */
   #entries: TxnEntry[] = [];
-  /** What the log continues: the empty tree, or the last restored one. */
+  /** The state before the log's first entry: the empty tree, or the last restored one. */
   #base: TreeModel = new TreeModel();
   readonly #backups: Map<number, TreeModel> = new Map([[0, new TreeModel()]]);
   /** A restored tree that has passed its commit point, until the server serves again. */
   #stored: TreeModel | undefined;
   /** The zxids of the restores that took effect. */
   readonly restored: Set<number> = new Set();
-  /** Log files of this run of the server, whose header has been seen. */
+  /** The log files whose header was written since the server started. */
   readonly #opened: Set<string> = new Set();
-  /** The newest zxid that some client has seen in a reply, or that the server called durable. */
+  /** The newest zxid that a client has seen in a reply, or that the server reported as durable. */
   #promised = 0;
-  /** The newest zxid that this run of the server called durable, or began with. */
+  /** The newest zxid that the server has recovered, or reported as durable since it started. */
   #durable = 0;
-  /** Entries behind it are being cut off. Until the cut is durable a crash may undo it, so they are not forgotten yet. */
+  /** Entries after this zxid are being truncated. They are kept here, because a crash may still undo the truncation. */
   #givenUpAfter = NOTHING_GIVEN_UP;
-  /** The model of what was recovered last; later entries are not in it yet. */
+  /** The state at the last recovery, without later entries. */
   #model: TreeModel = new TreeModel();
-  /** How often the premises occurred. */
+  /** How many checks were made. */
   recoveries = 0;
   acknowledgements = 0;
   /** Entries that were written and not recovered, and entries recovered that were never acknowledged. */
@@ -86,7 +86,7 @@ export class StandaloneLog implements FactListener {
 
   did(host: string, request: DiskRequest): void {
     if (host !== this.#server || !/\/log\.[0-9a-f]+$/.test(request.name)) return;
-    // After a failed write the server gives up what is not durable, and uses those zxids again.
+    // After a failed write the server discards the entries that are not durable, and reuses their zxids.
     if (request.verb === "truncate" || request.verb === "remove") this.#gaveUp(request);
     if (request.verb !== "append") return;
     const bytes = request.bytes!;
@@ -112,14 +112,14 @@ export class StandaloneLog implements FactListener {
     if (!isWrite(reply.request) || (reply.type === OpCode.closeSession && !this.#began(reply.session))) return;
     // A write that a full disk refuses carries the last zxid, which may still be 0.
     if (reply.zxid === 0 && reply.err === Code.NOTREADONLY) return;
-    // It was on its way during a restore.
+    // The write was in flight during a restore.
     if (reply.zxid <= this.#base.lastZxid && this.#base.lastZxid > 0) return;
     const entry = this.#entries[reply.zxid - this.#base.lastZxid - 1];
     const what = `the reply to xid ${reply.xid} of session ${formatSession(reply.session)} with zxid ${formatZxid(reply.zxid)}`;
     if (entry === undefined) return this.#blame("D2", `${what} came before its transaction was in the log`);
     const { header, txn } = entry;
     if (header.clientId !== reply.session || header.cxid !== reply.xid) {
-      // A request of a session that is gone takes no zxid.
+      // A request of an ended session gets no zxid.
       if (reply.err === 0) this.#blame("C7", `${what} names another client's transaction`);
       return;
     }
@@ -128,13 +128,13 @@ export class StandaloneLog implements FactListener {
     }
   }
 
-  /** False: it came while the disk was full. The log has neither its beginning nor its end. */
+  /** False for a session that was opened while the disk was full: the log has neither its creation nor its close. */
   #began(session: bigint): boolean {
     if (this.#base.sessions.has(session)) return true;
     return this.#entries.some(({ header, txn }) => txn.type === OpCode.createSession && header.clientId === session);
   }
 
-  /** The server has ended; its files will be opened anew. */
+  /** The server has exited, and will open new log files. */
   ended(host: string): void {
     if (host !== this.#server) return;
     this.#opened.clear();
@@ -177,7 +177,7 @@ export class StandaloneLog implements FactListener {
   }
 
   #gaveUp(request: DiskRequest): void {
-    // Files that are no longer needed are removed too.
+    // Autopurge removes log files too.
     const first = Number.parseInt(request.name.slice(request.name.lastIndexOf(".") + 1), 16);
     if (request.verb === "remove" && first <= this.#durable) return;
     if (request.verb === "remove") this.#opened.delete(request.name);

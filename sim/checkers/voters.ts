@@ -1,6 +1,6 @@
 /**
- * Who votes: those that the run began with, until a reconfig is in force. Its txn names the others, and the first
- * server that says so is the leader that committed it.
+ * Tracks the current voters: the initial ones, until a reconfig txn names others. The first server to activate a
+ * configuration is the leader that committed it.
  */
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -20,7 +20,7 @@ export class Voters implements FactListener {
   #version = 0;
   readonly #payloadOf: (zxid: number) => Uint8Array | undefined;
 
-  /** `payloadOf`: of every txn that some server has logged. */
+  /** `payloadOf`: looks up any txn that a server has logged. */
   constructor(
     names: readonly string[],
     payloadOf: (zxid: number) => Uint8Array | undefined,
@@ -33,7 +33,7 @@ export class Voters implements FactListener {
   fact(_host: string, name: FactName, a: number | bigint): void {
     const version = Number(a);
     if (name !== "activated" || version <= this.#version) return;
-    // The first configuration of all has a version, and no txn.
+    // The initial configuration has a version, but no txn.
     const payload = this.#payloadOf(version);
     const next = payload === undefined ? undefined : votersIn(payload);
     if (next === undefined) return;
@@ -42,10 +42,10 @@ export class Voters implements FactListener {
   }
 }
 
-/** Of a serialised txn: behind session, cxid, zxid and time. */
+/** The offset of the type in a serialized txn, after session, cxid, zxid and time. */
 const TYPE_AT = 28;
 
-/** Those that a txn gives the vote; undefined when it is no reconfig. */
+/** The voters after a reconfig txn; undefined for any other txn. */
 export function votersIn(payload: Uint8Array): Electorate | undefined {
   if (intAt(payload, TYPE_AT) !== OpCode.reconfig) return undefined;
   const txn = readTxnEntry(new Reader(payload))?.txn;

@@ -23,19 +23,19 @@ export interface ServerDatabase {
   readonly sessions: SessionTracker;
 }
 
-/** Must listen after the checkers, whose record of the history it reads. */
+/** Register it after the checkers, whose record of the history it reads. */
 export class WholeState implements FactListener {
   readonly hears: readonly FactName[] = ["recovered", "acknowledged", "role"];
   /** States compared. */
   premises = 0;
-  /** Probes forge histories of their own. */
+  /** Set while probes run, because they forge histories. */
   isOff = false;
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;
   readonly #blame: ReportViolation;
   /** The zxid of the backup behind each restore. */
   readonly #backups = new Map<number, number>();
-  /** Servers that have been told how they are synchronized, and have not acknowledged NEWLEADER yet. */
+  /** Servers that are synchronizing and have not acknowledged NEWLEADER yet. */
   readonly #synchronizing = new Set<string>();
   /** The last model built. Most later ones continue it. */
   #latest: { model: TreeModel; length: number } = { model: new TreeModel(), length: 0 };

@@ -1,6 +1,6 @@
 /**
- * Quotas as an obvious program: a limits node below /zookeeper/quota limits the subtree that it is named after, and the
- * stats node beside it says what is there, counted whenever somebody looks.
+ * Reference model of quotas. A limits node below /zookeeper/quota limits the subtree that it is named after. The stats
+ * node beside it holds the usage, which the model recounts on every read.
  */
 import { encodeUtf8 } from "../../core/jute/utf8.ts";
 import { parseQuota } from "../../core/tree/quotas.ts";
@@ -14,10 +14,10 @@ export interface Usage {
   readonly count: number;
   readonly bytes: number;
 }
-/** What is left of a hard limit; Infinity where there is none. */
+/** The remainder of a hard limit; Infinity if there is no limit. */
 export type Room = Usage;
 
-/** A node's data as servers have it: they write usage into stats nodes without a txn. */
+/** A node's data as a server returns it. Servers write usage into stats nodes without a txn. */
 export function dataOf(model: TreeModel, path: string, node: ModelNode): Uint8Array | null {
   if (!path.endsWith(STATS) || !path.startsWith(`${QUOTAS}/`)) return node.data;
   const limited = path.slice(QUOTAS.length, -STATS.length);
@@ -26,7 +26,7 @@ export function dataOf(model: TreeModel, path: string, node: ModelNode): Uint8Ar
   return encodeUtf8(`count=${count},bytes=${bytes}`);
 }
 
-/** The room that the deepest quota above `path` leaves, as far as usage has been applied. */
+/** The remainder of the deepest quota above `path`, counting applied txns only. */
 export function roomFor(model: TreeModel, path: string): Room | undefined {
   for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 1)) {
     const limited = path.slice(0, end);

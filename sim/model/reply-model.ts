@@ -1,6 +1,6 @@
 /**
- * What a server whose tree is in the model's state answers, as the bytes of the reply. Names come in an order that nobody
- * promises, so replies with lists of them are compared as sets.
+ * Reference model of replies: compares a reply's bytes with those that the tree model implies. The order of child names
+ * is unspecified, so they are compared as sets.
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { Writer } from "../../core/jute/writer.ts";
@@ -21,10 +21,10 @@ import type { SubTxn } from "../../core/protocol/txns.ts";
 type NodeRead = "getData" | "exists" | "getChildren" | "getChildren2" | "getACL" | "getAllChildrenNumber";
 
 const scratch = new Writer();
-/** Of each result of a multiRead: type, whether it is the end, error. */
+/** The header of each multiRead result: type, done, error. */
 const PART_HEADER_BYTES = 9;
 
-/** The words for a difference between a read's reply and the model; undefined when there is none. */
+/** Describes how a read's reply differs from the model; undefined if it does not. */
 export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "skipAcl">): string | undefined {
   const { request, users, err } = call;
   switch (request.op) {
@@ -108,7 +108,7 @@ function explainNode(
   return differenceOf(body, w.length === body.length ? Math.max(0, w.length - 68) : 0, stat);
 }
 
-/** What a write that came to `txn` is answered with, once it is applied; undefined: nothing that is compared. */
+/** Describes how a write's reply differs from the model, to which its txn is already applied; else undefined. */
 export function explainWriteReply(call: Call, path: string | undefined, model: TreeModel): string | undefined {
   const { request, body, err } = call;
   if (err !== Code.OK || path === undefined) return undefined;
@@ -155,7 +155,7 @@ function statOf(path: string, node: ModelNode, model: TreeModel): Stat {
     ctime: node.ctime,
     mtime: node.mtime,
     version: node.version,
-    // What clients see counts deletions too (Java: DataNode.copyStat).
+    // The cversion that clients see counts deletions too (Java: DataNode.copyStat).
     cversion: (node.cversion * 2 - children) | 0,
     aversion: node.aversion,
     ephemeralOwner: (model.isSessions(node) ? node.owner : 0n) as SessionId,
@@ -164,7 +164,7 @@ function statOf(path: string, node: ModelNode, model: TreeModel): Stat {
   };
 }
 
-/** Digests are hidden from those who may not change the list. */
+/** Digests are hidden from users without the ADMIN permission. */
 function masked(entry: Acl): Acl {
   return entry.scheme === "digest" ? { ...entry, id: `${entry.id.slice(0, entry.id.indexOf(":"))}:x` } : entry;
 }

@@ -1,6 +1,6 @@
 /**
- * What must become of a write, by its request and the tree before it: ZooKeeper's rules one after the other, in the
- * order in which errors win (Java: PrepRequestProcessor). It knows nothing of how a server gets there.
+ * Reference model of writes: the result that a request must have on a given tree. ZooKeeper's rules are applied in the
+ * order of their errors' precedence (Java: PrepRequestProcessor). It shares no logic with the server.
  */
 import { Code, codeName } from "../../core/protocol/codes.ts";
 import type { Acl } from "../../core/protocol/data.ts";
@@ -14,7 +14,7 @@ import { roomFor } from "./quota-model.ts";
 import type { ModelNode, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
 
-/** Whether users may do something to a node. */
+/** Whether `acl` grants `perm` to any of `users`. */
 export function mayDo(
   acl: readonly Acl[],
   perm: number,
@@ -30,7 +30,7 @@ export function mayDo(
   return acl.length === 0;
 }
 
-/** What rules ask of a node; a multi's later parts see what its earlier ones would do. */
+/** The fields of a node that the rules use. A multi's later parts see the changes of its earlier ones. */
 interface Seen {
   readonly version: number;
   readonly aversion: number;
@@ -40,32 +40,32 @@ interface Seen {
   readonly ephemeral: boolean;
 }
 
-/** What of the configuration decides about requests. */
+/** The configuration that affects the results of requests. */
 export interface Rules {
   readonly skipAcl: boolean;
   readonly extendedTypes: boolean;
   readonly enforceQuota: boolean;
-  /** Quotas are compared with what is applied: as many writes as can be under way may overshoot, or be refused early. */
+  /** Quotas count applied txns only, so this many writes in flight may overshoot a quota or be refused early. */
   readonly inFlight: number;
 }
 
 export interface Expected {
   readonly err: number;
-  /** A quota may forbid it as well. */
+  /** QUOTAEXCEEDED is also acceptable. */
   readonly mayExceed?: boolean;
-  /** Of a create that succeeds. */
+  /** The path of a successful create. */
   readonly path?: string;
 }
 
 const FINE: Expected = { err: Code.OK };
-/** Components that are not empty, nor `.` or `..`, nor have characters that Java refuses (PathUtils.validatePath). */
+/** Components must not be empty, `.` or `..`, or have characters that Java refuses (PathUtils.validatePath). */
 const PATH = /^(\/|(\/(?!\.{1,2}(\/|$))[^/\p{Cc}\ud800-\uf8ff\ufff0-\u{10ffff}]+)+)$/u;
 /** No client may delete them. */
 const RESERVED: readonly string[] = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
-/** More bytes than a write under way has. */
+/** An upper bound on the data of a write in flight. */
 const DATA_MAX = 4096;
 
-/** The fate of each part of one request, in order; the parts of a multi after the first that fails are not looked at. */
+/** Predicts the result of each part of one request, in order. */
 class RequestModel {
   readonly #model: TreeModel;
   readonly #users: readonly string[];
@@ -135,7 +135,7 @@ class RequestModel {
     return FINE;
   }
 
-  /** A quota wins over a wrong version. */
+  /** QUOTAEXCEEDED takes precedence over BADVERSION. */
   #setData({ path, version, data }: SetDataStep): Expected {
     const expected = this.#versioned(path, Perms.WRITE, version);
     if (expected.err !== Code.OK && expected.err !== Code.BADVERSION) return expected;
@@ -189,15 +189,15 @@ class RequestModel {
   }
 }
 
-/** The list that is stored: `creator` stands for whom the connection has proved to be. */
+/** The ACL that is stored: `creator` expands to the connection's authenticated users. */
 function aclOf({ acl = "open" }: { readonly acl?: CreateStep["acl"] }, users: readonly string[]): readonly Acl[] {
   if (acl !== "creator") return ACLS[acl];
   return users.map((user) => ({ perms: Perms.ALL, scheme: "digest", id: digestIdOf(user) }));
 }
 
 /**
- * What is wrong with the txn that came of a request, given the tree before it; undefined when nothing is. Refusals for
- * the session's sake (it ended, it moved) are not for the tree to explain.
+ * Describes how a txn differs from what its request must yield on the tree before it; undefined if it does not. The
+ * caller handles SESSIONEXPIRED and SESSIONMOVED, which do not depend on the tree.
  */
 export function explainWrite(
   request: Request,
@@ -218,7 +218,7 @@ export function explainWrite(
   return explainPart(request, txn as SubTxn, fate.expect(request), users);
 }
 
-/** The first part that fails takes the others back; those before it stand in the txn as they would have been. */
+/** The first failed part aborts the multi. The parts before it appear in the txn as if they had succeeded. */
 function explainMulti(
   ops: readonly MultiStep[],
   txns: readonly SubTxn[],

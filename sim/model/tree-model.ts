@@ -1,7 +1,7 @@
 /**
- * ZooKeeper's data as an obvious sequential program: what the transactions of a log, applied one after the other, must
- * amount to (reference for every recovered or replicated state). One object per node, nothing cached, no idempotence:
- * a log applied from its beginning never meets a node that is already there. Java: DataTree without its optimizations.
+ * Reference model of the data tree (Java: DataTree), against which every recovered or replicated state is compared. It
+ * applies a log's txns sequentially, with one object per node and no caches. It need not be idempotent, because it
+ * always replays a log from the beginning.
  */
 import { crc32 } from "../../core/base/checksums.ts";
 import { epochOf } from "../../core/base/zxid.ts";
@@ -43,7 +43,7 @@ export interface ModelNode {
   readonly children: Set<string>;
 }
 
-/** What a txn did to a node, told as it happens. */
+/** What a txn did to a node. */
 export type Change = "created" | "changed" | "deleted";
 
 const FIELDS = [
@@ -68,7 +68,7 @@ const TTL_TOP = 0xff00_0000_0000_0000n;
 export class TreeModel {
   /** By path; the root is `/`. */
   readonly nodes: Map<string, ModelNode> = new Map();
-  /** Timeouts of the sessions there are. */
+  /** The timeout of each open session. */
   readonly sessions: Map<bigint, number> = new Map();
   lastZxid = 0;
   /** The last txn that created, changed or deleted each path, or one of its children. */
@@ -83,9 +83,9 @@ export class TreeModel {
     this.nodes.get("/zookeeper")!.children.add("quota").add("config");
   }
 
-  /** What is wrong with the txn as the next one of this history; undefined when nothing is. */
+  /** Applies the next txn. Returns why it is invalid in this state, or undefined. */
   apply({ header, txn }: TxnEntry): string | undefined {
-    // Numbers go on within an epoch; a later epoch begins where it likes.
+    // Counters are consecutive within an epoch. A later epoch may start at any counter.
     const follows = header.zxid === this.lastZxid + 1 || epochOf(header.zxid) > epochOf(this.lastZxid as Zxid);
     if (!follows) return `zxid ${header.zxid} follows ${this.lastZxid}`;
     this.lastZxid = header.zxid;
@@ -128,12 +128,12 @@ export class TreeModel {
     for (const path of [...this.#changedBy.keys(), ...this.nodes.keys()]) this.#changedBy.set(path, zxid);
   }
 
-  /** Whether a node goes with its session. */
+  /** Whether a node is ephemeral: owned by a session, and neither a container nor a TTL node. */
   isSessions({ owner }: ModelNode): boolean {
     return owner !== 0n && owner !== CONTAINER_OWNER && BigInt.asUintN(64, owner) >> 56n !== 0xffn;
   }
 
-  /** Nodes below one, at any depth. */
+  /** The number of nodes below `path`, at any depth. */
   descendants(path: string): number {
     let count = 0;
     for (const name of this.nodes.get(path)?.children ?? []) {
@@ -212,7 +212,7 @@ export class TreeModel {
       case OpCode.reconfig: {
         const node = this.nodes.get(txn.path);
         if (node === undefined) return `setData of missing node ${txn.path}`;
-        // A reconfig's own version is its zxid, and the node's says nothing (Java: PrepRequestProcessor).
+        // A configuration's version is its zxid, so the node's version is -1 (Java: PrepRequestProcessor).
         const expected = txn.type === OpCode.reconfig ? -1 : node.version + 1;
         if (txn.version !== expected) return `setData of ${txn.path} skips a version`;
         node.data = copyOf(txn.data);
@@ -268,7 +268,7 @@ export class TreeModel {
   }
 
   #closeSession(header: TxnHeader, paths: readonly string[] | undefined): string | undefined {
-    // A session may be closed by its client and expire at once: the second closeSession finds nothing left to do.
+    // A session may be closed and expire at the same time. The second closeSession has no effect.
     this.sessions.delete(header.clientId);
     const owned = [...this.nodes].filter(([, node]) => node.owner === header.clientId).map(([path]) => path);
     if (paths !== undefined && [...paths].sort(byUnit).join() !== owned.sort(byUnit).join()) {

@@ -1,6 +1,6 @@
 /**
- * The watches of one connection as a list that is searched from end to end for every change, and the events that its
- * server owes it, in order (Java: WatchManager, DataTree.setWatches).
+ * Reference model of one connection's watches (Java: WatchManager, DataTree.setWatches): a list that is scanned for
+ * every change, and the queue of events that the server must still deliver.
  */
 import type { Acl } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
@@ -21,7 +21,7 @@ interface Watch {
 export interface OwedEvent {
   readonly type: number;
   readonly path: string;
-  /** Of the change; -1: it was missed, and told when the watch was set again. */
+  /** The zxid of the change; -1 for a missed change that setWatches reports. */
   readonly zxid: number;
 }
 
@@ -36,7 +36,7 @@ const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
 export class WatchModel {
   #watches: readonly Watch[] = [];
   readonly owed: OwedEvent[] = [];
-  /** Whom the connection has proved to be by now. */
+  /** The connection's authenticated users. */
   users: readonly string[] = [];
   readonly #rules: Pick<Rules, "skipAcl">;
 
@@ -63,19 +63,19 @@ export class WatchModel {
     this.#watches = this.#watches.filter((watch) => watch.path !== path || !REMOVES[type]!(watch));
   }
 
-  /** A change was applied. `acl`: the node's, the last it had if it is gone; `parentAcl` its parent's. */
+  /** Call it for each applied change. `acl`: the node's ACL, or its last one if it was deleted. */
   onChange(path: string, change: Change, zxid: number, acl: readonly Acl[], parentAcl: readonly Acl[]): void {
     if (this.isEmpty) return;
     if (change === "changed") return void this.#fire("data", EventType.nodeDataChanged, path, zxid, acl);
     if (change === "created") this.#fire("data", EventType.nodeCreated, path, zxid, acl);
-    // Whoever heard of a deletion as a data watcher does not hear again as a child watcher.
+    // A client with a data watch and a child watch on the node gets only one NodeDeleted.
     else if (!this.#fire("data", EventType.nodeDeleted, path, zxid, acl)) {
       this.#fire("child", EventType.nodeDeleted, path, zxid, acl);
     } else this.#use("child", path);
     this.#fire("child", EventType.nodeChildrenChanged, parentOf(path), zxid, parentAcl);
   }
 
-  /** Watches are set again at a server whose tree is in the model's state: what was missed is told, the rest is armed. */
+  /** Models setWatches: a watch that missed a change fires at once, and the others are set again. */
   rearm({ seen, data, exist, child, persistent, recursive }: Rearmed, model: TreeModel): void {
     const owe = (type: number, path: string): void => void this.owed.push({ type, path, zxid: -1 });
     for (const path of data) {
@@ -98,7 +98,9 @@ export class WatchModel {
     for (const path of recursive) this.addPersistent(path, true);
   }
 
-  /** Whether any watch was hit. One that may not read hears nothing, and is used up all the same. */
+  /**
+   * Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is still consumed.
+   */
   #fire(table: Table, type: number, path: string, zxid: number, acl: readonly Acl[]): boolean {
     const hit = this.#watches.some((watch) => isHit(watch, table, path));
     if (!hit) return false;

@@ -1,4 +1,6 @@
-/** The `backup` and `restore` steps of a scenario: what a client asks of its server's AdminServer, and what it is told. */
+/**
+ * Runs a scenario's `backup` and `restore` steps, as the AdminServer of the client's server would, and records them.
+ */
 import type { Actor } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
@@ -31,7 +33,7 @@ export interface RestoreCall {
 export class Admin implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly restores: RestoreCall[] = [];
-  /** Told the zxid of each backup as it is taken. */
+  /** Called with the zxid of each backup. */
   onBackup: ((zxid: number) => void) | undefined;
   readonly #world: () => Simulator;
   readonly #servers = new WeakMap<Actor, Peer | StandaloneServer>();

@@ -1,7 +1,7 @@
 /**
- * A client of an ensemble: takes the steps of its program, keeps its session alive and takes it from server to server,
- * sets its watches again as client libraries do, and writes down what it asked and heard. Speaks the wire protocol
- * itself, so that it is no judge in core/client's case.
+ * A simulated client. It runs its program's steps, keeps its session alive across servers, sets its watches again after
+ * a reconnect, and records its requests and replies. It implements the wire protocol itself, so that its history does
+ * not depend on core/client.
  */
 import type { ConnId, Context, Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
@@ -30,7 +30,7 @@ import type { Act, Request } from "./steps.ts";
 import { ClientWatches } from "./watches.ts";
 
 export interface SimClientOptions extends ScenarioClientOptions {
-  /** Goes to servers that serve reads only as well, as long as it finds no other. */
+  /** Also accepts a read-only server. */
   readonly readOnly: boolean;
 }
 
@@ -43,7 +43,7 @@ export class SimClient implements ScenarioClient {
   readonly #frames: FrameBuffer = new FrameBuffer(FRAME_MAX);
   readonly #out: Writer = new Writer();
   #program: Program;
-  /** The world's instant 0 on this process's clock. */
+  /** This process's clock at the start of the simulation. */
   #origin: Millis = 0;
   #wasStarted = false;
   #watches: ClientWatches = new ClientWatches();
@@ -52,24 +52,24 @@ export class SimClient implements ScenarioClient {
   #server = "";
   #conn: ConnId | undefined;
   #connection: Connection | undefined;
-  /** Set while the session stands and takes requests. */
+  /** The session is connected and accepts requests. */
   #ready = false;
   #session: SessionId = SESSION_NONE;
   #password: Uint8Array = NO_PASSWORD;
   #timeout: Millis = 0;
-  /** Of replies, and of notifications. */
+  /** The newest zxid in a reply, and in a watch event. */
   #lastZxid = 0;
   #toldZxid = 0;
   #xid = 0;
   #sent: Call[] = [];
   #rearming: Rearmed | undefined;
-  /** Those without a reply on this connection, oldest first. */
+  /** The unanswered keep-alives on this connection, oldest first. */
   #keepAlives: KeepAlive[] = [];
-  /** Set while it is at a server that serves reads only, where its program has to wait. */
+  /** Set while connected to a read-only server. The program waits meanwhile. */
   #visit: ReadOnlyVisit | undefined;
   #heardAt: Millis = 0;
   #spokeAt: Millis = 0;
-  /** When a server last spoke in its session. */
+  /** When the last packet in its session arrived. */
   #servedAt: Millis = 0;
   #wakeAt: Millis = 0;
   answered = 0;
@@ -101,7 +101,7 @@ export class SimClient implements ScenarioClient {
     if (this.#conn !== undefined) this.#work(cx);
   }
 
-  /** One that was started before goes on with its program, and has forgotten its session. */
+  /** After a restart the client continues its program with a new session. */
   onStarted(cx: Context): void {
     if (this.#wasStarted) {
       this.#forgetSession();
@@ -165,14 +165,15 @@ export class SimClient implements ScenarioClient {
     this.#work(cx);
   }
 
-  /** How long it waits for an answer: two thirds of its session's timeout, as Java's client does. */
+  /** Two thirds of the session timeout, as in Java's client. */
   get #patience(): Millis {
     return Math.floor(((this.#timeout || this.#options.sessionTimeout) * 2) / 3);
   }
 
   #connect(cx: Context): void {
     const { servers, prng, readOnly, sessionTimeout } = this.#options;
-    // A read-only server resumes no global session. Java's client gives one up after so long, and is then served there.
+    // A read-only server resumes no global session. Java's client drops the session after this time, and is then
+    // served.
     if (readOnly && this.#session !== SESSION_NONE && cx.now - this.#servedAt > (4 * sessionTimeout) / 3) {
       this.#forgetSession();
       this.#program.onLost?.(true, cx.now - this.#origin);
@@ -184,7 +185,7 @@ export class SimClient implements ScenarioClient {
     this.#wakeAt = cx.now + this.#patience + 1;
   }
 
-  /** Takes the steps whose time has come, and decides when to look again. */
+  /** Runs the steps that are due, and sets the next deadline. */
   #work(cx: Context): void {
     const { pipeline } = this.#options;
     const now = cx.now - this.#origin;
@@ -195,7 +196,7 @@ export class SimClient implements ScenarioClient {
       step = this.#program.next();
     }
     if (this.#conn === undefined) return;
-    // A third of the timeout without a word is what keeps a session alive in time.
+    // Ping after a third of the timeout without a request.
     const pingAt = this.#spokeAt + this.#timeout / 3;
     if (this.#ready && cx.now >= pingAt) this.#ping(cx);
     const waits = !this.#ready || this.#sent.length > 0 || this.#spokeAt > this.#heardAt;
@@ -229,7 +230,7 @@ export class SimClient implements ScenarioClient {
     if (request.op === "addAuth" && !this.#users.includes(request.user)) this.#users = [...this.#users, request.user];
     this.#sent.push(this.#options.history.ask(this.#connection!, xid, type, request, this.#users));
     this.#send(cx, xid, request);
-    // Nothing may be asked behind it.
+    // No request may follow a closeSession.
     if (request.op === "closeSession") this.#ready = false;
   }
 
@@ -264,14 +265,14 @@ export class SimClient implements ScenarioClient {
       heard.push({ kind: "rearmed", at, zxid, watches: this.#rearming });
       this.#rearming = undefined;
       this.#noteAnswered("setWatches");
-      // No server that is behind it may serve this client from now on: it has been told that nothing changed until then.
+      // The reply says that nothing changed up to this zxid, so no server behind it may serve this client from now on.
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
       return;
     }
     // As in Java, an auth packet is answered at once, ahead of pending requests.
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
     if (call?.xid !== xid) return this.#blame("C2", `got a reply to xid ${xid} instead of ${call?.xid}`);
-    // A request that fails before it is anybody's txn is answered with what its server has, or with nothing at all.
+    // A request that fails before it becomes a txn is answered with the server's last zxid, or with none.
     if (zxid > 0 && zxid < this.#lastZxid) this.#blame("C3", `was answered with ${zxid} after ${this.#lastZxid}`);
     this.#lastZxid = Math.max(this.#lastZxid, zxid);
     this.answered++;
@@ -297,7 +298,7 @@ export class SimClient implements ScenarioClient {
     const resumed = this.#session !== SESSION_NONE;
     if (resumed && this.#session !== sessionId) this.#blame("C2", "had its session resumed as another one");
     if (readOnly) {
-      // A session that begins there is nothing to come back with.
+      // A read-only session cannot be resumed, so its id is not kept.
       this.#timeout = timeOut;
       this.#options.history.visited(this.#options.name, this.#server);
       this.#visit = new ReadOnlyVisit((xid, request) => this.#send(cx, xid, request));
@@ -310,7 +311,7 @@ export class SimClient implements ScenarioClient {
     this.#ready = true;
     const { history, name } = this.#options;
     this.#connection = history.connected(name, sessionId, this.#server);
-    // Whom a connection is known as ends with it; libraries prove it again before anything else.
+    // Authentication ends with the connection, so client libraries repeat it first.
     for (const user of this.#users) this.#ask(cx, { op: "addAuth", user });
     this.#rearm(cx);
     this.#program.onSession?.(sessionId, resumed, cx.now - this.#origin);
@@ -348,7 +349,7 @@ export class SimClient implements ScenarioClient {
     this.#finish(cx);
   }
 
-  /** A frame's content follows; {@link #finish} puts its length in front and sends it. */
+  /** Starts a frame. {@link #finish} fills in its length and sends it. */
   #begin(): Writer {
     this.#out.clear();
     this.#out.int(0);

@@ -1,4 +1,4 @@
-/** Requests as ZooKeeper's bytes: what a step says, and nothing that a client library would add or refuse. */
+/** Encodes steps in ZooKeeper's wire format, without the defaults and validation of a client library. */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { digestId } from "../../core/auth/providers.ts";
 import { encodeUtf8 } from "../../core/jute/utf8.ts";
@@ -28,12 +28,12 @@ import type { CreateRequest, SetDataRequest } from "../../core/protocol/requests
 import type { AclName, CreateStep, MultiStep, Request, SetDataStep, StepData } from "./steps.ts";
 import { generatedValue } from "./values.ts";
 
-/** What alice and bob prove with: `user:user`. */
+/** The digest credentials of a test user: `user:user`. */
 export function credentialsOf(user: string): string {
   return `${user}:${user}`;
 }
 const DIGESTS: Map<string, string> = new Map();
-/** The id that a user has in access lists. */
+/** A user's id in an ACL. */
 export function digestIdOf(user: string): string {
   let id = DIGESTS.get(user);
   if (id === undefined) DIGESTS.set(user, (id = digestId(credentialsOf(user), "SHA1")));
@@ -53,7 +53,7 @@ export function bytesOf(data: StepData | undefined): Uint8Array | null {
   return typeof data === "string" ? encodeUtf8(data) : generatedValue(data);
 }
 
-/** ZooKeeper's type of a request, which for creates depends on what is created. */
+/** The op code of a request. That of a create depends on its mode. */
 export function typeOf(request: Request): number {
   if (request.op === "create") return typeOfCreate(request);
   if (request.op === "addAuth") return OpCode.auth;
@@ -66,7 +66,7 @@ function typeOfCreate({ mode, stat }: CreateStep): number {
   return stat === true ? OpCode.create2 : OpCode.create;
 }
 
-/** The body, behind the request header. */
+/** Writes the part after the request header. */
 export function writeBody(w: Writer, request: Request): void {
   switch (request.op) {
     case "create": {

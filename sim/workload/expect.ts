@@ -8,7 +8,7 @@ import { formatAct } from "./steps.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 
-/** Stands for the invariant in a violation. It is the scenario's own property, so no fault waives it. */
+/** Used in place of an invariant's id. The expectation belongs to the scenario, so no fault waives it. */
 export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */

@@ -1,7 +1,4 @@
-/**
- * What clients asked and were told, in the order in which it reached them: the testimony that the judge holds against
- * the transactions. Nothing here is a judgement.
- */
+/** Records the clients' requests, replies and watch events in order. The history checkers read it after the run. */
 import type { Millis } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
@@ -13,31 +10,31 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
 
-/** One request. Fields that an answer fills stay as they are when none comes: then it happened once or not at all. */
+/** One request. Without a reply the result fields keep their initial values, and it took effect at most once. */
 export interface Call {
   readonly client: string;
   readonly session: bigint;
   readonly xid: number;
-  /** ZooKeeper's type of the request. */
+  /** The op code. */
   readonly type: number;
   readonly request: Request;
   readonly server: string;
-  /** Whom the connection had proved to be. */
+  /** The connection's authenticated users. */
   readonly users: readonly string[];
   readonly asked: Micros;
-  /** Infinity: never. */
+  /** Infinity if there was no reply. */
   answered: Micros;
   zxid: number;
   err: number;
   /** The reply's body. */
   body: Uint8Array;
-  /** Of a sync: the newest write of each epoch that anybody had been told of when it was asked. */
+  /** For a sync: the newest acknowledged write of each epoch when it was sent. */
   readonly known: readonly number[];
-  /** The epoch its server was in when it was asked, and so when it answered: a change of role ends its connections. */
+  /** The server's epoch at the request. It is the same at the reply, because a role change closes connections. */
   epoch: number;
 }
 
-/** The watches that a client had a server set again, and the zxid it said it had seen. */
+/** A setWatches request: the watches, and the last zxid that the client had seen. */
 export interface Rearmed {
   readonly seen: number;
   readonly data: readonly string[];
@@ -47,7 +44,7 @@ export interface Rearmed {
   readonly recursive: readonly string[];
 }
 
-/** What one connection heard, in order. `zxid`: of the packet's header. */
+/** A packet that a client received. `zxid` is from the reply header. */
 export type Heard =
   | { readonly kind: "reply"; readonly at: Micros; readonly zxid: number; readonly call: Call }
   | WatchTold
@@ -60,7 +57,7 @@ export interface WatchTold {
   readonly path: string;
 }
 
-/** The life of one session on one connection. */
+/** One connection of one session. */
 export interface Connection {
   readonly client: string;
   readonly session: bigint;
@@ -69,7 +66,7 @@ export interface Connection {
   readonly heard: Heard[];
 }
 
-/** A stay at a server that serves reads only, of which there is no testimony. */
+/** A connection to a read-only server. Its requests are not recorded. */
 export interface Visit {
   readonly client: string;
   readonly server: string;
@@ -102,7 +99,7 @@ export class ClientHistory {
   readonly callers: CallerLog[] = [];
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();
-  /** The newest zxid of an answered write, per epoch, so that a superseded leader's syncs can be judged. */
+  /** The newest zxid of an acknowledged write per epoch, for checking the syncs of a deposed leader. */
   readonly #known: Map<number, number> = new Map();
   readonly #now: () => Micros;
   readonly #epochOf: (server: string) => number;
@@ -161,7 +158,7 @@ export class ClientHistory {
     return call;
   }
 
-  /** `body` must belong to the history from here on. */
+  /** The history keeps `body`, so the caller must not reuse it. */
   answer(call: Call, zxid: number, err: number, body: Uint8Array): void {
     call.answered = this.#now();
     call.zxid = zxid;
@@ -170,14 +167,14 @@ export class ClientHistory {
     this.answered++;
     this.onAnswer?.(call);
     if (!isWrite(call.request) || err !== Code.OK) return;
-    // An epoch's own zxid is no write's: the end of a session that only its server knew is answered with it.
+    // The start of an epoch is not a write. The close of a local session may be answered with that zxid.
     if (counterOf(zxid as Zxid) === 0) return;
     const epoch = epochOf(zxid as Zxid);
     this.#known.set(epoch, Math.max(zxid, this.#known.get(epoch) ?? 0));
   }
 }
 
-/** Whether a request takes a zxid. */
+/** Whether a request becomes a txn. */
 export function isWrite(request: Request): boolean {
   switch (request.op) {
     case "create":

@@ -2,8 +2,8 @@ import type { EnsembleConfig } from "../../core/config.ts";
 import type { Step } from "./steps.ts";
 
 /**
- * A write, and a read that must see it, at once: what shows that a client is served. The node is ephemeral where there
- * are such.
+ * The steps that show that a client is served after the faults heal: a write, a sync and a read of the same node. The
+ * node is ephemeral if the session can own one.
  */
 export function lastSteps(client: number, ensemble: Partial<EnsembleConfig>): Step[] {
   const path = `/calm${client + 1}`;

@@ -1,21 +1,21 @@
-/** What drives a client: a list of steps, or a recipe that decides by what it hears. */
+/** The source of a client's steps: a fixed list, or a recipe that reacts to replies and events. */
 import type { Millis } from "../../core/actor.ts";
 import type { Call } from "./history.ts";
 import type { Step } from "./steps.ts";
 
 export interface Program {
-  /** It has nothing more to do. */
+  /** It has no more steps. */
   readonly done: boolean;
-  /** The next step, which is taken once its time has come and there is a connection; undefined: none for now. */
+  /** The next step, which runs once it is due and the client is connected; undefined if there is none yet. */
   next(): Step | undefined;
-  /** The step is under way. */
+  /** The client has started that step. */
   taken(now: Millis): void;
   /** One of its requests was answered. */
   onReply?(call: Call, now: Millis): void;
   onEvent?(type: number, path: string, now: Millis): void;
-  /** A session began (`resumed`: goes on) on a new connection. */
+  /** The client has connected, with a new session unless `resumed`. */
   onSession?(session: bigint, resumed: boolean, now: Millis): void;
-  /** The connection is gone; `expired`: and the session, as a server said. */
+  /** The connection was lost. `expired`: a server also reported the session as expired. */
   onLost?(expired: boolean, now: Millis): void;
 }
 

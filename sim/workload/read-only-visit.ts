@@ -1,7 +1,6 @@
 /**
- * What a client does at a server that has no quorum and serves reads only (Java: ReadOnlyZooKeeperServer): it asks a few
- * things to which it knows the answer, and stays for a while. None of it is testimony about the ensemble's history, of
- * which such a server may know too little or too much.
+ * A client's requests to a read-only server (Java: ReadOnlyZooKeeperServer), whose results are known in advance. They
+ * stay out of the history, because such a server may lack committed txns or have uncommitted ones.
  */
 import { Code } from "../../core/protocol/codes.ts";
 import type { Request } from "./steps.ts";
@@ -17,12 +16,12 @@ export class ReadOnlyVisit {
   #answered = 0;
   #zxid: number | undefined;
 
-  /** Asks everything at once; the nth question has xid n, from 1 on. */
+  /** Sends all requests at once, with xids from 1. */
   constructor(ask: (xid: number, request: Request) => void) {
     for (const [i, [request]] of QUESTIONS.entries()) ask(i + 1, request);
   }
 
-  /** Returns what is wrong with the answer. */
+  /** Describes a wrong reply; undefined if it is correct. */
   onReply(xid: number, zxid: number, err: number): string | undefined {
     const [request, expected] = QUESTIONS[this.#answered++] ?? [];
     if (request === undefined || xid !== this.#answered) return `got reply ${this.#answered} with xid ${xid}`;

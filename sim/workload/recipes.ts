@@ -1,7 +1,6 @@
 /**
- * Clients that decide by what they hear, in the shapes that ZooKeeper's recipes have: a lock, a queue, a watched
- * configuration, an election. They are here for the traffic that they make and for one promise each: it ends, and with
- * what everybody agrees on. (Recipes for people's own programs belong to the client library.)
+ * Client programs that follow ZooKeeper's recipes: a lock, an election, a queue and a watched configuration. They
+ * generate realistic traffic, and each must finish. The recipes for applications are in recipes/.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -16,12 +15,12 @@ import type { Act, Step } from "./steps.ts";
 export const RECIPE_NAMES = ["lock", "election", "queue", "config"] as const;
 export interface RecipePlan {
   /**
-   * `lock`: takes it so many times. `election`: the same, and writes while it leads, with the version that it knows.
-   * `queue`: puts in as much as it takes out. `config`: hears of every change, and knows the last one at the end.
+   * Each recipe repeats `times` times. `lock`: acquires and releases. `election`: the same, with a conditional write as
+   * the leader. `queue`: enqueues and dequeues an item. `config`: changes a value, and rereads it when its watch fires.
    */
   readonly recipe: (typeof RECIPE_NAMES)[number];
   readonly times: number;
-  /** How long it holds, leads, or waits between two changes. */
+  /** How long it holds the lock or leads, or waits between two rounds. */
   readonly holds: Millis;
   readonly from: Millis;
 }
@@ -37,11 +36,11 @@ export function programOf(plan: RecipePlan): Program {
   return plan.recipe === "config" ? new Config(plan) : new Lock(plan);
 }
 
-/** One request at a time; what is unknown after a lost connection is looked up again. */
+/** Sends one request at a time, and rereads its state after a lost connection. */
 abstract class Recipe implements Program {
   protected readonly plan: RecipePlan;
   protected left: number;
-  /** Whose nodes are this session's. */
+  /** The name prefix of this session's nodes. */
   protected mine = "";
   #waits = false;
   #at: Millis;
@@ -73,24 +72,24 @@ abstract class Recipe implements Program {
     this.begin(resumed);
   }
 
-  /** Not before `at`. */
+  /** Delays the next request until `at`. */
   protected pause(at: Millis): void {
     this.#at = at;
   }
-  /** What to ask next; undefined: wait for an event. */
+  /** The next request; undefined to wait for a watch event. */
   protected abstract ask(): Act | undefined;
   protected abstract answered(call: Call, now: Millis): void;
   protected abstract begin(resumed: boolean): void;
 }
 
-/** Names end in ten digits, which order them. */
+/** The children in a reply, sorted by their ten-digit sequence number. */
 function inOrder(body: Uint8Array): string[] {
   const names = (readStringVector(new Reader(body)) ?? []) as string[];
   const sequence = (name: string): string => name.slice(-10);
   return names.sort((a, b) => (sequence(a) < sequence(b) ? -1 : 1));
 }
 
-/** A node each, and everybody watches the one before: recipes.mdx, Locks. */
+/** Each client creates a sequential node and watches its predecessor (recipes.mdx, Locks). */
 class Lock extends Recipe {
   #stage: "parent" | "look" | "enter" | "watch" | "wait" | "hold" | "read" | "write" = "parent";
   #node: string | undefined;
@@ -176,7 +175,7 @@ class Lock extends Recipe {
   }
 }
 
-/** Everybody puts in and takes out: recipes.mdx, Queues. */
+/** Every client is both producer and consumer (recipes.mdx, Queues). */
 class Queue extends Recipe {
   #stage: "parent" | "put" | "look" | "take" = "parent";
   #first = "";
@@ -194,7 +193,7 @@ class Queue extends Recipe {
     if (this.#stage === "parent") this.#stage = "put";
     else if (this.#stage === "put") this.#stage = "look";
     else if (this.#stage === "look") {
-      // Somebody took more than it put in, after a lost answer.
+      // The queue can be empty if a client dequeued twice after a lost reply.
       const [first] = inOrder(body);
       this.#first = first ?? "";
       this.#stage = first === undefined ? "put" : "take";
@@ -206,7 +205,7 @@ class Queue extends Recipe {
   }
 }
 
-/** Changes a value so many times, and reads it again whenever its watch fires. */
+/** Changes a value repeatedly, and rereads it whenever its watch fires. */
 class Config extends Recipe {
   #stage: "parent" | "read" | "write" = "parent";
 

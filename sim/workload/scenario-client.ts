@@ -1,4 +1,4 @@
-/** What a run needs of a client, whether it speaks the protocol itself or calls core/client. */
+/** The interface shared by the two simulated clients: SimClient (wire protocol) and LibraryClient (core/client). */
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Prng } from "../../core/base/prng.ts";
@@ -8,13 +8,13 @@ import type { Program } from "./program.ts";
 
 export interface ScenarioClientOptions {
   readonly name: string;
-  /** Where each server takes clients, by its name. */
+  /** Each server's client address, by name. */
   readonly servers: ReadonlyMap<string, Address>;
-  /** Decides where it goes next and after how long. */
+  /** Chooses the next server and the reconnect delay. */
   readonly prng: Prng;
   readonly program: Program;
   readonly history: ClientHistory;
-  /** Requests under way at most. */
+  /** The maximum number of requests in flight. */
   readonly pipeline: number;
   readonly sessionTimeout: Millis;
   /** Absent: `backup` and `restore` steps do nothing. */
@@ -24,21 +24,21 @@ export interface ScenarioClientOptions {
 
 export interface ScenarioClient extends Actor {
   readonly session: SessionId;
-  /** Where it is, or was last. */
+  /** Its current or last server. */
   readonly server: string;
-  /** Of its session, as a server has granted it; 0 while there is no connection. */
+  /** The negotiated session timeout; 0 while disconnected. */
   readonly timeout: Millis;
-  /** How long its process may pause without giving up its connection afterwards. */
+  /** The longest pause of its process that its connection survives. */
   readonly pauseMax: Millis;
-  /** Connected, its program at its end, and nothing is owed to it. */
+  /** It is connected, its program has finished, and no reply is pending. */
   readonly settled: boolean;
   /** Replies to its requests, over all sessions. */
   readonly answered: number;
-  /** Events of its watches. */
+  /** Watch events received. */
   readonly told: number;
-  /** Sessions it lost without having closed or forgotten them. */
+  /** Sessions that expired without being closed or abandoned. */
   readonly expired: number;
-  /** Does something else from now on. Between events; {@link look} has it begin at once. */
+  /** Replaces its program. Call it between events; {@link look} starts the program at once. */
   play(program: Program): void;
   look(cx: Context): void;
 }

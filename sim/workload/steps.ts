@@ -1,7 +1,6 @@
 /**
- * What a client does, as data: a list of steps, each with the instant from which on it wants to take it. Steps are taken
- * in order; one that comes while there is no connection waits for the next one. Paths, versions and modes are spelled as
- * ZooKeeper's shell spells them, so that a scenario file can be read and written by people.
+ * A client's workload as data: a list of steps, each with its earliest start time. Steps run in order and wait for a
+ * connection. Paths, versions and modes are spelled as in ZooKeeper's shell, so that scenario files are easy to edit.
  */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
@@ -19,12 +18,12 @@ export const CREATE_MODES = [
   "persistentSequentialWithTtl",
 ] as const;
 export type ModeName = (typeof CREATE_MODES)[number];
-/** Access lists: everybody may do everything, everybody may read, only alice, only whoever creates the node. */
+/** Named ACLs: all permissions for anyone, read for anyone, all for alice, all for the node's creator. */
 export const ACL_NAMES = ["open", "read", "alice", "creator"] as const;
 export type AclName = (typeof ACL_NAMES)[number];
 export const WATCHER_TYPES = ["children", "data", "any", "persistent", "persistentRecursive"] as const;
 
-/** Text, or so many bytes. Absent: null. */
+/** Text, or the length of a generated value. Absent: null. */
 export type StepData = string | number;
 
 export interface CreateStep {
@@ -33,7 +32,7 @@ export interface CreateStep {
   readonly data?: StepData;
   /** Absent: persistent. */
   readonly mode?: ModeName;
-  /** Milliseconds; of modes with TTL only. */
+  /** In milliseconds; only for modes with a TTL. */
   readonly ttl?: Millis;
   /** Absent: open. */
   readonly acl?: AclName;
@@ -52,7 +51,7 @@ export interface SetDataStep {
   readonly data?: StepData;
   readonly version?: number;
 }
-/** What a multi is made of. A check is nothing outside of one. */
+/** An operation in a multi. `check` is valid only there. */
 export type MultiStep = CreateStep | DeleteStep | SetDataStep;
 
 export type Request =
@@ -61,7 +60,7 @@ export type Request =
   | SetDataStep
   | { readonly op: "setACL"; readonly path: string; readonly acl: AclName; readonly version?: number }
   | { readonly op: "multi"; readonly ops: readonly MultiStep[] }
-  /** `children`: getChildren of these; otherwise getData. */
+  /** Reads the children of each path if `children` is set, and otherwise its data. */
   | { readonly op: "multiRead"; readonly paths: readonly string[]; readonly children?: boolean }
   | {
       readonly op: "getData" | "exists" | "getChildren" | "getChildren2";
@@ -77,16 +76,16 @@ export type Request =
     }
   | { readonly op: "reconfig"; readonly joining?: string; readonly leaving?: string }
   | { readonly op: "whoAmI" }
-  /** Proves to be alice, or bob, on this connection and the session's later ones. */
+  /** Authenticates as `user` on this connection and the session's later ones. */
   | { readonly op: "addAuth"; readonly user: string }
   | { readonly op: "closeSession" };
 
 /** What a client does in a {@link Step}: a request, a change of connection or session, or an admin command. */
 export type Act =
   | Request
-  /** Leaves its server in the middle of things; the session goes on at the next one (`to`, if given). */
+  /** Closes its connection without waiting for replies, and resumes the session on another (at `to`, if given). */
   | { readonly op: "reconnect"; readonly to?: string }
-  /** Forgets its session as a process does that dies, and begins another: the old one has to expire. */
+  /** Drops its session as a crashed process would, and opens a new one. The old session must expire. */
   | { readonly op: "abandon" }
   /** Through its server's AdminServer, without waiting: takes a backup, or restores the latest (else an empty tree). */
   | { readonly op: "backup" }
@@ -109,14 +108,14 @@ export type ExpectedResult = string | ExpectedReply;
 
 /** An action of a client. Steps run in order, no earlier than `at`, and wait for a connection. */
 export type Step = Act & {
-  /** Milliseconds after the world began. */
+  /** Milliseconds since the start of the run. */
   readonly at: Millis;
-  /** Of a request: its result, or a list of allowed ones. Any other result fails the run. */
+  /** The expected result of a request, or a list of allowed ones. Any other result fails the run. */
   readonly expect?: ExpectedResult | readonly ExpectedResult[];
 };
 
 const version = v.exactOptional(int32);
-/** More than any server takes that is set up sensibly. */
+/** Above any realistic jute.maxbuffer. */
 const DATA_MAX = 2 ** 24;
 const data = v.exactOptional(
   v.union([text, atMost(natural, DATA_MAX)], `expected text or a number of bytes, ${DATA_MAX} at most`),
@@ -138,7 +137,7 @@ const multiOp = v.variant("op", [
   exactly({ op: oneOf(["delete", "check"]), path, version }),
 ]);
 
-/** What each step consists of besides `at`. */
+/** The fields of each step besides `at`. */
 const STEPS = {
   create: CREATE,
   delete: { path, version },
@@ -221,7 +220,7 @@ const READS = {
   sync: "syncs",
 } as const;
 
-/** For people: `creates /a (ephemeral)`. */
+/** For example `creates /a (ephemeral)`. */
 export function formatAct(act: Act | MultiStep): string {
   switch (act.op) {
     case "create": {

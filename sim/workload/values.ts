@@ -1,11 +1,13 @@
-/** The values that clients write. Some are what a reader of a damaged log could misread: zeros, and log entries. */
+/**
+ * Generates the values that clients write. Some could mislead the reader of a damaged log: zeros, and fake log entries.
+ */
 import { allocateBytes } from "../../core/base/bytes.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { Writer } from "../../core/jute/writer.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
 
-/** The first half of the session id in an entry that is a part of a value. No server has this id. */
+/** The first half of the session id in a fake log entry. No real session has it. */
 export const IMITATED_SESSION = 0x7f7f7f7f;
 /** Shorter values are always the plain pattern. */
 const SPECIAL_BYTES_MIN = 128;

@@ -1,4 +1,4 @@
-/** The watches that a client has to set again when its session goes on at another server (Java: ZKWatchManager). */
+/** Tracks the watches that a client must set again after a reconnect (Java: ZKWatchManager). */
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
@@ -60,7 +60,7 @@ export class ClientWatches {
         (request.op === "getData" ? this.#data : this.#child).add(request.path);
         return;
       case "exists":
-        // Left at a node that is there it is a data watch; at none, it waits for one to be created.
+        // On an existing node this sets a data watch, and on a missing node an exists watch.
         if (request.watch !== true) return;
         if (err === Code.OK) this.#data.add(request.path);
         else if (err === Code.NONODE) this.#exist.add(request.path);

@@ -1,6 +1,6 @@
 /**
- * Checks the clients' replies and watch events against the final transaction history, in one pass: before each txn,
- * everything observed of the state before it; then the txn against its request.
+ * Checks the clients' replies and watch events against the final transaction history, in one pass. For each txn it
+ * first checks all observations of the preceding state, and then the txn against its request.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -26,16 +26,16 @@ import { Writes } from "./writes.ts";
 export interface Checked {
   /** The state that every server must have. */
   readonly model: TreeModel;
-  /** How often each invariant's premise occurred. */
+  /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
 }
 
 export interface HistoryOptions extends Rules {
-  /** A wall clock was set: ages mean nothing. */
+  /** A fault stepped a wall clock, so node ages are meaningless. */
   readonly clocksJump: boolean;
-  /** How long a container may wait for its first child; 0: for ever. */
+  /** How long a container may wait for its first child; 0 means forever. */
   readonly neverUsedMax: Millis;
-  /** Sessions may be known to their server only, until they have an ephemeral. */
+  /** A session may be local to its server until it creates an ephemeral node. */
   readonly localSessions: boolean;
   /** The counter that the first epoch begins from (testingonly.initialZxid). */
   readonly firstCounter: number;
@@ -76,7 +76,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   const { restored = [] } = options;
   const backups = new Map<number, TreeModel>();
   let restores = 0;
-  /** Keeps the states that were backed up before `next`, and carries out the restores before it. */
+  /** Saves the states that were backed up before the zxid `next`, and applies the restores before it. */
   const advanceTo = (next: number): void => {
     for (;;) {
       const restore = restored[restores];
@@ -111,7 +111,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   reads.checkUntil(Infinity);
   writes.end();
   checkRealTime(history.calls, writes.zxidOf, blame, count);
-  // The search knows no state but the empty one to begin from.
+  // The linearizability search starts from an empty tree, so it stops at the first restore.
   const epoch = restored[0] === undefined ? Infinity : epochOf(restored[0].zxid as Zxid);
   searchForOrder(
     { calls: history.calls.filter((call) => call.epoch < epoch), connections: history.connections },
@@ -122,7 +122,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
   return { model, premises };
 }
 
-/** Servers remove containers that have emptied, and nodes whose time is up (Java: ContainerManager). */
+/** Why a server must not remove this container or TTL node yet; undefined if it may (Java: ContainerManager). */
 function explainReaping(
   path: string,
   now: Millis,
@@ -142,7 +142,7 @@ function explainReaping(
   return clocksJump || age > ttl ? undefined : `has ${ttl} ms to live and is ${age} ms old`;
 }
 
-/** Only its end may come when a session is gone, and what is refused. */
+/** After a session has ended, only a closeSession or a refused request may still carry its id. */
 function isFromClosedSession(entry: TxnEntry, model: TreeModel): boolean {
   const { clientId, type } = entry.header;
   if (clientId === 0n || type === OpCode.createSession || type === OpCode.closeSession) return false;

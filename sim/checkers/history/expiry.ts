@@ -35,7 +35,7 @@ export class Terms implements FactListener {
   }
 }
 
-/** Returns how many sessions expired. */
+/** Returns how many sessions expired. `Terms` and `Health` must have watched the whole run. */
 export function checkExpiry(
   txns: readonly TxnEntry[],
   { calls, keepAlives }: Pick<ClientHistory, "calls" | "keepAlives">,
@@ -61,10 +61,10 @@ export function checkExpiry(
     const epoch = epochOf(zxid as Zxid);
     const leader = leaders.get(epoch);
     if (session === undefined || leader === undefined) continue;
-    // Servers number the requests that they make for a session with 0. What failed may have come from where the client was.
+    // Server-generated requests have cxid 0. A failed request may have come over a connection that the client had left.
     if (cxid !== 0 && txn.type !== OpCode.error) session.since = at;
     if (txn.type !== OpCode.closeSession) continue;
-    // While that is on its way, its time may run out as well.
+    // The session may also expire while its own closeSession is in flight, so only the first close is checked.
     sessions.delete(clientId);
     if (cxid !== 0) continue;
     expired++;

@@ -18,7 +18,7 @@ import type { Count } from "./txns.ts";
 type Calls = Pick<ClientHistory, "calls" | "connections">;
 type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
 
-/** Times the model is asked; most histories take a few hundred. What takes more stays undecided. */
+/** The limit on model steps; most histories take a few hundred. A search that exceeds it is undecided. */
 const STEPS_MAX = 20_000;
 
 export function searchForOrder(history: Calls, blame: ReportViolation, count: Count): void {

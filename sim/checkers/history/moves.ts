@@ -1,6 +1,6 @@
 /**
- * A leader refuses a write as SESSIONMOVED only if the session may have moved on from the write's connection. The server
- * then closes that connection instead of replying (E3).
+ * A leader refuses a write with SESSIONMOVED only if the session may have left the write's connection. The server then
+ * closes that connection instead of replying (E3).
  */
 import { formatSession, formatZxid } from "../../base/names.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
@@ -33,7 +33,7 @@ export function checkMoves(
   }
 }
 
-/** An attempt to resume that the client gave up on may reach the leader at any later time. */
+/** A resume request that the client has abandoned may still reach the leader at any later time. */
 function mayHaveMoved(call: Call, by: number, { connections, keepAlives }: ClientHistory): boolean {
   const { began } = connections.findLast((one) => one.session === call.session && one.began <= call.asked)!;
   return keepAlives.some(

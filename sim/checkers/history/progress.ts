@@ -10,7 +10,7 @@ import { formatZxid } from "../../base/names.ts";
 import type { Health } from "../health.ts";
 import type { Terms } from "./expiry.ts";
 
-/** For the oldest outstanding proposal. */
+/** The time allowed for the oldest outstanding proposal. */
 const COMMITS_WITHIN: Millis = 500;
 
 /** `electorates`: every configuration of the run. Returns how many proposals were checked. */

@@ -1,7 +1,7 @@
 /**
- * What each client heard, connection after connection, against the state it claims to be of. Reads (C4): exactly the
- * state after some prefix of the history. Watches (W2, W5, W7, W10): the events that its server owed it, no others, in
- * the history's order, each before any reply that shows the change.
+ * Checks each client's replies and watch events, connection by connection, against the state at their zxid. A read
+ * returns exactly the state after a prefix of the history (C4). A client gets the events for its watches and no others,
+ * in history order, each before any reply that shows the change (W2, W5, W7, W10).
  */
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -57,12 +57,12 @@ export class ReadsAndWatches {
     }
   }
 
-  /** The txn `zxid` changed the model, so watchers are owed events. */
+  /** The txn `zxid` changed the model: queues the events that watchers must receive. */
   onChange(path: string, change: Change, zxid: number, acl: readonly Acl[], parentAcl: readonly Acl[]): void {
     for (const { watches } of this.#cursors) watches.onChange(path, change, zxid, acl, parentAcl);
   }
 
-  /** Everything that was heard as of a zxid before `limit`; the model stands right before it. */
+  /** Checks all packets with a zxid below `limit`. The model must be in the state just before `limit`. */
   checkUntil(limit: number): void {
     for (const cursor of this.#cursors) {
       for (let heard = this.#peek(cursor); heard !== undefined && heard.zxid < limit; heard = this.#peek(cursor)) {
@@ -74,7 +74,7 @@ export class ReadsAndWatches {
     }
   }
 
-  /** Servers forget watches with the connection, and what they still owed. */
+  /** The client's next packet. A server drops watches and undelivered events when the connection ends. */
   #peek(cursor: ClientCursor): Heard | undefined {
     while (cursor.at < cursor.connections.length) {
       const heard = cursor.connections[cursor.at]!.heard[cursor.next];
@@ -132,7 +132,7 @@ export class ReadsAndWatches {
   #checkRead({ client }: ClientCursor, call: Call): void {
     const { request, zxid, server, err } = call;
     if (request.op === "sync" || request.op === "addAuth" || request.op === "whoAmI") return;
-    // Refused for another reason than the tree: the session is over, or the server does not serve.
+    // Other errors do not depend on the tree: the session has ended, or the server is not serving.
     if (err !== Code.OK && err !== Code.NONODE && err !== Code.NOAUTH) return;
     this.#count("C4");
     const path = "path" in request ? request.path : "";
@@ -144,7 +144,7 @@ export class ReadsAndWatches {
     if (wrong !== undefined) this.#blame("C4", `${what} ${wrong}`, call.answered);
   }
 
-  /** A zxid that is no txn's: the state is the one that the epoch began with. */
+  /** Whether `zxid` is the start of an epoch instead of a txn. It names the epoch's initial state. */
   #beginsEpoch(zxid: number): boolean {
     const counter = counterOf(zxid as Zxid);
     return counter === 0 || counter === this.#options.firstCounter;

@@ -1,6 +1,6 @@
 /**
- * Writes are linearizable, by the order that their zxids claim (C1): what was asked after something had been answered
- * comes after it. The search of check/ looks at the same writes and trusts no zxid.
+ * Checks that zxid order respects real time (C1): a write sent after another was acknowledged has a higher zxid.
+ * linearizable.ts checks the same writes without using zxids.
  */
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
@@ -13,7 +13,7 @@ export function checkRealTime(
   blame: ReportViolation,
   count: Count,
 ): void {
-  // Calls stand in the order in which they were asked.
+  // `calls` is sorted by send time.
   const done = calls.filter((call) => call.answered !== Infinity && zxidOf(call) !== undefined);
   done.sort((a, b) => a.answered - b.answered);
   let next = 0;

@@ -8,7 +8,7 @@ import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ModelNode, TreeModel } from "../../model/tree-model.ts";
 
-/** For a txn to be committed. */
+/** The time allowed for a commit. */
 const COMMITTED_WITHIN: Millis = 500;
 
 export interface EndOfRun {
@@ -19,7 +19,7 @@ export interface EndOfRun {
   /** When the last leader began to lead. */
   readonly since: Micros;
   readonly now: Micros;
-  /** The earliest of the servers' wall clocks; -Infinity if one was stepped, so that ages mean nothing. */
+  /** The earliest of the servers' wall clocks; -Infinity if one was stepped, which makes ages meaningless. */
   readonly wall: Millis;
 }
 

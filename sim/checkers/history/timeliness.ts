@@ -1,6 +1,6 @@
 /**
- * What a client reads is not older than a bound (ZooKeeper's guarantees: timeliness): a server that hears nothing of what is
- * committed has to notice that it is cut off, and to stop answering. Nothing else forbids it to show the past for ever.
+ * Checks that stale reads are bounded (C8; ZooKeeper's timeliness guarantee). A server that receives no commits must
+ * notice the partition and stop serving. No other invariant stops it from serving old data forever.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
@@ -12,7 +12,7 @@ import type { FactName } from "../../world/host/facts.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Request } from "../../workload/steps.ts";
 
-/** When each txn was first called committed. */
+/** When each txn was first committed. */
 export class CommitTimes implements FactListener {
   readonly hears: readonly FactName[] = ["committed"];
   readonly of: Map<number, Micros> = new Map();
@@ -37,7 +37,7 @@ const LOOKS: ReadonlySet<string> = new Set<Request["op"]>([
   "multiRead",
 ]);
 
-/** `history`: the zxids of all txns, in order. Returns how many reads there were that missed something. */
+/** `history`: the zxids of all txns, in order. Returns how many reads were stale. */
 export function checkTimeliness(
   calls: readonly Call[],
   history: readonly number[],

@@ -3,7 +3,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 
-/** What is judged, by the ids of sim/checkers/invariants.ts where it has one; a silent write is one without an answer. */
+/** The kinds of check that are counted, by the id in sim/checkers/invariants.ts where there is one. */
 export const PREMISES = [
   "data model",
   "C1",
@@ -18,7 +18,7 @@ export const PREMISES = [
   "removal by servers",
   "write without an answer",
 ] as const;
-/** How often the premise of an invariant occurred. */
+/** Counts checks of an invariant. */
 export type Count = (invariant: (typeof PREMISES)[number] | "order not found in time", times?: number) => void;
 
 /** Every part of a failed multi is an error; an empty multi has no effect either. */
@@ -26,7 +26,7 @@ export function isRefused({ txn }: TxnEntry): boolean {
   return txn.type === OpCode.error || (txn.type === OpCode.multi && txn.txns.every((sub) => sub.type === OpCode.error));
 }
 
-/** Refused for the session's sake, which the tree cannot explain; a multi is refused part by part. */
+/** Refused because of the session's state instead of the tree's. */
 export function isSessionRefusal(entry: TxnEntry): boolean {
   return isRefusedWith(entry, Code.SESSIONMOVED) || isEnded(entry);
 }

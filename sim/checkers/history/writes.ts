@@ -17,7 +17,7 @@ import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
 
-/** A server gives these without asking its leader. Any other error is a transaction. */
+/** A server returns these errors without asking its leader. Any other error is a transaction. */
 const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
   Code.SESSIONEXPIRED,
   Code.THROTTLEDOP,
@@ -27,7 +27,7 @@ const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
 /** One session's writes. */
 interface Session {
   readonly calls: Map<number, Call>;
-  /** The first that was refused because the session was over. */
+  /** The first write that was refused with SESSIONEXPIRED. */
   refused: Call | undefined;
   /** The xid that took effect last. */
   last: number;
@@ -43,7 +43,7 @@ export class Writes {
 
   readonly #isLocal: (session: bigint) => boolean;
 
-  /** `isLocal`: no txn has made the session, and none ends it. */
+  /** `isLocal`: whether a session is local, so that no txn creates or closes it. */
   constructor(
     calls: readonly Call[],
     model: TreeModel,
@@ -65,10 +65,10 @@ export class Writes {
     }
   }
 
-  /** The place in the history that a write came to; undefined when it has none. */
+  /** The zxid of a write; undefined if it is not in the history. */
   readonly zxidOf = (call: Call): number | undefined => this.#zxids.get(call);
 
-  /** The model is as it was before the txn. */
+  /** Call it before the txn is applied to the model. */
   before(entry: TxnEntry): void {
     const call = this.#callOf(entry);
     if (call === undefined) return;
@@ -89,7 +89,7 @@ export class Writes {
     this.#blame("data model", `${tell(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
   }
 
-  /** And after it. */
+  /** Call it after the txn is applied to the model. */
   after(entry: TxnEntry): void {
     const call = this.#callOf(entry);
     if (call === undefined) return;
@@ -131,7 +131,9 @@ export class Writes {
     }
   }
 
-  /** What was under way when its session moved may still come, to be refused; an end is taken from wherever it comes. */
+  /**
+   * A write in flight during a session move may arrive late and be refused. closeSession is accepted on any connection.
+   */
   #inOrder(call: Call, entry: TxnEntry): void {
     if (isRefused(entry) || entry.header.type === OpCode.closeSession) return;
     const session = this.#sessions.get(call.session)!;
@@ -141,7 +143,7 @@ export class Writes {
     session.last = call.xid;
   }
 
-  /** Servers number the requests that they make for a session with 0. */
+  /** Server-generated requests have cxid 0. */
   #callOf({ header }: TxnEntry): Call | undefined {
     if (header.cxid === 0 || header.type === OpCode.createSession) return undefined;
     return this.#sessions.get(header.clientId)?.calls.get(header.cxid);

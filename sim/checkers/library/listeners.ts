@@ -1,6 +1,6 @@
 /**
- * Each listener of the client library gets the changes that its watch promises, and no others (K2). It compares what the
- * caller saw with the history, so it does not depend on which watches the library asked a server for.
+ * Each watch listener of the client library gets the changes that its watch covers, and no others (K2). The check
+ * compares the caller's observations with the history, so it is independent of the watches that the library sends.
  */
 import type { Acl } from "../../../core/protocol/data.ts";
 import { Perms } from "../../../core/protocol/data.ts";
@@ -14,7 +14,7 @@ import { eventName, isPersistent, tellWatch, triggers } from "../../workload/wat
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
 
-/** An event that the history gives to the watchers that `acl` lets read. */
+/** An event for the watchers that may read under `acl`. */
 interface Change {
   readonly zxid: number;
   readonly type: number;
@@ -76,7 +76,7 @@ function checkListener(
   options: ListenerOptions,
 ): void {
   const { blame } = options;
-  /** The changes that it has not been told of, in order. */
+  /** The changes that the listener has not received yet, in order. */
   let untold = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
   const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
   /** Since the last result, there was a time at which no server had the watch. */
@@ -88,7 +88,7 @@ function checkListener(
     else if (one.kind === "result") {
       let due = untold.filter(({ zxid }) => zxid <= one.zxid);
       untold = untold.slice(due.length);
-      // As in Java, an exists watch misses a node that comes and goes meanwhile. A persistent one misses everything.
+      // As in Java, an exists watch misses a node that is created and deleted in a gap. A persistent watch misses all.
       if (hasGap && !isPersistent(listener)) mustHold &&= due.every(isVisible);
       if (hasGap) due = isPersistent(listener) || due.at(-1)?.type === EventType.nodeDeleted ? [] : due;
       hasGap = false;
@@ -103,8 +103,9 @@ function checkListener(
       const at = untold.findIndex(
         ({ zxid, type, path }) => zxid === one.zxid && type === one.type && path === one.path,
       );
-      // The type of an event without a zxid follows from the node's state, which may be several changes on.
-      // A watch whose event an ACL withheld is still set again, and its late event reaches the path's other listeners too.
+      // An event without a zxid gets its type from the node's current state, which may be several changes later. A
+      // watch whose event an ACL suppressed is still set again, and its late event also reaches the path's other
+      // listeners.
       const isCause = (change: Change): boolean =>
         change.path === one.path && (change.zxid > listener.since || !isVisible(change));
       const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;

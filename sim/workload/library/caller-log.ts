@@ -1,4 +1,4 @@
-/** What the caller of one library session saw, in order. The verdict checks its listeners against the history. */
+/** What the caller of one library session observed, in order. K2 checks it against the history after the run. */
 import type { Micros } from "../../base/time.ts";
 import type { Watch } from "../watches.ts";
 
@@ -6,7 +6,7 @@ import type { Watch } from "../watches.ts";
 export interface Listener extends Watch {
   /** The zxid of the reply that set it. */
   readonly since: number;
-  /** Whom the caller had authenticated as by then. */
+  /** The caller's authenticated users at that time. */
   readonly users: readonly string[];
 }
 
@@ -15,7 +15,7 @@ export type Observation =
   | { readonly kind: "result"; readonly at: Micros; readonly zxid: number }
   /** The connection was lost. */
   | { readonly kind: "disconnected" }
-  /** `gap`: the listener was told that it may have missed changes. `ended`: of its removal, or of the session's end. */
+  /** `gap`: the listener was notified that it may have missed changes. `ended`: of its removal or the session's end. */
   | { readonly kind: "set" | "gap" | "ended"; readonly listener: Listener }
   | ListenerCall;
 

@@ -41,7 +41,7 @@ export class LibraryClient implements ScenarioClient {
   #session: LibrarySession | undefined;
   #lastZxidSeen: Zxid = ZXID_ZERO;
   #server = "";
-  /** The world's instant 0 on this process's clock. */
+  /** This process's clock at the start of the simulation. */
   #origin: Millis | undefined;
   /** The time of the current event, on the program's clock. */
   #now: Millis = 0;
@@ -85,7 +85,7 @@ export class LibraryClient implements ScenarioClient {
     this.#handle(cx, () => {});
   }
 
-  /** One that was started before goes on with its program, and has forgotten its session. */
+  /** After a restart the client continues its program with a new session. */
   onStarted(cx: Context): void {
     if (this.#origin === undefined) this.#origin = this.#openAt = cx.now;
     else this.#forgetSession(cx);
@@ -116,7 +116,7 @@ export class LibraryClient implements ScenarioClient {
     return Math.min(this.#session.client.deadline(), Math.ceil((this.#nextStep()?.at ?? Infinity) + this.#origin!));
   }
 
-  /** Passes an event on, and then takes the steps whose time has come. */
+  /** Passes an event to the session, and then runs the steps that are due. */
   #handle(cx: Context, event: (session: LibrarySession) => void): void {
     const session = this.#session;
     if (session === undefined) return;
@@ -134,7 +134,7 @@ export class LibraryClient implements ScenarioClient {
     }
   }
 
-  /** Undefined while it has to wait for something else than its time. */
+  /** Undefined while the next step waits for a session, a connection or room in the pipeline. */
   #nextStep(): Step | undefined {
     const session = this.#session;
     if (session?.id === undefined || session.isClosing || session.unsettled >= this.#options.pipeline) return undefined;

@@ -22,7 +22,7 @@ export class Listeners {
   readonly #caller: Caller;
   readonly #log: Observation[];
   readonly #active: Set<Listener> = new Set();
-  /** Those that a removal in progress names, once for each. */
+  /** The listeners that a removeWatches in progress covers, once per call. */
   readonly #leaving: Listener[] = [];
 
   constructor(caller: Caller, log: Observation[]) {

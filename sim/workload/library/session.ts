@@ -1,6 +1,6 @@
 /**
- * One instance of core/client's `Client`, as its caller uses it. Checks that each call settles once, in order and with its
- * reply (K1), and that each state has its cause (K3).
+ * Wraps one `Client` of core/client and checks it from the caller's side: each call settles once, in order and with its
+ * reply (K1), and each state change has a valid cause (K3).
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../../core/actor.ts";
 import { NO_FACTS } from "../../../core/actor.ts";
@@ -26,7 +26,7 @@ import { operationOf } from "./operations.ts";
 import type { Caller, PendingCall } from "./traffic.ts";
 import { Traffic } from "./traffic.ts";
 
-/** These come in the midst of an event, so they must not call the session. */
+/** These are called during an event, so they must not call back into the session. */
 export interface SessionObserver {
   onState(state: ClientState): void;
   /** `call` is undefined if the library settled it without a request of its own. */
@@ -42,7 +42,7 @@ export function credentialsFor(user: string): Credentials {
 
 export class LibrarySession {
   readonly client: Client;
-  /** Of the latest attempt to connect. */
+  /** The packets of the latest connection attempt. */
   traffic: Traffic | undefined;
   /** The session's id, from the first connection on. */
   id: bigint | undefined;
@@ -90,7 +90,7 @@ export class LibrarySession {
     return this.#pending.length + this.#local.length;
   }
 
-  /** Gives the library one event or call, with its packets recorded, and checks that it has left nothing undone. */
+  /** Passes one event or call to the library, records its packets, and checks that no call is left hanging. */
   run(cx: Context, action: (tapped: Context) => void): void {
     this.#now = cx.now;
     action(this.#tap(cx));
@@ -141,7 +141,7 @@ export class LibrarySession {
         }
         case "closeSession":
           this.#isClosing = true;
-          // `close` resolves whatever becomes of its request.
+          // `close` resolves even if its request fails.
           return this.client.close(
             tapped,
             this.#track(this.#pending, request, () => {}),
@@ -244,7 +244,7 @@ export class LibrarySession {
     }
   }
 
-  /** The library gives up a connection after two thirds of the session timeout, and the session after four. */
+  /** The library drops a connection after 2/3 of the session timeout without a packet, and the session after 4/3. */
   #isSilentFor(thirds: number): boolean {
     return this.#now - this.#heardAt >= Math.floor((this.client.sessionTimeout * thirds) / 3);
   }
@@ -258,7 +258,7 @@ export class LibrarySession {
     this.#caller.blame("K1", `${formatAct(request)}, and ${what}`);
   }
 
-  /** A client uses no other part of its context. */
+  /** A context that records the library's packets. It has only the members that the library uses. */
   #tap(cx: Context): Context {
     const tapped: Pick<Context, "now" | "facts" | "connect" | "send" | "close"> = {
       now: cx.now,
