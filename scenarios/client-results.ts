@@ -1,4 +1,6 @@
-/** What clients asked and were told, a line each: `client1 create /a: OK`, `client2 getData /a: "blue"`. */
+/**
+ * Formats the clients' results and watch events, one per line: `client1 create /a: OK`, `client2 getData /a: "blue"`.
+ */
 import { Reader } from "../core/jute/reader.ts";
 import { Code, codeName } from "../core/protocol/codes.ts";
 import { readGetChildrenResponse, readGetDataResponse, readPathResponse } from "../core/protocol/responses.ts";
@@ -12,7 +14,7 @@ const EVENTS: Readonly<Record<number, string>> = {
   4: "has other children",
 };
 
-/** In no order: what order there must be, the judges know. */
+/** Unordered: the history checkers check the order. */
 export function testimony({ calls, connections }: Pick<ClientHistory, "calls" | "connections">): ReadonlySet<string> {
   const lines = new Set(calls.map((call) => `${call.client} ${nameOf(call.request)}: ${outcomeOf(call)}`));
   for (const { client, heard } of connections) {

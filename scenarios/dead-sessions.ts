@@ -1,4 +1,4 @@
-/** A client's session expires while its server has reason to keep sending to it. The client must be disconnected (S1). */
+/** A client's session expires while its server still has data to send to it. The client must be disconnected (S1). */
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import type { ClientPlan } from "../sim/scenario/scenario.ts";
@@ -10,7 +10,7 @@ import type { NamedScenario } from "./story.ts";
 const FAULT_AT = 600;
 const LASTS = 5000;
 const CALM_AT = FAULT_AT + LASTS;
-/** Twenty events with this path are two seconds of reading for a slow client. */
+/** A slow client needs two seconds to read twenty events with this path. */
 const BUSY = `/${"busy".repeat(16)}`;
 const TAKEN_OVER = ["client1 create /lock: OK", "client2 create /lock: OK"];
 
@@ -38,7 +38,7 @@ const SLOW_HOLDER: ScheduledFault = {
   fault: { kind: "slowReader", host: "client1", bytesPerMilli: 1, lasts: LASTS },
 };
 
-/** The others are reset, and so notice at once. With `half` the server itself is not told. */
+/** Partitions `server`. The others see a reset at once. With `half`, the server itself sees none. */
 function isolate(server: string, how: "reset" | "half"): ScheduledFault[] {
   const others = othersOf(server);
   const partition: Fault = { kind: "partition", groups: [[server], others], lasts: LASTS };

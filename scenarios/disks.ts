@@ -1,4 +1,4 @@
-/** Disks that are slow, full, broken or gone. */
+/** Scenarios with slow, full, corrupt or replaced disks. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
@@ -59,7 +59,7 @@ export const DISKS: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 300 } },
-        // The length of the entry.
+        // Corrupts the entry's length field.
         { when: { at: 1500 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 88, mask: 1 } },
         { when: { at: 1500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
       ],
@@ -151,14 +151,14 @@ export const DISKS: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1100 } },
-        // From here on it has a tree that it was sent, and no log.
+        // After this restart it has only the snapshot from a SNAP, and no log.
         { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } },
         { when: { at: 800 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
         {
           when: { at: 850 },
           fault: { kind: "diskError", host: "server1", verb: "readAt", name: "snapshot.", error: "io", times: 1 },
         },
-        // The one that is left has never heard of the write.
+        // The remaining server, server2, lacks the write.
         { when: { at: 800 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1700 } },
       ],
     }),
@@ -178,7 +178,7 @@ export const DISKS: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 1 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
-        // It has been sent a tree, and is about to give up the empty one that it began with.
+        // It has received a SNAP, and is about to remove its initial empty snapshot.
         {
           when: { host: "server1", disk: "rename", name: "/rewriting", nth: 1 },
           fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 50 },

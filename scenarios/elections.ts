@@ -1,4 +1,6 @@
-/** Leaders die, stand still, or are cut off, and one that has everything leads. */
+/**
+ * Scenarios in which the leader crashes, pauses or is partitioned, and a server with all committed writes takes over.
+ */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
@@ -73,14 +75,14 @@ export const ELECTIONS: readonly NamedScenario[] = [
         clientAt(
           "server3",
           [
-            // What it has heard last; from here on it waits.
+            // Its last reply before the leader pauses.
             { at: 440, op: "exists", path: "/" },
             { at: 1590, op: "exists", path: "/new" },
             { at: 1590, op: "create", path: "/lost" },
           ],
           { sessionTimeout: 2000 },
         ),
-        // Does not try long to reach the old leader.
+        // A short timeout, so that it soon stops trying the old leader.
         clientAt(
           "server1",
           [
@@ -103,7 +105,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
             lasts: 1700,
           },
         },
-        // It goes on with what it was asked meanwhile, before it notices.
+        // On resuming it processes the queued requests before it notices the partition.
         { when: { at: 450 }, fault: { kind: "pause", host: "server3", lasts: 1150 } },
       ],
     }),

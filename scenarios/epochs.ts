@@ -1,10 +1,10 @@
-/** What servers promise, what an epoch begins with, and what is counted of those who come again. */
+/** Scenarios about accepted epochs, an epoch's initial history, and the ACKs of servers that reconnect. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
 
-/** What NEWLEADER is acknowledged with. */
+/** The zxid in the ACK of the second epoch's NEWLEADER. */
 const SECOND_EPOCH = 0x2_0000_0000;
 
 export const EPOCHS: readonly NamedScenario[] = [
@@ -94,7 +94,7 @@ export const EPOCHS: readonly NamedScenario[] = [
       faults: [
         { when: { at: 400 }, fault: { kind: "crash", host: "server4", seed: 0, down: Infinity } },
         { when: { at: 590 }, fault: { kind: "block", from: "server5", to: "server3", lasts: Infinity } },
-        // The third acknowledgement comes while the second one's txn is gone.
+        // The third ACK arrives after the second ACK's sender has truncated the txn.
         { when: { at: 500 }, fault: { kind: "slow", from: "server2", to: "server5", by: 172, lasts: 500 } },
         { when: { at: 710 }, fault: { kind: "crash", host: "server1", seed: 0, down: 10 } },
       ],

@@ -4,7 +4,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
 
-/** The second txn of the first epoch: the one after the session that is opened. */
+/** The second txn of the first epoch, after the createSession. */
 const SECOND = 0x1_0000_0002;
 
 export const HISTORIES: readonly NamedScenario[] = [
@@ -245,7 +245,7 @@ export const HISTORIES: readonly NamedScenario[] = [
           when: { host: "server1", fact: "synced", nth: 2 } as const,
           fault: { kind: "crash", host: i === 0 ? "server1" : "server3", power: "nothing", seed: 0, down } as const,
         })),
-        // The other two write an epoch down, and nothing else.
+        // The other two adopt an epoch, and log no txn.
         ...[100, 5000].map((down, i) => ({
           when: { host: "server1", fact: "adopted", value: 3, nth: 1 } as const,
           fault: { kind: "crash", host: i === 0 ? "server1" : "server2", seed: 0, down } as const,
@@ -254,7 +254,7 @@ export const HISTORIES: readonly NamedScenario[] = [
           when: { at: 500 },
           fault: { kind: "refuse", host, port: "client", how: "refused", lasts: 2500 } as const,
         })),
-        // Two are enough, so that there is an answer before the third is back.
+        // Two servers are a quorum, so the client gets its reply before the third returns.
         {
           when: { client: "client1", nth: 1, write: "answered" },
           fault: { kind: "crash", host: "server3", seed: 0, down: 100 },

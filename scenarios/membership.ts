@@ -1,4 +1,4 @@
-/** What reconfigurations say of servers. */
+/** Settings and member lines for the reconfiguration scenarios. */
 import type { ServerConfig } from "../core/config.ts";
 
 export const ENABLED: Partial<ServerConfig> = { reconfigEnabled: true, skipAcl: true };

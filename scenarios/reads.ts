@@ -1,10 +1,10 @@
-/** What clients see, hear of and may rely on while servers lag behind one another. */
+/** Scenarios about reads, watch events and ordering while some servers lag. */
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
 
-/** For 200 ms from then on the others take no new clients. */
+/** The other servers refuse new clients for 200 ms from `at`. */
 function onlyAt(server: string, at: number): ScheduledFault[] {
   const others = ["server1", "server2", "server3"].filter((name) => name !== server);
   return others.map((host) => ({
@@ -13,7 +13,7 @@ function onlyAt(server: string, at: number): ScheduledFault[] {
   }));
 }
 
-/** The leader is cut off and stands still; when clients can reach it again it does not know yet that it was replaced. */
+/** The leader is partitioned and paused. When clients can reach it again, it is unaware that it was replaced. */
 const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
   {
     when: { at: 400 },
@@ -82,7 +82,7 @@ export const READS: readonly NamedScenario[] = [
       name: "told-and-not-found",
       about:
         "A client receives a watch event and starts a new session at a lagging server. It is refused and connects elsewhere.",
-      // No other session could begin there without the leader.
+      // A global session could not be created there without the leader.
       ensemble: { localSessionsEnabled: true },
       clients: [
         { steps: [{ at: 480, op: "create", path: "/told" }] },
@@ -95,7 +95,7 @@ export const READS: readonly NamedScenario[] = [
         },
       ],
       faults: [
-        // Both begin at server1; the second can go on at server2 only.
+        // Both clients start at server1. The second can reconnect only to server2.
         ...onlyAt("server1", 0),
         ...onlyAt("server2", 490),
         {

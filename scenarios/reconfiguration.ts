@@ -1,4 +1,4 @@
-/** Who belongs to an ensemble, and who votes in it, changes while it is at work and things go wrong. */
+/** Scenarios in which the membership changes under load and faults. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
@@ -115,7 +115,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      // So long the leader takes it for a follower.
+      // The delay makes the leader still see server2 as a follower.
       faults: [{ when: { at: 300 }, fault: { kind: "slow", from: "server2", to: "server3", by: 50, lasts: 1000 } }],
     }),
     shows: ["configuration activated"],
@@ -138,7 +138,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
       ],
       faults: [
         { when: { at: 300 }, fault: { kind: "crash", host: "server3", seed: 0, down: 200 } },
-        // It lacks what the others have, votes with them once more, and is gone.
+        // server3 misses the write, takes part in one more election, and then stays down.
         { when: { at: 1000 }, fault: { kind: "pause", host: "server3", lasts: 300 } },
         { when: { at: 1025 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
         {

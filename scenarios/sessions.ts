@@ -1,4 +1,4 @@
-/** Sessions live as long as their clients, wherever those are; what belongs to them goes with them. */
+/** Scenarios about sessions that move between servers or expire, and about their ephemeral nodes. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./story.ts";
@@ -36,7 +36,7 @@ export const SESSIONS: readonly NamedScenario[] = [
       clients: [
         {
           steps: [
-            // Its session becomes one that every server knows, and can move.
+            // Upgrades its local session to a global one, which can move.
             { at: 300, op: "create", path: "/mine", mode: "ephemeral" },
             { at: 400, op: "reconnect", to: "server2" },
             { at: 600, op: "create", path: "/late" },

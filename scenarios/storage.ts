@@ -1,4 +1,4 @@
-/** Processes die and power fails in the middle of writing, and what was acknowledged is there. */
+/** Scenarios with a crash or a power loss during a disk write. Acknowledged writes must survive. */
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
@@ -43,7 +43,7 @@ export const STORAGE: readonly NamedScenario[] = [
       faults: [
         { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
         { when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1000 } },
-        // The second epoch has the second one's history; with the first and the third what both know is to be found.
+        // server1 has the newest epoch, so it wins the election against server3 and must have the committed writes.
         {
           when: { host: "server1", fact: "adopted", value: 2, nth: 1 },
           fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 1000 },
@@ -75,7 +75,7 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        // The leader alone has what it proposes, and leads again with one of the others.
+        // Only the leader logs its proposal. It then leads again with server1.
         {
           when: { host: "server3", fact: "proposed", nth: 2 },
           fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 600 },
@@ -151,7 +151,7 @@ export const STORAGE: readonly NamedScenario[] = [
       name: "log-file-without-a-name",
       about: "Power fails before a new log file's directory is synced. Nothing in that file was acknowledged.",
       config: { txnLogSizeLimit: 200 },
-      // In one directory, the sync of the log's mark would cover its name.
+      // With one directory, the fsync for the log's marker file would also make the log's name durable.
       oneVolume: false,
       clients: [
         clientAt("server2", [

@@ -1,4 +1,4 @@
-/** Observers, clocks, and networks that do what TCP allows. */
+/** Scenarios with observers, clock steps, and network behaviour that TCP allows. */
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";

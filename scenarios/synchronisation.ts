@@ -1,4 +1,4 @@
-/** A learner and its leader have different histories, and the leader's is the one that counts. */
+/** Scenarios in which a leader synchronizes a learner by DIFF, TRUNC or SNAP. */
 import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
@@ -287,7 +287,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
         { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 510 } },
         { when: { at: 990 }, fault: { kind: "slow", from: "server1", to: "server3", by: 50, lasts: Infinity } },
         { when: { at: 990 }, fault: { kind: "block", from: "server2", to: "server3", lasts: Infinity } },
-        // The leader has said NEWLEADER; the answer takes its time, and the other one's acknowledgement is quicker.
+        // The leader has sent NEWLEADER. Its ACK is delayed, so server2's ACK of the write arrives first.
         { when: { host: "server1", fact: "synced", nth: 2 }, fault: { kind: "heal" } },
       ],
     }),

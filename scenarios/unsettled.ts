@@ -17,7 +17,7 @@ function slowDisk(at: Millis, host: string, by: Millis): ScheduledFault {
 function cut(from: string, to: string): Fault {
   return { kind: "cut", from, to, how: "reset" };
 }
-/** From those in office, of whom server 3 is one. */
+/** Partitions `host` from the new voters, which include the leader, server3. */
 function apart(when: When, host: string): ScheduledFault[] {
   const groups = [[host], ["server3", "server4", "server5"]];
   return [
@@ -25,14 +25,14 @@ function apart(when: When, host: string): ScheduledFault[] {
     { when, fault: { kind: "partition", groups, oneWay: false, lasts: 2000 } },
   ];
 }
-/** They come after the election, so that server 3 leads. */
+/** These start after the first election, so that server3 leads. */
 const LATE = ["server4", "server5"].map((host) => crash({ at: 0 }, host, 200));
-/** Two are removed, and then taken back in place of two others. */
+/** Two voters are removed, and then added back in place of two others. */
 const CHANGES: readonly Step[] = [
   { at: 400, op: "reconfig", leaving: "4,5" },
   { at: 1000, op: "reconfig", joining: withVote(4, 5), leaving: "1,2" },
 ];
-/** After the session and the first change: the second change, and a write. */
+/** The zxids of the second reconfig and of a write. The createSession and the first reconfig come before them. */
 const JOINED = 0x1_0000_0003;
 const WRITTEN = 0x1_0000_0004;
 

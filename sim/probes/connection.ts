@@ -124,7 +124,7 @@ export class ProbeConnection {
     expectEqual(`bytes after ${after}`, this.unread, 0);
   }
 
-  /** The connection must stay open, and nothing more may come. */
+  /** The connection must stay open, and receive nothing. */
   expectSilence(after: string, lasts: Millis = DELIVERY): void {
     this.#host.wait(lasts);
     expectEqual(`the connection after ${after}`, `${this.state}, ${this.unread} bytes`, "open, 0 bytes");

@@ -1,4 +1,4 @@
-/** Messages written field by field, so that a probe does not share a server's mistakes about a record's layout. */
+/** Encodes messages field by field, so that a probe cannot share a bug in the server's record layouts. */
 import { printable } from "../../core/base/printable.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { Writer } from "../../core/jute/writer.ts";
@@ -22,7 +22,7 @@ export function jute(...fields: Field[]): Uint8Array {
   return w.take();
 }
 
-/** With their length in front: a frame, or a buffer. */
+/** Prefixes the fields with their length, as in a frame or a buffer. */
 export function sized(...fields: Field[]): Uint8Array {
   const bytes = jute(fields);
   return jute(bytes.length, bytes);

@@ -1,4 +1,4 @@
-/** What a probe works with. */
+/** The context of a client probe: a scripted client that checks a healthy server's exact replies. */
 import type { Prng } from "../../core/base/prng.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import type { RoleSeen } from "../ensemble/ensemble.ts";

@@ -1,4 +1,4 @@
-/** Four-letter words must report the session, the watch and the settings that the probe knows of. */
+/** Checks that the four-letter words report the probe's session and watch, and the server's settings. */
 import { Code } from "../../core/protocol/codes.ts";
 import type { ProbeContext } from "./probe.ts";
 import { ProbeFailure } from "./expect.ts";

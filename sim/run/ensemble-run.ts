@@ -39,7 +39,7 @@ const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
 const LOOK_MICROS = 5000;
 
-/** What a run looks into servers for. */
+/** The part of a server that a run inspects. */
 interface Inside extends Actor {
   readonly database: ServerDatabase | undefined;
 }
@@ -65,12 +65,12 @@ export class EnsembleRun {
   readonly probes: ProbeRunner;
   readonly operator: Operator;
   readonly voters: Voters;
-  /** The bound on electing a leader that all servers follow. */
+  /** The time allowed for electing a leader that all servers follow. */
   readonly patience: Millis;
   readonly #deadSessions: DeadSessions;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
-  /** The ensemble stalled, as it must: too many servers are damaged. It ends the run, and the history is still checked. */
+  /** A stall that is waived because too many servers are damaged. It ends the run; the history is still checked. */
   excused: Violation | undefined;
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
@@ -218,7 +218,7 @@ export class EnsembleRun {
     this.marks.mark("too many damaged to repair");
   };
 
-  /** No quorum is left without the servers that wait for a repair. A power loss alone excuses nothing. */
+  /** No quorum is left without the servers that wait for a repair. A power loss alone does not count as damage. */
   #isBeyondRepair(): boolean {
     const { repairs, truth, commits } = this.checkers;
     if (this.operator.refusing.size > 0) return true;

@@ -19,7 +19,7 @@ import { withTripwires } from "../world/kernel/tripwires.ts";
 export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
-  // Once for the whole run, not for each of its many waits.
+  // Installs the tripwires once for the whole run instead of once per wait.
   return withTripwires(() => {
     if (scenario.procedure !== undefined) return runProcedure(given, options);
     if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);
@@ -29,7 +29,7 @@ export function execute(given: Scenario, options: RunOptions, createProbes: Crea
   });
 }
 
-/** After a violation, time stands still and the remaining phases do nothing. */
+/** After a violation the simulation stops, and the remaining phases do nothing. */
 function runPhases(run: EnsembleRun): void {
   run.runTo(run.scenario.calmAt);
   if (run.isOver) return;

@@ -1,6 +1,6 @@
 /**
- * Branches of the protocol that a campaign must have seen: one that never did has not tested them. Each is recognised by
- * what servers decide or say, or by what clients heard, so that it costs nothing to those who do not ask.
+ * Coverage marks: protocol branches that a campaign must reach to have tested them. They are recognized from servers'
+ * facts and log lines and from the clients' history, so core needs no instrumentation for them.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -18,7 +18,7 @@ import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { ClientHistory } from "../workload/history.ts";
 import { isWrite } from "../workload/history.ts";
 
-/** All there are, in the order in which people are told of them. */
+/** All marks, in the order of printing. These are keys in stored reports; {@link formatMark} gives the label. */
 export const MARKS = [
   "epoch changed",
   "DIFF",
@@ -74,7 +74,7 @@ export const STANDALONE_MARKS: readonly Mark[] = [
   "multi refused",
 ];
 
-/** By what servers write into their logs: a part of the message or of the reason that they give. */
+/** Marks that are recognized by a part of a server's log message or of its reason. */
 export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
   ["ends in a partial entry", "torn tail recovered"],
   [TORN_TAIL_CUT, "torn sectors cut"],
@@ -94,7 +94,7 @@ export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
   ["session expired", "session expired"],
 ];
 
-/** How far a server's last synchronisation got. */
+/** How far a server's last synchronization got. */
 type Sync = "begun" | "acknowledged";
 
 export class Marks implements FactListener {
@@ -142,7 +142,7 @@ export class Marks implements FactListener {
     this.#endSync(host);
   }
 
-  /** What clients lived through. */
+  /** Counts the marks in the clients' history. */
   heard({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
     this.mark("client of a read-only server", visits.length);
     const homes = new Map<bigint, string>();
@@ -162,7 +162,7 @@ export class Marks implements FactListener {
     }
   }
 
-  /** What came of it: the one history, from its first txn on. */
+  /** Counts the marks in the final transaction history. */
   happened(txns: readonly TxnEntry[]): void {
     const mortal = new Map<string, Mark>();
     for (const { txn } of txns) {
@@ -175,7 +175,7 @@ export class Marks implements FactListener {
     }
   }
 
-  /** A role has its epoch from the moment it serves. */
+  /** The `role` fact carries an epoch once the server is serving. */
   #onRole(host: string, role: number, epoch: number): void {
     if (role === ROLE_CODES.readonly) this.mark("read-only server");
     if (role === ROLE_CODES.observing && epoch > 0) this.mark("observer");

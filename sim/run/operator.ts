@@ -1,6 +1,6 @@
 /**
- * Whoever looks after a run's servers: starts again what has ended, does what a server asks of its operator before it
- * starts, and complains of ends that nothing excuses.
+ * Simulates the operator of a run's servers. It restarts servers that exit, performs the manual repairs that a server
+ * asks for, and reports exits that no fault explains (L2, R3).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -18,7 +18,7 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Exit } from "../world/host/types.ts";
 import type { Marks } from "./marks.ts";
 
-/** How a server names the place from which on a log cannot be read. */
+/** The exit reason of a server with a corrupt log: the file and the offset. */
 const DAMAGE = /^(\S+) is damaged at offset (\d+):/;
 const RESTARTED_AFTER = 150_000;
 const REPLACED_AFTER = 2_000_000;
@@ -32,14 +32,14 @@ export class Operator implements FactListener {
   readonly #truth: DiskTruth;
   readonly #marks: Marks;
   readonly #blame: ReportViolation;
-  /** Who was asked to stop. */
+  /** Servers that were asked to stop. */
   readonly #asked: Set<string> = new Set();
-  /** Whose disk has failed since they started: true when it was at more than to write a snapshot, which can wait. */
+  /** Servers with a disk error since their start. False if only a snapshot write failed, which can be retried. */
   readonly #failed: Map<string, boolean> = new Map();
 
   /** Servers that were last started with autoRepair, and with another voter to be repaired from. */
   readonly #repairable: Set<string> = new Set();
-  /** Servers that have got past their start. */
+  /** Servers that have completed recovery. */
   readonly #started: Set<string> = new Set();
 
   constructor(budget: Waivers, truth: DiskTruth, marks: Marks, blame: ReportViolation) {
@@ -76,7 +76,7 @@ export class Operator implements FactListener {
     this.#failed.set(host, !canWait || this.#failed.get(host) === true);
   }
 
-  /** `isProbed`: a probe starts the servers, and judges their exit codes. */
+  /** `isProbed`: a probe starts the servers, and checks their exit codes itself. */
   onExit(host: SimHost, exit: Exit, isProbed: boolean): void {
     const hadStarted = this.#started.delete(host.name);
     const wasAsked = this.#asked.delete(host.name);
@@ -87,7 +87,7 @@ export class Operator implements FactListener {
     if (asked) return host.startLater(RESTARTED_AFTER);
     if (!host.name.startsWith("server")) return this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
-    // One that may have forgotten nothing is not made to: it has promised things.
+    // Wipe a disk only if a fault has already waived its contents: the server's promises are stored there.
     if (isDamaged && isWaived(this.#budget, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
       return this.#blame("R3", `${host.name} needs an operator: ${exit.reason}`);
@@ -97,14 +97,14 @@ export class Operator implements FactListener {
       return host.startLater(RESTARTED_AFTER);
     }
     const cut = isDamaged && this.#cutTail(host, exit.reason);
-    // A tree that it is sent has to be written as well, or there is nothing to go on with.
+    // A failed snapshot write is fatal only during SNAP, where the server has no other state to continue with.
     const hasReason = failed === true || (failed === false && isDamaged) || isWaived(this.#budget, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
     this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
   }
 
-  /** What cannot be read any more is moved away, and the server gets everything from the others. */
+  /** Replaces the unreadable disk with an empty one, so that the server gets all data from the others. */
   #startEmpty(host: SimHost): void {
     host.disk.replace(new Map());
     this.#truth.reread(host.name, true);
@@ -112,8 +112,8 @@ export class Operator implements FactListener {
   }
 
   /**
-   * What was appended and not synced may be found in pieces, a later one whole behind a lost one: then a server refuses to
-   * start, because damage to what was acknowledged looks the same. What it asks of its operator is done here.
+   * Truncates a log at the offset that the server names. After a power loss an unsynced entry may survive behind a lost
+   * one. That looks like corruption of acknowledged data, so the server refuses to start and asks for this repair.
    */
   #cutTail(host: SimHost, reason: string): boolean {
     const found = DAMAGE.exec(reason);

@@ -41,9 +41,9 @@ export interface Report {
   readonly events: number;
   /** Milliseconds of virtual time. */
   readonly lasted: Millis;
-  /** How often each invariant's premise occurred. */
+  /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
-  /** Branches of the protocol that were seen, and how often. */
+  /** The protocol branches that the run reached, and how often. */
   readonly marks: ReadonlyMap<Mark, number>;
   /** What the faults that took effect have waived. */
   readonly waived?: Waivers;

@@ -1,4 +1,4 @@
-/** Elects server1 and acts as its followers: which of their messages count towards each of Zab's quorums. */
+/** Elects server1 and acts as its followers, to check which of their packets count towards each of Zab's quorums. */
 import { packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
@@ -66,7 +66,7 @@ export function probeAsFollowers(bed: Testbed): void {
   bed.expectMetrics({ pending_syncs: 1, commit_count: 0 });
   last.sendBytes(packet(T.ack, begin + 1));
   client.frame("a session that a quorum acknowledged");
-  // The real servers get this epoch, which they must not lead again.
+  // Starts the real servers in this epoch, so that none of them leads it again.
   bed.ensemble.start(...voters.slice(0, needed + 1));
   bed.awaitServing(voters.slice(0, needed + 1));
 }

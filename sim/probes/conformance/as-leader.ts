@@ -1,4 +1,4 @@
-/** Acts as the leader of server1: correctly up to some phase, then it breaks the protocol or falls silent. */
+/** Acts as the leader of server1: it follows Zab up to a random phase, then sends a wrong packet or nothing. */
 import { packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
@@ -27,7 +27,7 @@ const T = PacketType;
 
 export function probeAsLeader(bed: Testbed): void {
   bed.server = nameOf(1);
-  // The one mistake whose acceptance would break Zab is made in every run.
+  // Every run includes the one wrong packet whose acceptance would break Zab: an older epoch.
   lead(bed, 0, (epoch) => packet(T.leaderInfo, packZxid(epoch - 1, 0), 0x10000));
   for (let i = 0; i < 11; i++) lead(bed, bed.prng.below(5));
 }

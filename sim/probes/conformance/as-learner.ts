@@ -1,4 +1,4 @@
-/** Acts as a learner without a vote: how the leader synchronizes it, what it forwards, and when it drops it. */
+/** Acts as a non-voting learner, and checks how the leader synchronizes it, what it forwards, and when it drops it. */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf, packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

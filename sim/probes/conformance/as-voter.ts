@@ -1,4 +1,4 @@
-/** Acts as all other voters towards server1, and checks each rule of the election where it is decided. */
+/** Acts as all other voters towards server1, and checks each rule of Fast Leader Election. */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
@@ -97,7 +97,7 @@ function ordering(bed: Testbed): void {
   }
 }
 
-/** A quorum decides after finalizeWait, and at once if no voter is left that could know better. */
+/** A quorum of votes decides after finalizeWait, or at once if all voters have voted. */
 function deciding(bed: Testbed): void {
   const { best, voters, quorum } = begin(bed, { finalizeWait: FINALIZE_WAIT });
   const asker = greet(bed, 99);
@@ -124,7 +124,7 @@ function deciding(bed: Testbed): void {
   }
 }
 
-/** A leader that lacks a txn of this server is followed only on its own word and a quorum's. */
+/** A server follows a leader that lacks one of its txns only if that leader and a quorum confirm the leadership. */
 function joining(bed: Testbed): void {
   const { best, voters, quorum } = begin(bed);
   const behind = { ...best, epoch: best.epoch - 1, round: pick(bed.prng, [1, 7]) };
@@ -136,12 +136,12 @@ function joining(bed: Testbed): void {
   const [first, second] = bed.sample([claim, support], 2);
   sendVote(bed, voters.at(-1)!, { ...behind, state: PeerState.following });
   first!();
-  expectUndecided(bed, first === claim ? "a leader's word alone" : "its followers' word alone");
+  expectUndecided(bed, first === claim ? "only the leader's notification" : "only its followers' notifications");
   second!();
   bed.expectWithin("its decision to join", 0, 0, follows(bed));
 }
 
-/** A leader that cannot be asked is followed on another server's word, but only after a long search. */
+/** A server follows an unreachable leader on one follower's notification, but only after a long election. */
 function hearsay(bed: Testbed): void {
   const own = bed.startAlone({ finalizeWait: 0 });
   listenAs(bed, 3, "quorum");
@@ -149,10 +149,10 @@ function hearsay(bed: Testbed): void {
   const vote = { leader: 3, round: 1, state: PeerState.following, ...own };
   bed.host.wait(INIT_TIME + 800);
   sendVote(bed, follower, vote);
-  expectUndecided(bed, "one follower's word");
+  expectUndecided(bed, "one follower's notification");
   const early = bed.host.connect(bed.server, "quorum");
   sendVote(bed, follower, vote);
-  bed.expectWithin("its decision after a long search", 0, 0, follows(bed));
+  bed.expectWithin("its decision after a long election", 0, 0, follows(bed));
   early.expectClosed("its decision to follow", DELIVERY);
 }
 

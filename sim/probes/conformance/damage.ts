@@ -68,7 +68,7 @@ const CASES: readonly Case[] = [
   ],
   [`a zeroed entry ${POWER}`, "tolerated", zeroedEntry, TORN_TAIL_CUT],
   [`a zeroed sector ${POWER}`, "tolerated", zeroedSector, TORN_TAIL_CUT],
-  // A mark shows that the log's first txn was durable.
+  // A marker file shows that the log's first txn was durable.
   [`a zeroed first sector ${POWER}`, "repaired", inLog(({ bytes }) => bytes.fill(0, 0, 512))],
   [
     "a missing log",
@@ -108,7 +108,7 @@ const CASES: readonly Case[] = [
     ),
   ],
   ["no snapshot", "repaired", inSnapshots(() => undefined)],
-  ["an unknown note", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
+  ["an unreadable rewriting marker", "repaired", () => ({ [REWRITE_NOTE]: "truncate all" })],
   ["no epoch files", "tolerated", () => ({ [ACCEPTED]: undefined, [CURRENT]: undefined })],
   ["epochs with line ends", "tolerated", ({ epoch }) => ({ [ACCEPTED]: `${epoch}\r\n`, [CURRENT]: `${epoch}\n` })],
   ["an unusable currentEpoch", "tolerated", ({ bed }) => ({ [CURRENT]: pick(bed.prng, ["", "x", "-1"]) })],

@@ -1,4 +1,6 @@
-/** When a server syncs, rolls its log and takes snapshots, and the formats that Apache's server relies on. */
+/**
+ * Checks when a server syncs, rolls its log and takes snapshots, and the file formats that Apache's server relies on.
+ */
 import { Reader } from "../../../core/jute/reader.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { pick } from "../../base/random.ts";

@@ -1,4 +1,4 @@
-/** Sessions that move between servers, and local sessions, which cannot until they are upgraded. */
+/** Checks sessions that move between servers, and local sessions, which can move only after an upgrade. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
 import { pick } from "../../base/random.ts";

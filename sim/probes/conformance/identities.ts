@@ -1,4 +1,4 @@
-/** Which addresses, certificates and logins an ACL admits, and which it does not. */
+/** Checks which IP addresses, certificates and logins an ACL admits. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { Perms } from "../../../core/protocol/data.ts";
@@ -139,7 +139,7 @@ export function probeAclIds(bed: Testbed, client: ProbeConnection = bed.session(
 }
 
 function checkAcl(bed: Testbed, client: ProbeConnection, scheme: string, id: string, outcome: Outcome): void {
-  // The verdict on a long list is cached, so it is asked for twice.
+  // The server caches the result for a long ACL, so it is checked twice.
   const others = Array.from({ length: bed.prng.chance(1, 10) ? 40 : 0 }, (_, i) => [Perms.ALL, "digest", `u${i}:x`]);
   const acl = [1 + others.length, Perms.READ, scheme, id, others];
   const path = client

@@ -1,4 +1,4 @@
-/** A partitioned server: when it gives up its role, what it answers without one, and who leads next. */
+/** Checks when a partitioned server leaves its role, what it answers afterwards, and which server leads next. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";
@@ -9,7 +9,7 @@ export function probeIsolation(bed: Testbed): void {
   else withoutQuorum(bed);
 }
 
-/** What a leader has logged alone is cut off when it rejoins, with no need for a snapshot. */
+/** A txn that only the old leader logged is removed by TRUNC when it rejoins, without a SNAP. */
 function truncation(bed: Testbed): void {
   const { ensemble } = bed;
   bed.server = bed.leader;
@@ -22,7 +22,7 @@ function truncation(bed: Testbed): void {
   bed.word("srst", bed.leader);
   ensemble.heal();
   bed.awaitServing();
-  // Without digests a snapshot does not say where it ends, so none can be kept.
+  // Without digests a snapshot does not record its last zxid, so TRUNC cannot keep one.
   if (bed.baseline.digestEnabled === true) bed.expectMetrics({ snap_count: 0, diff_count: 1 }, bed.leader);
   expectEqual("the nodes after TRUNC", bed.session().call({ op: "getAllChildrenNumber", path: "/" }).int(), 4);
 }

@@ -1,4 +1,4 @@
-/** Each configurable limit, from both sides: the last request that passes, and the first that does not. */
+/** Checks each configurable limit with the last request that passes and the first that fails. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { SEND_QUEUE_HIGH_BYTES, TURN_WORK } from "../../../core/limits.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -52,7 +52,7 @@ function requestSizes(bed: Testbed): void {
 }
 
 function throttle(bed: Testbed): void {
-  // In a small turn the impatient client's read might wait, and be dropped before it reaches the throttle.
+  // With small batches the impatient client's read might be dropped before it reaches the throttle.
   const sizes = { batchBytes: TURN_WORK, queueBytes: SEND_QUEUE_HIGH_BYTES, snapshotNodes: 9, committedTxns: 500 };
   bed.restart({ requestThrottleLimit: 1, throttledOpWaitTime: 20, flushDelay: 50, sizes });
   const [client, impatient] = [bed.session(), bed.session()];
@@ -63,7 +63,7 @@ function throttle(bed: Testbed): void {
   bed.expectMetrics({ throttled_ops: 1, stale_requests_dropped: 1, outstanding_requests: 0 });
 }
 
-/** A connection is held one request above the limit. What a client sent before it hung up is still executed. */
+/** A connection is paused one request above the limit. Requests sent before a client closes are still executed. */
 function outstanding(bed: Testbed): void {
   bed.restart({ globalOutstandingLimit: 2, flushDelay: 50 });
   const client = bed.session();
@@ -129,7 +129,7 @@ function earlyDrops(bed: Testbed): void {
   }
 }
 
-/** Expired nodes go at the next check, one in each 200 ms. */
+/** Expired nodes are removed at the next check, one every 200 ms. */
 function reaping(bed: Testbed): void {
   bed.restart({ containerCheckInterval: 100, containerMaxPerMinute: 300, containerMaxNeverUsedInterval: 500 });
   const client = bed.session();

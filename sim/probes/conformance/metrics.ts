@@ -1,4 +1,4 @@
-/** Every value of `mntr` after a known workload. A value that the workload does not explain must be zero. */
+/** Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero. */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { STAT_BYTES, readStat } from "../../../core/protocol/data.ts";
@@ -12,7 +12,7 @@ import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
 import { pick } from "../../base/random.ts";
 
-/** The least and the most, or the exact value. */
+/** The exact value, or a range. */
 type Expected = number | readonly [number, number];
 
 export function probeMetrics(bed: Testbed): void {

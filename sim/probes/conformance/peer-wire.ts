@@ -33,7 +33,7 @@ export function sendVote(bed: Testbed, voter: ProbeConnection, vote: Ballot): vo
 
 export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, vote: Ballot): void {
   const expected = jute(ballot(vote), 2, configText(bed), VIVARIUM_MARK);
-  // The member's report follows the mark.
+  // The sender's member report follows VIVARIUM_MARK, and is not compared.
   expectBytes(what, restOf(voter.frame(what)).subarray(0, expected.length), expected);
 }
 
@@ -67,7 +67,7 @@ export function expectPacket(peer: ProbeConnection, expected: Uint8Array): void 
   expectBytes(name, restOf(peer.read(name, expected.length - 4)), expected.subarray(4));
 }
 
-/** Bytes that are no packet. */
+/** Malformed quorum packets. */
 export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, -2, null],
   [0n, 2 ** 30],
@@ -79,7 +79,7 @@ export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, 0, 1, 2 ** 30],
 ].map((rest) => jute(PacketType.ping, rest));
 
-/** After the mark: this learner takes Vivarium's own packets and its leader's lineage. */
+/** Follows VIVARIUM_MARK: the learner understands Vivarium's own packet types and its leader's lineage. */
 export const EXTENSIONS: Field = 2;
-/** After its FOLLOWERINFO: this learner may be sent a TRUNC. */
+/** Appended to FOLLOWERINFO: the learner is a Vivarium server, and may be sent a TRUNC. */
 export const VIVARIUM_MARK: Field = 0x56495641;

@@ -51,7 +51,7 @@ const INVALID_LINES = [
   "weight.1=1",
   "weight.1=x",
 ];
-/** What a client writes, and how servers spell it. */
+/** A member line as a client writes it, and as servers normalize it. */
 const OBSERVERS = [
   ["99 = h:1:65535:OBSERVER;3 , ", "h:1:65535:observer;0.0.0.0:3"],
   [" server.99=[::1]:1:2:observer ; [::2]:3", "[0:0:0:0:0:0:0:1]:1:2:observer;[0:0:0:0:0:0:0:2]:3"],

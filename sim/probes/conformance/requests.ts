@@ -96,7 +96,7 @@ const CASES: readonly Case[] = [
   [Code.RECONFIGDISABLED, OpCode.reconfig, [null, "1", null, -1n]],
 ];
 
-/** Apache answers these otherwise, or dies of them: see docs/compatibility.md. */
+/** Apache's server answers these differently, or crashes: see docs/compatibility.md. */
 const OWN_CASES: readonly Case[] = [
   [BADARGUMENTS, OpCode.createTTL, [node("/b"), -1n]],
   [BADARGUMENTS, OpCode.deleteContainer, "/a"],

@@ -1,6 +1,6 @@
 /**
- * Conformance probes. Each has the servers to itself, with an empty tree and settings of its own, so it can predict exact
- * counts, times and packets.
+ * The table of conformance probes. Each gets the servers to itself, with an empty tree and its own settings, so it can
+ * predict exact counts, times and packets.
  */
 import { FAST_NETWORK } from "../../world/network/network.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
@@ -26,9 +26,9 @@ import type { ConformanceName } from "../../scenario/probe-names.ts";
 
 interface Conformance {
   readonly run: (bed: Testbed) => void;
-  /** Absent: any scenario with a fixed membership. */
+  /** The scenarios in which it can run. Default: any with a fixed membership. */
   readonly fits?: (scenario: Scenario) => boolean;
-  /** Invariants that presume intact files and correct peers, which this probe does not provide. */
+  /** Invariants that this probe breaks on purpose, by damaging files or acting as a faulty peer. */
   readonly provokes?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** A scenario's servers under a probe's control: restarts with other settings, and what an operator can observe. */
+/** Gives a conformance probe control of a scenario's servers: restarts with other settings, metrics, logs and files. */
 import type { Millis } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -106,7 +106,7 @@ export class Testbed {
     return this.ensemble.host(this.server).disk;
   }
 
-  /** Leaves no node and no session of an earlier client. */
+  /** Removes all nodes and sessions of earlier clients. */
   reset(probe: string): void {
     this.prng = this.ensemble.world.fork(`probe ${probe}`);
     this.server = pick(this.prng, this.ensemble.names);
@@ -153,14 +153,14 @@ export class Testbed {
   stop(...names: string[]): void {
     const running = names.map((name) => this.ensemble.host(name)).filter((one) => one.running);
     for (const one of running) one.requestStop();
-    // A disk may still be busy with what it was asked for while it was slow.
+    // A disk may still be working on requests that a slowDisk fault delayed.
     this.expectWithin("a stop on request", 0, 3 * TROUBLE_TAKES, () =>
       running.every(({ exit }) => exit?.kind === "halted" && exit.code === 0),
     );
     this.warnings = [];
   }
 
-  /** Starts the server under test alone. Returns what it stands for election with. */
+  /** Starts only the server under test. Returns the zxid and epoch that it votes with. */
   startAlone(ensemble: Partial<EnsembleConfig>): Candidate {
     this.stop(...this.ensemble.names);
     this.configure({}, ensemble);

@@ -1,6 +1,7 @@
 /**
- * The phase of a scenario's `trouble`. The leader stays faulty, with as many other servers as a quorum can spare. The healthy
- * servers restart, and must elect a leader and keep it. With `bad lines` any server may be faulty, and any quorum will do.
+ * The phase for a scenario's `trouble` field (L3). The leader stays faulty, with as many other servers as a quorum can
+ * spare. The healthy servers restart, and must elect a leader and keep it. With faulty links any server may be
+ * affected, and any quorum may lead.
  */
 import { faultsOf, TROUBLE_TAKES, chooseFaulty } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";

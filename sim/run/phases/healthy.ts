@@ -44,7 +44,7 @@ function checkJoined(run: EnsembleRun): void {
   }
 }
 
-/** The first client dies, and the others pause for over half of their timeout. Only its session expires, and in time. */
+/** The first client crashes, and the others pause for over half their timeout. Only its session must expire. */
 function expireSession(run: EnsembleRun): void {
   const [dying, ...others] = run.clients;
   if (run.isOver || dying === undefined) return;
@@ -70,7 +70,7 @@ function expireSession(run: EnsembleRun): void {
 
 /** Sessions that no client keeps alive end within `bound`. */
 function expectEnd(run: EnsembleRun, isDead: (session: bigint) => boolean, bound: Millis): void {
-  // The leader decides. The verdict compares the other servers with it.
+  // Only the leader is checked here. The final check compares the other servers with it.
   let left = "a session";
   const isOver = (): boolean => {
     const leader = run.ensemble.leader();

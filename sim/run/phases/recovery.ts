@@ -16,7 +16,7 @@ export function recover(run: EnsembleRun): void {
   run.expect("L1", "clients do not finish", patience + 4 * longest + DONE_WITHIN, () => run.isServed());
 }
 
-/** A voter that is down stays so until the others have a leader: its return could end a livelock among them. */
+/** One voter stays down until the others have a leader, because its return could hide a livelock among them. */
 function recoverQuorum(run: EnsembleRun): void {
   const { ensemble, scenario } = run;
   const down = ensemble.voters.filter((name) => !ensemble.host(name).running);

@@ -1,4 +1,4 @@
-/** The last phase: the committed history must explain what clients were told, and the state of every server. */
+/** The last phase: checks the clients' results and every server's state against the committed history. */
 import { Reader } from "../../../core/jute/reader.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";

@@ -40,12 +40,13 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
     keeps === "all" && deployment.isClone(server) === deployment.isClone(first) ? [write] : [],
   );
   histories.checkServed(trees.get(first)!, [...best, ...all], first);
-  // A killed server cannot know that its last txns were committed, and old directories look like members that lag.
+  // A killed server cannot know that its last txns were committed, and a restored directory looks like a lagging
+  // member.
   for (const [server, tree] of trees)
     histories.checkKept(server, tree, run.killed.delete(server) && run.hasOldDirectories);
 }
 
-/** An emptied server must also have noted its loss, or it would form a new ensemble with the next emptied one. */
+/** An emptied server must also have recorded its loss, or it would form a new ensemble with the next emptied one. */
 export function awaitReason(run: ProcedureRun, servers: readonly string[]): void {
   const hasNoted = (server: string): boolean =>
     !run.emptied.has(server) || run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;

@@ -1,4 +1,4 @@
-/** H3: a clone sends nothing to its source, and the source's servers keep their roles unless a fault strikes. */
+/** A clone sends nothing to its source ensemble, whose servers keep their roles unless a fault is injected (H3). */
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { FactListener, Simulator } from "../../faults/simulator.ts";
 import type { FactName } from "../../world/host/facts.ts";

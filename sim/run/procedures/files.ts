@@ -1,4 +1,4 @@
-/** A server's data as plain files: what an operator copies, and what the real recovery reads from them. */
+/** A server's data as plain files, for copying them as an operator does and for running the real recovery on them. */
 import type { Actor } from "../../../core/actor.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import type { ServerConfig } from "../../../core/config.ts";
@@ -13,7 +13,7 @@ import type { BackupPart } from "../../scenario/procedure.ts";
 
 export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 
-/** The place of all files that a repair has renamed. */
+/** Stands for the location of the files that a repair has renamed. */
 export const DAMAGED_FILES = "damaged-*";
 
 const CURRENT = /^(data|log)\/version-2\/(?!damaged-)/;
@@ -22,12 +22,12 @@ const LOG = /^(data|log)\/version-2\/log\.[0-9a-f]+$/;
 const SET_ASIDE = /^(data|log)\/(set-aside\.[^/]+)\//;
 const DAMAGED = /(?<=^(?:data|log)\/version-2\/)damaged-\d+-/;
 
-/** The files that a start reads. */
+/** The files that a server reads when it starts. */
 export function currentFiles(disk: Disk): Files {
   return [...disk.files()].flatMap(([name, bytes]) => (CURRENT.test(name) ? [[name, bytes.slice()]] : []));
 }
 
-/** Each history that the server has moved away, by its place, with the names under which a start would read it. */
+/** Each history that the server has set aside, by directory, with its files under their original names. */
 export function filesSetAside(disk: Disk): Map<string, Files> {
   const found = new Map<string, Files>();
   for (const [name, bytes] of disk.files()) {

@@ -28,7 +28,7 @@ export class Histories {
   /** The write before each write, in the first tree that had it. */
   readonly #previous = new Map<string, string>();
   readonly #copies = new Map<string, Copy>();
-  /** The writes that each disk has held since the operator last changed it. True if only its last epoch's log had one. */
+  /** The writes that each disk has held since the operator last changed it. True: only in its last epoch's log. */
   readonly #held = new Map<string, Map<string, boolean>>();
 
   constructor(reader: FileReader, diskOf: (server: string) => Disk, blame: ReportViolation) {
@@ -37,7 +37,7 @@ export class Histories {
     this.#blame = blame;
   }
 
-  /** A tree of one history has every write after the same write as all other trees. */
+  /** Each write must have the same predecessor in every tree, or two histories have been mixed. */
   checkTree(tree: DataTree, where: string): string[] {
     const writes = writesIn(tree);
     for (const [i, write] of writes.entries()) {
@@ -65,7 +65,7 @@ export class Histories {
     if (lost !== undefined) this.#blame("H4", `${server} serves a tree without the acknowledged write ${lost}`);
   }
 
-  /** Notes what a start would recover from the server's disk. */
+  /** Records what the server would recover from its disk. */
   readDisk(server: string): void {
     const recovered = this.#reader.recover(currentFiles(this.#diskOf(server)));
     if (recovered instanceof StorageError) return void this.#copies.delete(server);
@@ -102,10 +102,10 @@ export class Histories {
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
         if (place !== DAMAGED_FILES)
-          this.#blame("H2", `${place} of ${server} is no whole history: ${recovered.message}`);
+          this.#blame("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }
-      // A snapshot that the leader's txns never completed has some of their effects.
+      // A fuzzy snapshot without the txns that complete it has only some of their effects.
       const isFuzzy = (recovered.fuzzyUntil ?? -1) > recovered.lastZxid;
       const writes = isFuzzy ? writesIn(recovered.tree) : this.checkTree(recovered.tree, `${place} of ${server}`);
       for (const write of writes) kept.add(write);

@@ -1,4 +1,4 @@
-/** Takes the steps of a scenario's procedure, one after the other. */
+/** Runs the steps of a scenario's operator procedure in order. */
 import { checkSpins } from "../../checkers/spins.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Report, RunOptions } from "../report.ts";
@@ -11,7 +11,7 @@ import { ProcedureRun } from "./procedure-run.ts";
 import type { ProcedureStep } from "../../scenario/procedure.ts";
 import { formatStep } from "../../scenario/procedure.ts";
 
-/** How often the operator repeats a reconfiguration that has not taken effect. */
+/** The interval at which the operator repeats a reconfiguration that has not taken effect. */
 const RECONFIG_RETRY = 200;
 
 export function runProcedure(scenario: Scenario, options: RunOptions): Report {

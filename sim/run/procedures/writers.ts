@@ -31,7 +31,7 @@ export class Writers {
     return Array.from({ length: count }, (_, i) => ({ at: i * every, op: "create", path: `/n${++this.#nodes}` }));
   }
 
-  /** Ends the previous job at the same ensemble.  */
+  /** Runs `steps` in a new client process, after ending the previous one for that ensemble. */
   run(
     servers: readonly string[],
     steps: readonly Step[],
