@@ -13,7 +13,7 @@ export class RealClient extends LocalHost {
 
   /** Does something else from now on. */
   play(program: Program): void {
-    this.client.play(program);
-    this.run((cx) => this.client.look(cx));
+    this.client.setProgram(program);
+    this.run((cx) => this.client.wake(cx));
   }
 }

@@ -25,7 +25,7 @@ import type { Timeline } from "../sim/timeline/timeline.ts";
 import { buildTimeline } from "../sim/timeline/timeline.ts";
 import { SimClient } from "../sim/workload/client.ts";
 import { ClientHistory } from "../sim/workload/history.ts";
-import { lastSteps } from "../sim/workload/last-steps.ts";
+import { livenessSteps } from "../sim/workload/liveness-steps.ts";
 import type { Program } from "../sim/workload/program.ts";
 import { Script } from "../sim/workload/program.ts";
 import { programOf } from "../sim/workload/recipes.ts";
@@ -183,7 +183,7 @@ class Play {
       prng: this.#prng.fork(name),
       program,
       history: this.#history,
-      blame: this.#blame,
+      report: this.#blame,
     });
     return new RealClient(name, client);
   }
@@ -197,7 +197,7 @@ class Play {
     const { clients } = this.#world;
     const served = (): boolean => clients.every(({ client }) => client.settled);
     await this.#expect("L1", "clients do not finish", patience + DONE_WITHIN, served);
-    clients.forEach((client, i) => client.play(new Script(lastSteps(i, this.#scenario.ensemble))));
+    clients.forEach((client, i) => client.play(new Script(livenessSteps(i, this.#scenario.ensemble))));
     await this.#expect("L1", "clients are not served", patience, served);
   }
 
@@ -258,8 +258,8 @@ class Play {
     const clock = { now: 0 };
     const history = this.#ofScenario();
     eventLog.attach(clock, history, this.#logs);
-    marks.heard(history);
-    marks.happened(judged.txns);
+    marks.countClientMarks(history);
+    marks.countTxnMarks(judged.txns);
     ordered.tell(this.#ensemble.began, [marks, eventLog], (instant) => (clock.now = instant));
     const end = `${factCount} events from ${this.#ensemble.names.length} processes in ${lasted} s`;
     const violation = this.#violation;

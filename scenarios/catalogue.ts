@@ -22,13 +22,13 @@ import { RECONFIGURATION } from "./reconfiguration.ts";
 import { RESTORES } from "./restores.ts";
 import { SESSIONS } from "./sessions.ts";
 import { STORAGE } from "./storage.ts";
-import type { NamedScenario } from "./story.ts";
-import { SURROUNDINGS } from "./surroundings.ts";
+import type { NamedScenario } from "./named-scenario.ts";
+import { SURROUNDINGS } from "./environment.ts";
 import { SYNCHRONISATION } from "./synchronisation.ts";
-import { UNSETTLED } from "./unsettled.ts";
+import { UNSETTLED } from "./reconfiguration-failover.ts";
 
-export { runNamedScenario } from "./story.ts";
-export type { NamedScenario, NamedScenarioReport } from "./story.ts";
+export { runNamedScenario } from "./named-scenario.ts";
+export type { NamedScenario, NamedScenarioReport } from "./named-scenario.ts";
 
 /** A group of related scenarios. */
 export interface Theme {
@@ -65,6 +65,8 @@ export function findScenario(name: string): NamedScenario | undefined {
 // Names of earlier releases.
 export { /** @deprecated Use `SCENARIOS`. */ SCENARIOS as STORIES };
 export { /** @deprecated Use `findScenario`. */ findScenario as storyNamed };
-export { /** @deprecated Use `runNamedScenario`. */ runNamedScenario as runStory } from "./story.ts";
-export type { /** @deprecated Use `NamedScenario`. */ NamedScenario as Story } from "./story.ts";
-export type { /** @deprecated Use `NamedScenarioReport`. */ NamedScenarioReport as StoryReport } from "./story.ts";
+export { /** @deprecated Use `runNamedScenario`. */ runNamedScenario as runStory } from "./named-scenario.ts";
+export type { /** @deprecated Use `NamedScenario`. */ NamedScenario as Story } from "./named-scenario.ts";
+export type {
+  /** @deprecated Use `NamedScenarioReport`. */ NamedScenarioReport as StoryReport,
+} from "./named-scenario.ts";

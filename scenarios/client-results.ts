@@ -15,7 +15,10 @@ const EVENTS: Readonly<Record<number, string>> = {
 };
 
 /** Unordered: the history checkers check the order. */
-export function testimony({ calls, connections }: Pick<ClientHistory, "calls" | "connections">): ReadonlySet<string> {
+export function formatResults({
+  calls,
+  connections,
+}: Pick<ClientHistory, "calls" | "connections">): ReadonlySet<string> {
   const lines = new Set(calls.map((call) => `${call.client} ${nameOf(call.request)}: ${outcomeOf(call)}`));
   for (const { client, heard } of connections) {
     for (const event of heard) {

@@ -1,7 +1,7 @@
 /** Scenarios with slow, full, corrupt or replaced disks. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 export const DISKS: readonly NamedScenario[] = [
   {

@@ -3,7 +3,7 @@
  */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 export const ELECTIONS: readonly NamedScenario[] = [
   {

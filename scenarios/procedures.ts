@@ -2,7 +2,7 @@
 import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 const THREE = ["server1", "server2", "server3"];
 const [OLD, OTHERS] = [THREE.slice(0, 1), THREE.slice(1)];

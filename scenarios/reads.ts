@@ -2,7 +2,7 @@
 import type { ScheduledFault } from "../sim/faults/table.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 /** The other servers refuse new clients for 200 ms from `at`. */
 function onlyAt(server: string, at: number): ScheduledFault[] {

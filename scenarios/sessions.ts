@@ -1,7 +1,7 @@
 /** Scenarios about sessions that move between servers or expire, and about their ephemeral nodes. */
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 export const SESSIONS: readonly NamedScenario[] = [
   {

@@ -2,7 +2,7 @@
 import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 export const STORAGE: readonly NamedScenario[] = [
   {

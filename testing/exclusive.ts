@@ -4,7 +4,7 @@ import type { ProcessActor } from "./runtime/process-actor.ts";
 import { running } from "./runtime/runtime.ts";
 import { TEST } from "./supervisor.ts";
 import { ENTERS } from "../sim/faults/when.ts";
-import { overlapOf } from "../sim/checkers/overlap.ts";
+import { overlapOf } from "../sim/checkers/mutual-exclusion.ts";
 import { ask, ONE_AT_A_TIME } from "./violation.ts";
 import type { World } from "./world.ts";
 

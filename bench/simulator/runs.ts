@@ -74,12 +74,12 @@ function begin(seed: number, checked: boolean, { config, session }: Times, pace:
 }
 
 function checkersOf(ensemble: Ensemble, seed: number) {
-  const blame = (name: string, what: string): never => {
+  const report = (name: string, what: string): never => {
     throw new Error(`seed ${seed}: ${name}: ${what}`);
   };
   const voters = majorityOf(ensemble.voters);
   const filesOf = (host: string) => ensemble.host(host).disk.files();
-  return ensembleCheckers(blame, filesOf, new Set(ensemble.names), () => voters).listener;
+  return ensembleCheckers(report, filesOf, new Set(ensemble.names), () => voters).listener;
 }
 
 function lasting({ world }: Ensemble, until: Millis): Ran {

@@ -3,7 +3,7 @@
  * intent.
  */
 import type { NamedScenario as CatalogueEntry } from "../../scenarios/catalogue.ts";
-import { missingOf, untoldOf } from "../../scenarios/story.ts";
+import { missingOf, missingResultOf } from "../../scenarios/named-scenario.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { tellIneffective } from "../../sim/timeline/ineffective.ts";
@@ -67,7 +67,7 @@ function remarksOn({ scenario, entry }: RealReplay, report: RealReport): string[
     const faults = scenario.faults.filter((fault) => whyNotReal(fault) === undefined);
     const played = { ...entry, scenario: { ...scenario, faults } };
     const happened = new Set(scenario.faults.filter((_, i) => struck.has(i)).map(({ fault }) => fault));
-    const other = missingOf(played, report, happened) ?? untoldOf(entry, history);
+    const other = missingOf(played, report, happened) ?? missingResultOf(entry, history);
     if (other !== undefined) remarks.push(`The run did not go as the scenario intends: ${other}.`);
   }
   if (lateness > LATENESS_MAX) {

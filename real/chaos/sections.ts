@@ -3,7 +3,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { CommandHost } from "../control/command-host.ts";
 import type { Injector } from "../control/injector.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
-import { overlapOf } from "../../sim/checkers/overlap.ts";
+import { overlapOf } from "../../sim/checkers/mutual-exclusion.ts";
 
 export interface Entry {
   readonly client: string;

@@ -2,14 +2,14 @@
 import { Reader } from "../../core/jute/reader.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
-import { tellingOf } from "../../sim/checkers/all.ts";
+import { dispatcherOf } from "../../sim/checkers/all.ts";
 import { Agreement } from "../../sim/checkers/agreement.ts";
 import type { ReportViolation } from "../../sim/base/report-violation.ts";
 import type { Checker } from "../../sim/checkers/checker.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { Following } from "../../sim/checkers/following.ts";
 import { OneLeader } from "../../sim/checkers/one-leader.ts";
-import { RecoversWhatWasDurable } from "../../sim/checkers/recovery.ts";
+import { CrashRecovery } from "../../sim/checkers/recovery.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import type { FactListener } from "../../sim/faults/simulator.ts";
 import { checkHistory, rulesOf } from "../../sim/checkers/history/check-history.ts";
@@ -77,10 +77,10 @@ export class OrderedEvents {
       new OneLeader(blame),
       agreement,
       following,
-      new RecoversWhatWasDurable(blame, agreement),
+      new CrashRecovery(blame, agreement),
     ];
     const listener: FactListener = {
-      fact: tellingOf(checkers),
+      fact: dispatcherOf(checkers),
       log: (...line) => following.log(...line),
     };
     let now: Micros = 0;
@@ -96,7 +96,7 @@ export class OrderedEvents {
     }
     this.#dateSyncs(history);
     const txns = chain.map((zxid): TxnEntry => readTxnEntry(new Reader(logs.payloads.get(zxid)!))!);
-    const judged = checkHistory(history, txns, { ...rulesOf(scenario), blame });
+    const judged = checkHistory(history, txns, { ...rulesOf(scenario), report: blame });
     for (const [name, times] of judged.premises) premises.set(name, times);
     return { premises, txns };
   }

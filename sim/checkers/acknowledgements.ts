@@ -31,7 +31,7 @@ interface Server {
 export class Acknowledgements implements Checker {
   readonly name = "D2";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #electorate: () => Electorate;
   readonly #servers: Map<string, Server> = new Map();
@@ -39,8 +39,8 @@ export class Acknowledgements implements Checker {
   readonly #established: Set<number> = new Set();
   premises = 0;
 
-  constructor(blame: ReportViolation, truth: DiskTruth, electorate: () => Electorate) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, truth: DiskTruth, electorate: () => Electorate) {
+    this.#report = report;
     this.#truth = truth;
     this.#electorate = electorate;
   }
@@ -108,14 +108,14 @@ export class Acknowledgements implements Checker {
     const epoch = epochOf(zxid as Zxid);
     const isBound = this.#isBound(host, epoch);
     if (isBound ? epoch !== promised : epoch > promised) {
-      this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)}, having promised epoch ${promised}`);
+      this.#report("D2", `${host} acknowledged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
     if (isBound ? epoch !== adopted : epoch > adopted) {
-      this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)}, having adopted epoch ${adopted}`);
+      this.#report("D2", `${host} acknowledged ${formatZxid(zxid)}, having adopted epoch ${adopted}`);
     }
     if (counterOf(zxid as Zxid) === 0) return this.#hasHistory(host, `acknowledged NEWLEADER of epoch ${epoch}`);
     if (this.#truth.holds(host, zxid)) return;
-    this.#blame("D2", `${host} acknowledged ${formatZxid(zxid)} before it was durable`);
+    this.#report("D2", `${host} acknowledged ${formatZxid(zxid)} before it was durable`);
   }
 
   /**
@@ -131,10 +131,10 @@ export class Acknowledgements implements Checker {
     this.premises++;
     const { history, snapshot } = this.#server(host);
     if (history >= 0 && !this.#truth.holds(host, history)) {
-      this.#blame("D2", `${host} ${did} before ${formatZxid(history)} was durable`);
+      this.#report("D2", `${host} ${did} before ${formatZxid(history)} was durable`);
     }
     if (snapshot >= 0 && this.#truth.snapshotOf(host) < snapshot) {
-      this.#blame("D2", `${host} ${did} before snapshot ${formatZxid(snapshot)} was durable`);
+      this.#report("D2", `${host} ${did} before snapshot ${formatZxid(snapshot)} was durable`);
     }
   }
 

@@ -32,7 +32,7 @@ interface Applied {
 export class Agreement implements Checker {
   readonly name = "I3 I5 I6 I8 D6";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #firstCounter: number;
   readonly #servers: Map<string, Server> = new Map();
   readonly #applied: Map<number, Applied> = new Map();
@@ -44,8 +44,8 @@ export class Agreement implements Checker {
   premises = 0;
 
   /** `firstCounter`: the zxid counter that a server starts from when it first leads (testingonly.initialZxid). */
-  constructor(blame: ReportViolation, firstCounter = 0) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, firstCounter = 0) {
+    this.#report = report;
     this.#firstCounter = firstCounter;
   }
 
@@ -55,7 +55,7 @@ export class Agreement implements Checker {
   /** `host` replaces its history, which ended with `last`, with a restored tree. */
   restored(host: string, zxid: number, last: number): void {
     const other = this.restores.get(zxid);
-    if (other !== undefined) this.#blame("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
+    if (other !== undefined) this.#report("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
     this.restores.set(zxid, host);
     this.#before.set(zxid, last);
     this.#server(host).last = zxid;
@@ -83,7 +83,7 @@ export class Agreement implements Checker {
     const chain: number[] = [];
     let at: number | undefined = tip;
     for (; at !== undefined && at > 0; at = this.#predecessor(at)) {
-      if (this.isNobodys(at)) continue;
+      if (this.isEpochStart(at)) continue;
       if (!known.has(at) && !this.restores.has(at)) return undefined;
       chain.push(at);
     }
@@ -91,7 +91,7 @@ export class Agreement implements Checker {
   }
 
   /** Whether `zxid` is the start of an epoch, which belongs to no txn. */
-  isNobodys(zxid: number): boolean {
+  isEpochStart(zxid: number): boolean {
     const counter = counterOf(zxid as Zxid);
     return counter === 0 || counter === this.#firstCounter;
   }
@@ -100,7 +100,7 @@ export class Agreement implements Checker {
   #predecessor(zxid: number): number | undefined {
     const seen = this.#before.get(zxid);
     if (seen !== undefined) return seen;
-    if (!this.isNobodys(zxid) && !this.isNobodys(zxid - 1)) return zxid - 1;
+    if (!this.isEpochStart(zxid) && !this.isEpochStart(zxid - 1)) return zxid - 1;
     const tip = this.#tips.get(epochOf(zxid as Zxid));
     return tip !== undefined && tip < zxid ? tip : undefined;
   }
@@ -130,14 +130,14 @@ export class Agreement implements Checker {
     const server = this.#server(host);
     const { last } = server;
     if (this.restores.has(zxid))
-      this.#blame("I4", `${host} applied a txn as ${formatZxid(zxid)}, which names a restore`);
-    if (zxid <= last) this.#blame("I6", `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`);
+      this.#report("I4", `${host} applied a txn as ${formatZxid(zxid)}, which names a restore`);
+    if (zxid <= last) this.#report("I6", `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`);
     server.last = zxid;
     server.newest = Math.max(server.newest, zxid);
     this.#newest = Math.max(this.#newest, zxid);
     // The start of an epoch is not a txn, so it is no predecessor. The txn after zxid 0 may have any counter
     // (testingonly.initialZxid).
-    if (last === 0 || (last > 0 && !this.isNobodys(last))) this.#follows(host, zxid, last);
+    if (last === 0 || (last > 0 && !this.isEpochStart(last))) this.#follows(host, zxid, last);
     else if (last < 0 || epochOf(last as Zxid) !== epochOf(zxid as Zxid)) this.premises++;
     if (zxid > server.fuzzyTo) this.#compare(host, zxid, digest);
   }
@@ -151,7 +151,7 @@ export class Agreement implements Checker {
     this.premises++;
     if (known === last) return;
     const found = `${host} applied ${formatZxid(zxid)} after ${formatZxid(last)}`;
-    this.#blame("I6", `${found}, others after ${formatZxid(known)}`);
+    this.#report("I6", `${found}, others after ${formatZxid(known)}`);
   }
 
   #compare(host: string, zxid: number, digest: number): void {
@@ -163,7 +163,7 @@ export class Agreement implements Checker {
     this.premises++;
     if (known.digest === digest) return;
     const found = `after ${formatZxid(zxid)} ${host} has the digest ${digest.toString(16)}`;
-    this.#blame("D6", `${found}, ${known.by} ${known.digest.toString(16)}`);
+    this.#report("D6", `${found}, ${known.by} ${known.digest.toString(16)}`);
   }
 
   #onRecovered(host: string, zxid: number, digest: number): void {

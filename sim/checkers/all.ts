@@ -8,13 +8,13 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import { Commits } from "./commits.ts";
-import { DamageIsNoEnd } from "./damage.ts";
+import { LogCorruption } from "./log-corruption.ts";
 import type { FilesOf } from "./disk-truth.ts";
 import { DiskTruth } from "./disk-truth.ts";
-import { EpochsNeverGoBack } from "./epochs.ts";
+import { MonotonicEpochs } from "./epochs.ts";
 import { Following } from "./following.ts";
 import { OneLeader } from "./one-leader.ts";
-import { RecoversWhatWasDurable } from "./recovery.ts";
+import { CrashRecovery } from "./recovery.ts";
 import { Repairs } from "./repairs.ts";
 
 export interface EnsembleCheckers {
@@ -29,7 +29,7 @@ export interface EnsembleCheckers {
 }
 
 /** Dispatches each fact to the checkers that subscribe to it. */
-export function tellingOf(checkers: readonly Checker[]): FactListener["fact"] {
+export function dispatcherOf(checkers: readonly Checker[]): FactListener["fact"] {
   const hearing = new Map<FactName, Checker[]>();
   for (const checker of checkers) {
     for (const name of checker.hears) hearing.set(name, [...(hearing.get(name) ?? []), checker]);
@@ -42,32 +42,32 @@ export function tellingOf(checkers: readonly Checker[]): FactListener["fact"] {
 
 /** `servers`: the hosts to check; facts from clients are ignored. `firstCounter`: see {@link Agreement}. */
 export function ensembleCheckers(
-  blame: ReportViolation,
+  report: ReportViolation,
   filesOf: FilesOf,
   servers: ReadonlySet<string>,
   electorate: () => Electorate,
   firstCounter = 0,
   oneVolume = true,
 ): EnsembleCheckers {
-  const truth = new DiskTruth(blame, filesOf, oneVolume);
-  const leaders = new OneLeader(blame);
-  const agreement = new Agreement(blame, firstCounter);
-  const commits = new Commits(blame, truth, agreement, electorate);
-  const acknowledgements = new Acknowledgements(blame, truth, electorate);
-  const following = new Following(blame, agreement);
-  const repairs = new Repairs(blame, truth);
-  const recovery = new RecoversWhatWasDurable(blame, agreement);
+  const truth = new DiskTruth(report, filesOf, oneVolume);
+  const leaders = new OneLeader(report);
+  const agreement = new Agreement(report, firstCounter);
+  const commits = new Commits(report, truth, agreement, electorate);
+  const acknowledgements = new Acknowledgements(report, truth, electorate);
+  const following = new Following(report, agreement);
+  const repairs = new Repairs(report, truth);
+  const recovery = new CrashRecovery(report, agreement);
   const rest = [
     repairs,
     acknowledgements,
-    new EpochsNeverGoBack(blame, truth),
+    new MonotonicEpochs(report, truth),
     following,
     recovery,
-    new DamageIsNoEnd(blame, truth, filesOf),
+    new LogCorruption(report, truth, filesOf),
   ];
   // In dependency order: a checker receives a fact before the checkers that query it.
   const all: readonly Checker[] = [truth, leaders, agreement, commits, ...rest];
-  const fact = tellingOf(all);
+  const fact = dispatcherOf(all);
   const listener: FactListener = {
     fact(host, name, a, b) {
       // A server that waits for a repair has recovered no history to check.

@@ -28,7 +28,7 @@ interface Established {
 export class Commits implements Checker {
   readonly name = "Q1 D1 D8 I9";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #agreement: Agreement;
   readonly #electorate: () => Electorate;
@@ -42,8 +42,8 @@ export class Commits implements Checker {
   #told = 0;
   #found = 0;
 
-  constructor(blame: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
+    this.#report = report;
     this.#truth = truth;
     this.#agreement = agreement;
     this.#electorate = electorate;
@@ -94,7 +94,7 @@ export class Commits implements Checker {
     const last = this.#lastOf.get(epoch);
     this.#lastOf.set(epoch, zxid);
     if (last !== undefined && zxid !== last + 1) {
-      this.#blame("Q1", `${host} committed ${formatZxid(zxid)} after ${formatZxid(last)}`);
+      this.#report("Q1", `${host} committed ${formatZxid(zxid)} after ${formatZxid(last)}`);
     }
     this.#hasQuorum(host, zxid, this.#electorate(), "");
     const payload = this.#truth.payloads.get(zxid);
@@ -103,7 +103,7 @@ export class Commits implements Checker {
     // A leader may commit after a later leader was established, but only if the later history contains the txn.
     for (const later of this.#established) {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
-        this.#blame(
+        this.#report(
           "D1",
           `${host} committed ${formatZxid(zxid)}, but ${later.host} leads epoch ${later.epoch} without it`,
         );
@@ -116,7 +116,7 @@ export class Commits implements Checker {
     const holders = electorate.voters.filter((voter) => this.#truth.vouchesFor(voter, zxid));
     if (electorate.isQuorum(new Set(holders))) return;
     const who = holders.join(", ") || "no server";
-    this.#blame("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
+    this.#report("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
   }
 
   /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
@@ -126,7 +126,7 @@ export class Commits implements Checker {
     const last = this.#agreement.lastOf(host);
     if (last < 0 || last >= version) return;
     const goes = `${host} uses configuration ${formatZxid(version)}`;
-    this.#blame("Q1", `${goes} while serving, but has applied only ${formatZxid(last)}`);
+    this.#report("Q1", `${goes} while serving, but has applied only ${formatZxid(last)}`);
   }
 
   /** A synchronizing learner is exempt: it treats the leader's history as committed early, but serves no client. */
@@ -134,27 +134,27 @@ export class Commits implements Checker {
     if (!this.#serving.has(host)) return;
     this.#told++;
     if (zxid > this.#newest)
-      this.#blame("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
+      this.#report("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
   }
 
   #onEstablished(host: string, epoch: number, zxid: number): void {
     this.#found++;
     this.#leads.set(host, epoch);
     const last = this.#agreement.lastOf(host);
-    const tip = this.#agreement.isNobodys(zxid) ? last : zxid;
+    const tip = this.#agreement.isEpochStart(zxid) ? last : zxid;
     this.#established.push({ host, epoch, tip });
     const owed = this.#newestBefore(epoch);
     if (zxid < owed) {
       const found = `${host} leads epoch ${epoch} with a history up to ${formatZxid(zxid)}`;
-      this.#blame("D1", `${found}; ${formatZxid(owed)} was committed before`);
-    } else if (tip > 0 && !this.#agreement.isNobodys(tip) && this.#agreement.contains(tip, owed) === false) {
+      this.#report("D1", `${found}; ${formatZxid(owed)} was committed before`);
+    } else if (tip > 0 && !this.#agreement.isEpochStart(tip) && this.#agreement.contains(tip, owed) === false) {
       const found = `the history that ${host} leads epoch ${epoch} with`;
-      this.#blame(
+      this.#report(
         "D1",
         `${found} ends in ${formatZxid(tip)} and has no ${formatZxid(owed)}, which was committed before`,
       );
     }
-    if (tip > 0 && !this.#agreement.isNobodys(tip)) this.#newest = Math.max(this.#newest, tip);
+    if (tip > 0 && !this.#agreement.isEpochStart(tip)) this.#newest = Math.max(this.#newest, tip);
     this.#kept(`when ${host} was established`);
   }
 
@@ -164,7 +164,7 @@ export class Commits implements Checker {
     let newest = 0;
     for (const [led, last] of this.#lastOf) if (led < epoch) newest = Math.max(newest, last);
     for (const { epoch: led, tip } of this.#established) {
-      if (led < epoch && !this.#agreement.isNobodys(tip)) newest = Math.max(newest, tip);
+      if (led < epoch && !this.#agreement.isEpochStart(tip)) newest = Math.max(newest, tip);
     }
     return newest;
   }
@@ -179,7 +179,7 @@ export class Commits implements Checker {
     others.delete(host);
     if (this.#electorate().isQuorum(others)) return;
     if (zxid < this.#newest && this.#truth.logged(host, this.#newest)) {
-      this.#blame(
+      this.#report(
         "D8",
         `${host} truncates its log to ${formatZxid(zxid)}, but ${formatZxid(this.#newest)} is committed`,
       );
@@ -188,7 +188,7 @@ export class Commits implements Checker {
 
   #kept(when: string): void {
     if (this.#newest === 0 || this.#electorate().isQuorum(this.#holders(this.#newest))) return;
-    this.#blame("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
+    this.#report("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }
 
   #holders(zxid: number): Set<string> {

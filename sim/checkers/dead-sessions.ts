@@ -37,7 +37,7 @@ export class DeadSessions implements FactListener {
   readonly #scenario: Scenario;
   readonly #servers: readonly string[];
   readonly #world: () => Simulator;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #roles = new Map<string, { readonly role: number; readonly epoch: number }>();
   readonly #ended = new Map<bigint, Ended>();
   /** Until when faults delay events, and limit the bandwidth towards a server. */
@@ -45,11 +45,11 @@ export class DeadSessions implements FactListener {
   #narrowUntil: Micros = 0;
   readonly #delaying: Scenario["faults"][number][] = [];
 
-  constructor(scenario: Scenario, world: () => Simulator, blame: ReportViolation) {
+  constructor(scenario: Scenario, world: () => Simulator, report: ReportViolation) {
     this.#scenario = scenario;
     this.#servers = serversOf(scenario);
     this.#world = world;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   /** Sessions that have ended. */
@@ -99,7 +99,7 @@ export class DeadSessions implements FactListener {
     if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + UNDER_WAY) * MICROS_PER_MILLI) return;
     const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
     const what = `${client} still hears from ${server} in session ${formatSession(session)}`;
-    this.#blame("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
+    this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 
   /** A learner may get pings but no closeSession if its link is congested or its leader is deposed. C8 bounds that. */

@@ -98,7 +98,7 @@ export type FilesOf = (host: string) => Iterable<readonly [name: string, bytes: 
 export class DiskTruth implements Checker {
   readonly name = "I4 I7";
   readonly hears: readonly FactName[] = [];
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
   readonly #servers: Map<string, Server> = new Map();
@@ -110,9 +110,9 @@ export class DiskTruth implements Checker {
   premises = 0;
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
-  constructor(blame: ReportViolation, filesOf: FilesOf, oneVolume = true) {
+  constructor(report: ReportViolation, filesOf: FilesOf, oneVolume = true) {
     this.#oneVolume = oneVolume;
-    this.#blame = blame;
+    this.#report = report;
     this.#filesOf = filesOf;
   }
 
@@ -293,10 +293,10 @@ export class DiskTruth implements Checker {
       const length = intAt(bytes, at + 8);
       const start = at + ENTRY_PREFIX_BYTES;
       at += length + ENTRY_OVERHEAD_BYTES;
-      if (length <= 0 || at > bytes.length) return this.#blame("D5", `${host} wrote an incomplete entry to ${name}`);
+      if (length <= 0 || at > bytes.length) return this.#report("D5", `${host} wrote an incomplete entry to ${name}`);
       const zxid = zxidIn(bytes, start);
       const last = book.entries.at(-1)?.zxid ?? -1;
-      if (zxid <= last) this.#blame("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
+      if (zxid <= last) this.#report("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
       book.entries.push({ zxid, end: book.size + at });
       this.#compare(host, zxid, bytes, start, start + length);
     }
@@ -324,7 +324,7 @@ export class DiskTruth implements Checker {
     // Epoch 0 is a standalone server, which reuses the zxids that a crash lost.
     if (zxid < 2 ** 32) this.#payloads.set(zxid, bytes.subarray(start, end));
     else this.conflicts.push({ host, zxid, payload: bytes.subarray(start, end) });
-    this.#blame("I4", `${host} logged a different transaction under the existing zxid ${formatZxid(zxid)}`);
+    this.#report("I4", `${host} logged a different transaction under the existing zxid ${formatZxid(zxid)}`);
   }
 
   #nameAll(server: Server, directory: string): void {

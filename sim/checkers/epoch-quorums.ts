@@ -9,7 +9,7 @@ import type { Electorate } from "../ensemble/electorate.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 /** `inForce`: the newest configuration that any server has activated, even if the new leader is unaware of it. */
-export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame: ReportViolation): FactListener {
+export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, report: ReportViolation): FactListener {
   return {
     hears: ["adopted", "established"],
     fact(host: string, name: FactName, epoch: number | bigint): void {
@@ -20,7 +20,7 @@ export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, blame:
       const electorate = inForce();
       const holders = electorate.voters.filter((voter) => truth.epochOf(voter, file) >= epoch);
       if (electorate.isQuorum(new Set(holders))) return;
-      blame(
+      report(
         "Q2",
         `${host} ${name} epoch ${epoch}, but it is the durable ${file} only of ${holders.join(", ") || "no voter"}`,
       );

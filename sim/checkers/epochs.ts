@@ -16,16 +16,16 @@ interface Server {
   adopted: number;
 }
 
-export class EpochsNeverGoBack implements Checker {
+export class MonotonicEpochs implements Checker {
   readonly name = "D3";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #servers: Map<string, Server> = new Map();
   premises = 0;
 
-  constructor(blame: ReportViolation, truth: DiskTruth) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, truth: DiskTruth) {
+    this.#report = report;
     this.#truth = truth;
   }
 
@@ -45,29 +45,29 @@ export class EpochsNeverGoBack implements Checker {
   #onPromised(host: string, epoch: number): void {
     this.premises++;
     const server = this.#server(host);
-    if (epoch < server.promised) this.#blame("D3", `${host} promised ${epoch} after ${server.promised}`);
+    if (epoch < server.promised) this.#report("D3", `${host} promised ${epoch} after ${server.promised}`);
     server.promised = Math.max(server.promised, epoch);
     const durable = this.#truth.epochOf(host, "acceptedEpoch");
     if (durable !== epoch)
-      this.#blame("D3", `${host} promised epoch ${epoch}, but its durable acceptedEpoch is ${durable}`);
+      this.#report("D3", `${host} promised epoch ${epoch}, but its durable acceptedEpoch is ${durable}`);
   }
 
   #onAdopted(host: string, epoch: number): void {
     this.premises++;
     const server = this.#server(host);
-    if (epoch < server.adopted) this.#blame("D3", `${host} adopted ${epoch} after ${server.adopted}`);
-    if (epoch > server.promised) this.#blame("D3", `${host} adopted ${epoch}, having promised ${server.promised}`);
+    if (epoch < server.adopted) this.#report("D3", `${host} adopted ${epoch} after ${server.adopted}`);
+    if (epoch > server.promised) this.#report("D3", `${host} adopted ${epoch}, having promised ${server.promised}`);
     server.adopted = Math.max(server.adopted, epoch);
     const durable = this.#truth.epochOf(host, "currentEpoch");
     if (durable !== epoch)
-      this.#blame("D3", `${host} adopted epoch ${epoch}, but its durable currentEpoch is ${durable}`);
+      this.#report("D3", `${host} adopted epoch ${epoch}, but its durable currentEpoch is ${durable}`);
   }
 
   /** A server logs a txn only from a leader whose epoch it has accepted. */
   #onLogged(host: string, zxid: number): void {
     const { promised } = this.#server(host);
     if (epochOf(zxid as Zxid) > promised) {
-      this.#blame("D3", `${host} logged ${formatZxid(zxid)}, having promised epoch ${promised}`);
+      this.#report("D3", `${host} logged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
   }
 

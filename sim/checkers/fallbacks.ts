@@ -18,13 +18,13 @@ const PEER_TROUBLE =
 export class Fallbacks implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly #truth: DiskTruth;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #diskFailed = new Set<string>();
   #garbled = false;
 
-  constructor(truth: DiskTruth, blame: ReportViolation) {
+  constructor(truth: DiskTruth, report: ReportViolation) {
     this.#truth = truth;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   fact(): void {}
@@ -43,6 +43,6 @@ export class Fallbacks implements FactListener {
     const text = typeof reason === "string" ? `${message}: ${reason}` : message;
     if (this.#garbled || this.#diskFailed.has(host) || this.#truth.mayBeDamaged(host)) return;
     if (DISK_TROUBLE.test(text) || PEER_TROUBLE.test(text))
-      this.#blame("L4", `${host} reports "${text}", which no fault explains`);
+      this.#report("L4", `${host} reports "${text}", which no fault explains`);
   }
 }

@@ -25,7 +25,7 @@ export class Files implements FactListener {
   readonly #interval: Millis;
   readonly #world: () => Simulator;
   readonly #truth: DiskTruth;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** When each server last finished a snapshot or changed its role. */
   readonly #changedAt = new Map<string, Micros>();
   /** Servers that failed to read a file, and so may not count a snapshot. */
@@ -33,12 +33,12 @@ export class Files implements FactListener {
   /** The content of the last marker file that each running server wrote. */
   readonly #notes = new Map<string, string>();
 
-  constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, blame: ReportViolation) {
+  constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, report: ReportViolation) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
     this.#interval = config.purgeInterval ?? 0;
     this.#world = world;
     this.#truth = truth;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   fact(host: string, name: FactName): void {
@@ -54,7 +54,7 @@ export class Files implements FactListener {
     if (match === null || this.#world().host(host).disk.file(NOTE) !== undefined) return;
     if (this.#truth.mayBeDamaged(host) || this.#unreadable.has(host)) return;
     if (match[1] === "log" && !this.#truth.hasDurableTxns(host, name)) return;
-    if (this.#interval <= 0) return this.#blame("F1", `${host} removed ${name} although autopurge is off`);
+    if (this.#interval <= 0) return this.#report("F1", `${host} removed ${name} although autopurge is off`);
     const zxid = Number.parseInt(match[2]!, 16);
     const { snapshots, logs, oldestKept } = this.#list(host);
     const isObsolete =
@@ -62,7 +62,7 @@ export class Files implements FactListener {
         ? logs.some((next) => zxid < next && next <= oldestKept + 1)
         : snapshots.length >= this.#retain && zxid < oldestKept;
     if (!isObsolete)
-      this.#blame("F1", `${host} removed ${name}, which belongs to the ${this.#retain} newest snapshots`);
+      this.#report("F1", `${host} removed ${name}, which belongs to the ${this.#retain} newest snapshots`);
   }
 
   ended(host: string): void {
@@ -73,7 +73,7 @@ export class Files implements FactListener {
     if (!/^(keep|restore) /.test(this.#notes.get(host) ?? "")) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
-      this.#blame("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);
+      this.#report("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);
   }
 
   /** `healthySince`: no fault has affected a disk since then. */
@@ -84,7 +84,7 @@ export class Files implements FactListener {
       if (quietFor < 2 * this.#interval + PURGE_TAKES || this.#truth.mayBeDamaged(host)) continue;
       const { snapshots, logs, oldestKept } = this.#list(host);
       if (snapshots.length <= this.#retain && logs.filter((zxid) => zxid <= oldestKept).length <= 1) continue;
-      this.#blame(
+      this.#report(
         "F2",
         `${host} still has ${snapshots.length} snapshots and ${logs.length} logs after two purge intervals`,
       );

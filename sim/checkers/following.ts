@@ -17,14 +17,14 @@ const NONSENSE = / has to come$| had not proposed$/;
 export class Following implements Checker {
   readonly name = "I9 A3";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #agreement: Agreement;
   /** The last zxid of each epoch's initial history. */
   readonly #began: Map<number, number> = new Map();
   premises = 0;
 
-  constructor(blame: ReportViolation, agreement: Agreement) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, agreement: Agreement) {
+    this.#report = report;
     this.#agreement = agreement;
   }
 
@@ -36,24 +36,24 @@ export class Following implements Checker {
   log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
     // The learner tolerates a gap, because Apache ZooKeeper's leaders skip zxids. Vivarium's must not.
     if (message === "the leader skipped zxids") {
-      return this.#blame(
+      return this.#report(
         "A3",
         `${host} received ${String(fields?.["zxid"])}, expected ${String(fields?.["expected"])}`,
       );
     }
     if (message !== "leaving the role") return;
     const reason = String(fields?.["reason"]);
-    if (NONSENSE.test(reason)) this.#blame("A3", `${host} leaves its leader because ${reason}`);
+    if (NONSENSE.test(reason)) this.#report("A3", `${host} leaves its leader because ${reason}`);
   }
 
   /** The `role` fact carries an epoch once the server is serving. After SNAP or TRUNC the last txn is unknown (-1). */
   #onServing(host: string, epoch: number): void {
     const began = this.#began.get(epoch);
     const last = this.#agreement.lastOf(host);
-    if (began === undefined || last < 0 || this.#agreement.isNobodys(began)) return;
+    if (began === undefined || last < 0 || this.#agreement.isEpochStart(began)) return;
     this.premises++;
     if (last >= began) return;
-    this.#blame(
+    this.#report(
       "I9",
       `${host} serves in epoch ${epoch} with ${formatZxid(last)}; its leader began with ${formatZxid(began)}`,
     );

@@ -13,14 +13,14 @@ const HEARS = ["established", "proposed"] as const;
 export class OneLeader implements Checker {
   readonly name = "I1 I2 I7 D5";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #leaders: Map<number, string> = new Map();
   /** The last zxid proposed in each epoch. */
   readonly #proposed: Map<number, number> = new Map();
   premises = 0;
 
-  constructor(blame: ReportViolation) {
-    this.#blame = blame;
+  constructor(report: ReportViolation) {
+    this.#report = report;
   }
 
   /** The established leader of an epoch. */
@@ -39,7 +39,7 @@ export class OneLeader implements Checker {
   #onEstablished(host: string, epoch: number): void {
     this.premises++;
     const before = this.#leaders.get(epoch);
-    if (before !== undefined) this.#blame("I2", `${host} leads epoch ${epoch}, which ${before} has led`);
+    if (before !== undefined) this.#report("I2", `${host} leads epoch ${epoch}, which ${before} has led`);
     this.#leaders.set(epoch, host);
   }
 
@@ -49,13 +49,13 @@ export class OneLeader implements Checker {
     const leader = this.#leaders.get(epoch);
     if (leader !== host) {
       const who = leader === undefined ? "that epoch has no leader yet" : `${leader} leads that epoch`;
-      this.#blame("I1", `${host} proposed ${formatZxid(zxid)}, but ${who}`);
+      this.#report("I1", `${host} proposed ${formatZxid(zxid)}, but ${who}`);
     }
     const last = this.#proposed.get(epoch);
     this.#proposed.set(epoch, zxid);
     if (last === undefined ? counterOf(zxid as Zxid) === 0 : zxid !== last + 1) {
       const after = last === undefined ? "first" : `after ${formatZxid(last)}`;
-      this.#blame("D5", `${host} proposed ${formatZxid(zxid)} ${after}`);
+      this.#report("D5", `${host} proposed ${formatZxid(zxid)} ${after}`);
     }
   }
 }

@@ -16,16 +16,16 @@ interface Server {
   sent: number;
 }
 
-export class RecoversWhatWasDurable implements Checker {
+export class CrashRecovery implements Checker {
   readonly name = "D4";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #agreement: Agreement;
   readonly #servers: Map<string, Server> = new Map();
   premises = 0;
 
-  constructor(blame: ReportViolation, agreement: Agreement) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, agreement: Agreement) {
+    this.#report = report;
     this.#agreement = agreement;
   }
 
@@ -69,7 +69,7 @@ export class RecoversWhatWasDurable implements Checker {
     // After TRUNC or SNAP, recovery may still find the old txns until their removal is durable.
     if (how === SYNC_CODES.diff) return;
     // The start of an epoch is never logged. Other checkers cover the txns before it.
-    server.durable = this.#agreement.isNobodys(zxid) ? 0 : Math.min(server.durable, zxid);
+    server.durable = this.#agreement.isEpochStart(zxid) ? 0 : Math.min(server.durable, zxid);
     server.replacing = true;
     if (how === SYNC_CODES.snap) server.logged = Math.max(server.logged, zxid);
   }
@@ -78,11 +78,11 @@ export class RecoversWhatWasDurable implements Checker {
     this.premises++;
     const server = this.#server(host);
     if (zxid < server.durable) {
-      this.#blame("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
+      this.#report("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
     }
     // A leader's snapshot may be named after the start of its epoch, which is not a txn.
-    if (zxid > server.logged && !this.#agreement.isNobodys(zxid)) {
-      this.#blame(
+    if (zxid > server.logged && !this.#agreement.isEpochStart(zxid)) {
+      this.#report(
         "D4",
         `${host} recovered up to ${formatZxid(zxid)}; it never had more than ${formatZxid(server.logged)}`,
       );

@@ -24,15 +24,15 @@ export class Repairs implements Checker {
   network: Audible | undefined;
   /** A server has run with another's id. */
   hasTwin = false;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #wiped = new Set<string>();
   #packets: PacketLog | undefined;
 
-  constructor(blame: ReportViolation, truth: DiskTruth) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, truth: DiskTruth) {
+    this.#report = report;
     this.#truth = truth;
   }
 
@@ -48,14 +48,14 @@ export class Repairs implements Checker {
     // A power loss can tear a log's tail, but cannot lose synced data.
     const mayBeTorn = this.#lostPower.has(host) && !String(fields?.["damage"]).startsWith(HISTORY_ENDS_EARLY);
     if (!this.#truth.mayBeDamaged(host) && !mayBeTorn) {
-      this.#blame("R2", `${host} reports damage, but no fault has touched its disk`);
+      this.#report("R2", `${host} reports damage, but no fault has touched its disk`);
     }
     this.#truth.rememberHeld(host);
     this.waiting.add(host);
     if (this.network === undefined) return;
     this.#packets ??= new PacketLog(["quorum"], (from, to, packet) => {
       if (!this.waiting.has(from) || !packet.startsWith("ACKEPOCH") || packet.endsWith(formatZxid(-1))) return;
-      this.#blame("R1", `${from} is not repaired yet, and sent ${to} an ACKEPOCH that counts towards a quorum`);
+      this.#report("R1", `${from} is not repaired yet, and sent ${to} an ACKEPOCH that counts towards a quorum`);
     }).listen(this.network);
   }
 
@@ -70,12 +70,12 @@ export class Repairs implements Checker {
     if (name === "adopted") this.#wiped.delete(host);
     if (this.waiting.has(host)) return;
     this.#truth.forgetLost(host);
-    this.#blame("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
+    this.#report("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
   }
 
   #onRole(host: string, role: number | bigint, epoch: number): void {
     if (this.waiting.has(host) && (role === ROLE_CODES.leading || role === ROLE_CODES.readonly || epoch > 0)) {
-      this.#blame("R1", `${host} leads or serves clients before it is repaired`);
+      this.#report("R1", `${host} leads or serves clients before it is repaired`);
     }
   }
 

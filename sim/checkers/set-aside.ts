@@ -31,11 +31,11 @@ export class SetAside implements FactListener {
   }
 
   /** `chain`: the zxids of the committed history. */
-  check(chain: readonly number[], blame: ReportViolation): void {
+  check(chain: readonly number[], report: ReportViolation): void {
     for (const { host, zxid } of this.#snapshots.values()) {
       const isCommitted =
         counterOf(zxid as Zxid) === 0 ? this.#established.has(epochOf(zxid as Zxid)) : chain.includes(zxid);
-      if (isCommitted) blame("H6", `${host} set its history aside, with the committed snapshot ${formatZxid(zxid)}`);
+      if (isCommitted) report("H6", `${host} set its history aside, with the committed snapshot ${formatZxid(zxid)}`);
     }
   }
 }

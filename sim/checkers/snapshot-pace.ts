@@ -11,13 +11,13 @@ const SLACK = 10;
 export class SnapshotPace implements FactListener {
   readonly hears: readonly FactName[] = ["role", "logged"];
   readonly #snapCount: number;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** Txns that each serving server has logged since its last snapshot. */
   readonly #since = new Map<string, number>();
 
-  constructor({ snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>, blame: ReportViolation) {
+  constructor({ snapCount = DEFAULT_SERVER_CONFIG.snapCount }: Partial<ServerConfig>, report: ReportViolation) {
     this.#snapCount = snapCount;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   fact(host: string, name: FactName): void {
@@ -37,7 +37,7 @@ export class SnapshotPace implements FactListener {
   check(): void {
     for (const [host, txns] of this.#since) {
       if (txns > this.#snapCount + SLACK)
-        this.#blame("F3", `${host} logged ${txns} transactions without a snapshot; snapCount is ${this.#snapCount}`);
+        this.#report("F3", `${host} logged ${txns} transactions without a snapshot; snapCount is ${this.#snapCount}`);
     }
   }
 }

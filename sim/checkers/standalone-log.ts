@@ -24,7 +24,7 @@ const NOTHING_GIVEN_UP = -1;
 
 export class StandaloneLog implements FactListener {
   readonly #server: string;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** The log, in order: entry i has the zxid i + 1 after {@link #base}. Entries lost in recovery are removed. */
   #entries: TxnEntry[] = [];
   /** The state before the log's first entry: the empty tree, or the last restored one. */
@@ -51,9 +51,9 @@ export class StandaloneLog implements FactListener {
   lost = 0;
   kept = 0;
 
-  constructor(server: string, blame: ReportViolation) {
+  constructor(server: string, report: ReportViolation) {
     this.#server = server;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   fact(host: string, name: FactName, a: number | bigint): void {
@@ -99,7 +99,7 @@ export class StandaloneLog implements FactListener {
       const length = new Reader(bytes, at + 8, at + ENTRY_PREFIX_BYTES).int();
       const start = at + ENTRY_PREFIX_BYTES;
       const entry = readTxnEntry(new Reader(bytes, start, start + length));
-      if (entry === undefined) return this.#blame("D5", `an entry at ${at} of ${request.name} cannot be read`);
+      if (entry === undefined) return this.#report("D5", `an entry at ${at} of ${request.name} cannot be read`);
       this.#logged(entry);
       at += length + ENTRY_OVERHEAD_BYTES;
     }
@@ -116,15 +116,15 @@ export class StandaloneLog implements FactListener {
     if (reply.zxid <= this.#base.lastZxid && this.#base.lastZxid > 0) return;
     const entry = this.#entries[reply.zxid - this.#base.lastZxid - 1];
     const what = `the reply to xid ${reply.xid} of session ${formatSession(reply.session)} with zxid ${formatZxid(reply.zxid)}`;
-    if (entry === undefined) return this.#blame("D2", `${what} came before its transaction was in the log`);
+    if (entry === undefined) return this.#report("D2", `${what} came before its transaction was in the log`);
     const { header, txn } = entry;
     if (header.clientId !== reply.session || header.cxid !== reply.xid) {
       // A request of an ended session gets no zxid.
-      if (reply.err === 0) this.#blame("C7", `${what} names another client's transaction`);
+      if (reply.err === 0) this.#report("C7", `${what} names another client's transaction`);
       return;
     }
     if ((txn.type === OpCode.error ? txn.err : 0) !== reply.err && txn.type !== OpCode.multi) {
-      this.#blame("C7", `${what} returned ${codeName(reply.err)}, which differs from the log`);
+      this.#report("C7", `${what} returned ${codeName(reply.err)}, which differs from the log`);
     }
   }
 
@@ -153,13 +153,13 @@ export class StandaloneLog implements FactListener {
     this.#stored = undefined;
     const base = this.#base.lastZxid;
     if (recovered < this.#promised) {
-      return this.#blame(
+      return this.#report(
         "D4",
         `${this.#server} recovered to ${formatZxid(recovered)}, but ${formatZxid(this.#promised)} was acknowledged or reported durable`,
       );
     }
     if (recovered > this.#last)
-      return this.#blame("D4", `${this.#server} recovered to ${formatZxid(recovered)}, which was never written`);
+      return this.#report("D4", `${this.#server} recovered to ${formatZxid(recovered)}, which was never written`);
     this.lost += this.#last - recovered;
     this.kept += recovered - this.#promised;
     this.#entries.length = recovered - base;
@@ -167,13 +167,13 @@ export class StandaloneLog implements FactListener {
     if (this.#model.lastZxid > recovered) this.#model = this.#base.clone();
     for (let zxid = this.#model.lastZxid + 1; zxid <= recovered; zxid++) {
       const wrong = this.#model.apply(this.#entries[zxid - base - 1]!);
-      if (wrong !== undefined) return this.#blame("D6", `the log is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
+      if (wrong !== undefined) return this.#report("D6", `the log is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
     }
     const difference =
       this.#model.difference(tree, base > 0 ? CONFIG_PATH : undefined) ??
       this.#model.sessionDifference(sessions.committed());
     if (difference !== undefined)
-      this.#blame("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
+      this.#report("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
   }
 
   #gaveUp(request: DiskRequest): void {
@@ -187,12 +187,12 @@ export class StandaloneLog implements FactListener {
   #logged(entry: TxnEntry): void {
     const { zxid } = entry.header;
     if (zxid === this.#givenUpAfter + 1) {
-      if (this.#promised >= zxid) this.#blame("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
+      if (this.#promised >= zxid) this.#report("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
       this.#entries.length = this.#givenUpAfter - this.#base.lastZxid;
     }
     this.#givenUpAfter = NOTHING_GIVEN_UP;
     if (zxid !== this.#last + 1) {
-      return this.#blame("D5", `zxid ${formatZxid(zxid)} was logged after ${formatZxid(this.#last)}`);
+      return this.#report("D5", `zxid ${formatZxid(zxid)} was logged after ${formatZxid(this.#last)}`);
     }
     this.#entries.push(entry);
   }

@@ -32,7 +32,7 @@ export class WholeState implements FactListener {
   isOff = false;
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** The zxid of the backup behind each restore. */
   readonly #backups = new Map<number, number>();
   /** Servers that are synchronizing and have not acknowledged NEWLEADER yet. */
@@ -43,11 +43,11 @@ export class WholeState implements FactListener {
   constructor(
     checkers: EnsembleCheckers,
     databaseOf: (host: string) => ServerDatabase | undefined,
-    blame: ReportViolation,
+    report: ReportViolation,
   ) {
     this.#checkers = checkers;
     this.#databaseOf = databaseOf;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
@@ -72,7 +72,7 @@ export class WholeState implements FactListener {
     this.premises++;
     const difference =
       model.difference(database.tree, CONFIG_PATH) ?? model.sessionDifference(database.sessions.committed());
-    if (difference !== undefined) this.#blame("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
+    if (difference !== undefined) this.#report("D6", `${host} ${event} at ${formatZxid(zxid)}, but ${difference}`);
   }
 
   /** Undefined if the history up to `zxid` is unknown or inconsistent, which other checkers report. */

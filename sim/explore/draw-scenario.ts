@@ -19,7 +19,7 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { mayOwn } from "../workload/last-steps.ts";
+import { canOwnEphemerals } from "../workload/liveness-steps.ts";
 import { RECIPE_NAMES } from "../workload/recipes.ts";
 import { drawSteps, drawTaste } from "./draw-steps.ts";
 import type { Settings } from "./settings.ts";
@@ -112,7 +112,7 @@ function drawClients(
   const count = 1 + prng.below(4);
   const timeout = (): Millis => 3 * tick + prng.below(17 * tick);
   // Every recipe has ephemerals.
-  if (prng.chance(1, 10) && mayOwn(settings)) {
+  if (prng.chance(1, 10) && canOwnEphemerals(settings)) {
     const recipe = pick(prng, RECIPE_NAMES);
     return Array.from({ length: count }, () => ({
       sessionTimeout: timeout(),

@@ -158,7 +158,7 @@ function statOf(path: string, node: ModelNode, model: TreeModel): Stat {
     // The cversion that clients see counts deletions too (Java: DataNode.copyStat).
     cversion: (node.cversion * 2 - children) | 0,
     aversion: node.aversion,
-    ephemeralOwner: (model.isSessions(node) ? node.owner : 0n) as SessionId,
+    ephemeralOwner: (model.isEphemeral(node) ? node.owner : 0n) as SessionId,
     dataLength: dataOf(model, path, node)?.length ?? 0,
     numChildren: children,
   };

@@ -185,7 +185,7 @@ class RequestModel {
   }
 
   #isEphemeral(node: ModelNode): boolean {
-    return this.#model.isSessions(node);
+    return this.#model.isEphemeral(node);
   }
 }
 

@@ -129,7 +129,7 @@ export class TreeModel {
   }
 
   /** Whether a node is ephemeral: owned by a session, and neither a container nor a TTL node. */
-  isSessions({ owner }: ModelNode): boolean {
+  isEphemeral({ owner }: ModelNode): boolean {
     return owner !== 0n && owner !== CONTAINER_OWNER && BigInt.asUintN(64, owner) >> 56n !== 0xffn;
   }
 
@@ -187,7 +187,7 @@ export class TreeModel {
 
   /** A server keeps these metrics incrementally, so they are compared with a count from scratch. */
   #wrongGauge(tree: DataTree): string | undefined {
-    const ephemerals = [...this.nodes.values()].filter((node) => this.isSessions(node)).length;
+    const ephemerals = [...this.nodes.values()].filter((node) => this.isEphemeral(node)).length;
     if (tree.ephemeralCount !== ephemerals) return `ephemerals_count is ${tree.ephemeralCount}, not ${ephemerals}`;
     let bytes = 0;
     for (const path of this.nodes.keys()) bytes += utf8Length(path) + (tree.data(tree.find(path))?.length ?? 0);

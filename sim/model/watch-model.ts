@@ -18,7 +18,7 @@ interface Watch {
   readonly mode: Mode;
   readonly path: string;
 }
-export interface OwedEvent {
+export interface PendingEvent {
   readonly type: number;
   readonly path: string;
   /** The zxid of the change; -1 for a missed change that setWatches reports. */
@@ -35,7 +35,7 @@ const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
 
 export class WatchModel {
   #watches: readonly Watch[] = [];
-  readonly owed: OwedEvent[] = [];
+  readonly owed: PendingEvent[] = [];
   /** The connection's authenticated users. */
   users: readonly string[] = [];
   readonly #rules: Pick<Rules, "skipAcl">;

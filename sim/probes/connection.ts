@@ -21,7 +21,7 @@ import { formatAct } from "../workload/steps.ts";
 import { ProbeFailure, expectBytes, expectEqual } from "./expect.ts";
 import type { ProbeHost } from "./host.ts";
 import type { Field } from "./jute.ts";
-import { jute, restOf, showFields } from "./jute.ts";
+import { jute, restOf, formatFields } from "./jute.ts";
 
 export const REPLY_WITHIN: Millis = 1000;
 /** Long enough for a message and its answer, if no disk is involved. */
@@ -138,7 +138,7 @@ export class ProbeConnection {
 
   /** Sends a request whose body is given field by field. Returns the reply's body. */
   callRaw(type: number, body: Field, expected: number = Code.OK): Reader {
-    return this.sendRaw(type, (w) => w.raw(jute(body))).expectReply(`${opName(type)} ${showFields(body)}`, expected);
+    return this.sendRaw(type, (w) => w.raw(jute(body))).expectReply(`${opName(type)} ${formatFields(body)}`, expected);
   }
   ping(): void {
     this.sendFrame((w) => writeRequestHeader(w, Xids.ping, OpCode.ping));

@@ -32,6 +32,6 @@ export function restOf(r: Reader): Uint8Array {
   return r.bytes.subarray(r.offset, r.end);
 }
 
-export function showFields(fields: Field): string {
+export function formatFields(fields: Field): string {
   return `(${printable(String(fields).slice(0, 200))})`;
 }

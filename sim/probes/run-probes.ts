@@ -8,7 +8,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { acls, auditLog, logins } from "./access.ts";
 import type { ProbeContext } from "./probe.ts";
 import { flood, malformed, resume, silence } from "./sessions.ts";
-import { words } from "./words.ts";
+import { words } from "./four-letter-words.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import { CONFORMANCE, conformanceFits } from "./conformance/table.ts";
 import { isConformance } from "../scenario/probe-names.ts";
@@ -36,12 +36,12 @@ export class Probes implements ProbeRunner {
   count = 0;
   readonly conformance: ProbeStart[] = [];
   readonly #scenario: Scenario;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   #host: ProbeHost | undefined;
 
-  constructor(scenario: Scenario, blame: ReportViolation) {
+  constructor(scenario: Scenario, report: ReportViolation) {
     this.#scenario = scenario;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   runClients({ world, names, roles }: Ensemble): void {
@@ -94,7 +94,7 @@ export class Probes implements ProbeRunner {
       return true;
     } catch (error) {
       if (!(error instanceof ProbeFailure)) throw error;
-      this.#blame("P1", `${subject.server} fails the probe "${name}": ${error.message}`);
+      this.#report("P1", `${subject.server} fails the probe "${name}": ${error.message}`);
       return false;
     }
   }

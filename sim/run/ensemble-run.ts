@@ -87,23 +87,23 @@ export class EnsembleRun {
       (zxid) => this.checkers.truth.payloads.get(zxid),
       scenario.weights,
     ));
-    const { blame } = this;
+    const { report } = this;
     this.checkers = ensembleCheckers(
-      blame,
+      report,
       (host) => this.ensemble.host(host).disk.files(),
       new Set(names),
       () => voters.current,
       scenario.ensemble.initialCounter,
       scenario.oneVolume,
     );
-    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, blame);
+    this.operator = new Operator(this.waivers, this.checkers.truth, this.marks, report);
     const { truth } = this.checkers;
-    this.probes = createProbes(scenario, blame);
-    this.snapshots = new SnapshotPace(scenario.config, blame);
-    this.files = new Files(scenario.config, () => this.ensemble.world, truth, blame);
-    this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), blame);
+    this.probes = createProbes(scenario, report);
+    this.snapshots = new SnapshotPace(scenario.config, report);
+    this.files = new Files(scenario.config, () => this.ensemble.world, truth, report);
+    this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), report);
     this.health = new Health(() => this.ensemble.world.now, lateBy(scenario));
-    this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, blame);
+    this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
     this.ensemble = new Ensemble({
       ...scenario,
       ...featureSettings(scenario, this.probes.audit),
@@ -116,8 +116,8 @@ export class EnsembleRun {
         this.states,
         this.health,
         this.#deadSessions,
-        new Fallbacks(truth, blame),
-        epochQuorums(() => voters.current, truth, blame),
+        new Fallbacks(truth, report),
+        epochQuorums(() => voters.current, truth, report),
         voters,
         this.marks,
         this.setAside,
@@ -144,17 +144,17 @@ export class EnsembleRun {
     this.#deadSessions.watch(this.history);
     this.checkers.repairs.network = world.network;
     options.attach?.(world, this.history, this.checkers.truth);
-    this.clients = startClients(scenario, this.ensemble, this.history, blame, this.admin);
+    this.clients = startClients(scenario, this.ensemble, this.history, report, this.admin);
     this.ensemble.start();
   }
 
-  report(): Report {
+  toReport(): Report {
     const { world } = this.ensemble;
     for (const checker of this.checkers.all) this.premises.set(checker.name, checker.premises);
     this.premises.set("whole state", this.states.premises);
     this.premises.set("S1", this.#deadSessions.premises);
     this.premises.set("P1", this.probes.count);
-    this.marks.heard(this.history);
+    this.marks.countClientMarks(this.history);
     return {
       hash: world.hash,
       violation: this.violation === this.excused ? this.waivers.deferredViolation(this.now) : this.violation,
@@ -188,12 +188,12 @@ export class EnsembleRun {
 
   runTo(until: Millis): void {
     const end = this.ensemble.world.run({ until, events: EVENTS_MAX, when: () => this.isOver });
-    if (end === "events") this.blame("L1", "the run exceeds its event limit");
+    if (end === "events") this.report("L1", "the run exceeds its event limit");
   }
 
   expect(invariant: string, otherwise: string, within: Millis, condition: () => boolean): void {
     const end = this.runUntil(within, condition);
-    if (end !== "when" && !condition()) this.blame(invariant, `${otherwise} (${end}, ${within} ms)`);
+    if (end !== "when" && !condition()) this.report(invariant, `${otherwise} (${end}, ${within} ms)`);
   }
 
   runUntil(within: Millis, condition: () => boolean): string {
@@ -209,7 +209,7 @@ export class EnsembleRun {
     return world.run({ until: this.now + within, events: EVENTS_MAX, when });
   }
 
-  readonly blame: ReportViolation = (invariant, what, when = this.ensemble.world.now) => {
+  readonly report: ReportViolation = (invariant, what, when = this.ensemble.world.now) => {
     if (this.isOver || this.probes.provoked?.includes(invariant) || this.waivers.excuses(invariant, what)) return;
     this.violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
     if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;

@@ -4,11 +4,11 @@ import { DEFAULT_CLIENT } from "../scenario/scenario.ts";
 import { EnsembleRun } from "./ensemble-run.ts";
 import type { Report, RunOptions } from "./report.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { checkSpins } from "../checkers/spins.ts";
+import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import { converge, recover } from "./phases/recovery.ts";
 import { failLeader } from "./phases/faulty-leader.ts";
 import { isWaived } from "../faults/waivers.ts";
-import { judge } from "./phases/verdict.ts";
+import { checkFinalHistory } from "./phases/final-history.ts";
 import { mustHold } from "../checkers/waivers/must-hold.ts";
 import { notifyWatchers, pauseLearner, serveClients } from "./phases/service.ts";
 import { runProcedure } from "./procedures/run-procedure.ts";
@@ -25,7 +25,7 @@ export function execute(given: Scenario, options: RunOptions, createProbes: Crea
     if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);
     const run = new EnsembleRun(scenario, options, createProbes);
     runPhases(run);
-    return run.report();
+    return run.toReport();
   });
 }
 
@@ -43,8 +43,8 @@ function runPhases(run: EnsembleRun): void {
   failLeader(run);
   converge(run);
   // The last restarts may have exposed a corrupt file.
-  if (mustHold(run.waivers, "L1")) judge(run);
+  if (mustHold(run.waivers, "L1")) checkFinalHistory(run);
   run.states.isOff = true;
   if (!run.isOver && !isWaived(run.waivers, "memory")) run.probes.runConformance(run.ensemble, run.checkers.truth);
-  checkSpins(run.ensemble, run.blame);
+  checkBusyWaiting(run.ensemble, run.report);
 }

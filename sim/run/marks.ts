@@ -75,7 +75,7 @@ export const STANDALONE_MARKS: readonly Mark[] = [
 ];
 
 /** Marks that are recognized by a part of a server's log message or of its reason. */
-export const SAID: readonly (readonly [part: string, mark: Mark])[] = [
+export const LOG_MARKS: readonly (readonly [part: string, mark: Mark])[] = [
   ["ends in a partial entry", "torn tail recovered"],
   [TORN_TAIL_CUT, "torn sectors cut"],
   [REPAIR_FINISHED, "repaired from a leader"],
@@ -133,7 +133,7 @@ export class Marks implements FactListener {
   log(_host: string, level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
     if (level === "debug") return;
     const reason = fields?.["why"] ?? fields?.["reason"];
-    for (const [part, mark] of SAID) {
+    for (const [part, mark] of LOG_MARKS) {
       if (message.includes(part) || (typeof reason === "string" && reason.includes(part))) this.mark(mark);
     }
   }
@@ -143,7 +143,7 @@ export class Marks implements FactListener {
   }
 
   /** Counts the marks in the clients' history. */
-  heard({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
+  countClientMarks({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
     this.mark("client of a read-only server", visits.length);
     const homes = new Map<bigint, string>();
     for (const { session, server, heard } of connections) {
@@ -163,7 +163,7 @@ export class Marks implements FactListener {
   }
 
   /** Counts the marks in the final transaction history. */
-  happened(txns: readonly TxnEntry[]): void {
+  countTxnMarks(txns: readonly TxnEntry[]): void {
     const mortal = new Map<string, Mark>();
     for (const { txn } of txns) {
       if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED) this.mark("request of a moved session refused");

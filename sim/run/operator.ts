@@ -31,7 +31,7 @@ export class Operator implements FactListener {
   readonly #budget: Waivers;
   readonly #truth: DiskTruth;
   readonly #marks: Marks;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** Servers that were asked to stop. */
   readonly #asked: Set<string> = new Set();
   /** Servers with a disk error since their start. False if only a snapshot write failed, which can be retried. */
@@ -42,11 +42,11 @@ export class Operator implements FactListener {
   /** Servers that have completed recovery. */
   readonly #started: Set<string> = new Set();
 
-  constructor(budget: Waivers, truth: DiskTruth, marks: Marks, blame: ReportViolation) {
+  constructor(budget: Waivers, truth: DiskTruth, marks: Marks, report: ReportViolation) {
     this.#budget = budget;
     this.#truth = truth;
     this.#marks = marks;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   /** A member of an ensemble starts. A reconfiguration may have left it as the only voter, or given it peers. */
@@ -85,12 +85,12 @@ export class Operator implements FactListener {
     if (exit.kind === "crashed" || (isProbed && exit.kind === "halted")) return;
     const asked = exit.kind === "halted" && exit.code === 0 && wasAsked;
     if (asked) return host.startLater(RESTARTED_AFTER);
-    if (!host.name.startsWith("server")) return this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
+    if (!host.name.startsWith("server")) return this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // Wipe a disk only if a fault has already waived its contents: the server's promises are stored there.
     if (isDamaged && isWaived(this.#budget, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
-      return this.#blame("R3", `${host.name} needs an operator: ${exit.reason}`);
+      return this.#report("R3", `${host.name} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
     if (isDamaged && this.#rotten.has(host.name)) {
       if (!this.#repairable.has(host.name)) this.refusing.add(host.name);
@@ -101,7 +101,7 @@ export class Operator implements FactListener {
     const hasReason = failed === true || (failed === false && isDamaged) || isWaived(this.#budget, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
-    this.#blame("L2", `${host.name} ended: ${describeExit(exit)}`);
+    this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
   }
 
   /** Replaces the unreadable disk with an empty one, so that the server gets all data from the others. */
@@ -127,7 +127,7 @@ export class Operator implements FactListener {
   }
 }
 
-export function describeExit(exit: Exit): string {
+export function formatExit(exit: Exit): string {
   if (exit.kind === "halted") return `halted with ${exit.code}, ${exit.reason}`;
   if (exit.kind === "crashed") return "crashed";
   return exit.error instanceof Error ? `${exit.error.name}: ${exit.error.message}` : String(exit.error);

@@ -24,14 +24,14 @@ import { checkListeners } from "../checkers/library/listeners.ts";
 import type { RestoreCall } from "../workload/admin.ts";
 import { Admin } from "../workload/admin.ts";
 import { ClientHistory } from "../workload/history.ts";
-import { lastSteps } from "../workload/last-steps.ts";
+import { livenessSteps } from "../workload/liveness-steps.ts";
 import { Script } from "../workload/program.ts";
 import { startClients } from "./start-clients.ts";
 import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { WaiverTracker } from "../checkers/waivers/tracker.ts";
 import { featureSettings } from "../scenario/features.ts";
-import { checkSpins } from "../checkers/spins.ts";
+import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 
 const SERVER = "server1";
@@ -44,30 +44,30 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
 
   let violation: Violation | undefined;
   const now = (): Millis => Math.floor(world.now / MICROS_PER_MILLI);
-  const blame: ReportViolation = (invariant, what) => {
+  const report: ReportViolation = (invariant, what) => {
     if (invariant === "L1" && operator.refusing.size > 0 && scenario.strict !== true) return;
     if (!probes.provoked?.includes(invariant) && !waivers.excuses(invariant, what))
       violation ??= { invariant, what, at: now() };
   };
-  const probes: ProbeRunner = createProbes(scenario, blame);
-  const log = new StandaloneLog(SERVER, blame);
+  const probes: ProbeRunner = createProbes(scenario, report);
+  const log = new StandaloneLog(SERVER, report);
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
   const truth: DiskTruth = new DiskTruth(
     () => {},
     (host) => world.host(host).disk.files(),
     scenario.oneVolume,
   );
-  const files: Files = new Files(scenario.config, () => world, truth, blame);
+  const files: Files = new Files(scenario.config, () => world, truth, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
   const marks = new Marks();
-  const operator: Operator = new Operator(waivers, truth, marks, blame);
-  const dead: DeadSessions = new DeadSessions(scenario, () => world, blame);
+  const operator: Operator = new Operator(waivers, truth, marks, report);
+  const dead: DeadSessions = new DeadSessions(scenario, () => world, report);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
     servers: 1,
-    listeners: [waivers, files, log, truth, new Fallbacks(truth, blame), marks, operator, admin, dead, ...listeners],
+    listeners: [waivers, files, log, truth, new Fallbacks(truth, report), marks, operator, admin, dead, ...listeners],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
@@ -82,7 +82,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   history.onAnswer = (call) => log.acknowledge(call);
   dead.watch(history);
   options.attach?.(world, history, truth);
-  const clients = startClients(scenario, ensemble, history, blame, admin);
+  const clients = startClients(scenario, ensemble, history, report, admin);
 
   let checkedRun = 0;
   let checked: ServerState | undefined;
@@ -98,17 +98,17 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     return world.run({ until: now() + lasts, events: EVENTS_MAX, when });
   };
   const expect = (otherwise: string, done: () => boolean, within = PATIENCE): boolean => {
-    if (run(within, done) !== "when") blame("L1", otherwise);
+    if (run(within, done) !== "when") report("L1", otherwise);
     return violation === undefined;
   };
   const settled = (): boolean => admin.isIdle && clients.every((client) => client.settled);
   const serveAll = (): boolean =>
     clients
       .map((client, i) => {
-        const steps = lastSteps(i, {});
+        const steps = livenessSteps(i, {});
         const owed = client.answered + steps.length;
-        client.play(new Script(steps));
-        world.host(`client${i + 1}`).run((cx) => client.look(cx));
+        client.setProgram(new Script(steps));
+        world.host(`client${i + 1}`).run((cx) => client.wake(cx));
         return expect("clients are not served", settled) && client.answered >= owed;
       })
       .every(Boolean);
@@ -120,32 +120,32 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ensemble.start(SERVER, ...clientsOf(scenario));
     if (!expect("clients do not finish", settled, DONE_WITHIN + PATIENCE)) return;
     // The first attempt may only discover a half-open connection.
-    if (!serveAll() && !serveAll()) return blame("L1", "a request gets no reply after all faults healed");
+    if (!serveAll() && !serveAll()) return report("L1", "a request gets no reply after all faults healed");
     if (refusedSince(healedAt)) {
       // The server notices free space at its next retry.
       run(2 * DISK_RETRY_INTERVAL, () => false);
       const retriedAt = world.now;
-      if (!serveAll() || refusedSince(retriedAt)) return blame("L1", "writes are refused although the disk has room");
+      if (!serveAll() || refusedSince(retriedAt)) return report("L1", "writes are refused although the disk has room");
     }
     if (violation === undefined) probes.runClients(ensemble);
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
     if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, truth);
-    checkSpins(ensemble, blame);
+    checkBusyWaiting(ensemble, report);
   };
 
   ensemble.start();
-  if (run(scenario.calmAt, () => false) === "events") blame("L1", "the run exceeds its event limit");
+  if (run(scenario.calmAt, () => false) === "events") report("L1", "the run exceeds its event limit");
   if (violation === undefined) checkLiveness();
   // A zxid is used again if a crash came before the commit point, so only its last use can have taken effect.
   const isLastUse = (zxid: number, restore: RestoreCall): boolean =>
     admin.restores.findLast(({ stored }) => stored.includes(zxid)) === restore;
-  checkRestores(admin.restores, history.calls, (zxid, one) => log.restored.has(zxid) && isLastUse(zxid, one), blame);
+  checkRestores(admin.restores, history.calls, (zxid, one) => log.restored.has(zxid) && isLastUse(zxid, one), report);
   // A restore replaces the log, so the earlier changes are unknown.
-  const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, blame };
+  const rules = { skipAcl: scenario.config.skipAcl ?? false, restoredAt: Infinity, report };
   if (log.restored.size === 0) checkListeners(history.callers, log.entries, rules);
-  marks.heard(history);
+  marks.countClientMarks(history);
   const { recoveries, acknowledgements, lost, kept } = log;
   const premises = new Map(Object.entries({ recoveries, acknowledgements, lost, kept }));
   return {

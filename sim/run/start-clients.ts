@@ -16,7 +16,7 @@ export function startClients(
   scenario: Scenario,
   ensemble: Ensemble,
   history: ClientHistory,
-  blame: ReportViolation,
+  report: ReportViolation,
   admin?: Admin,
 ): ScenarioClient[] {
   const { world } = ensemble;
@@ -32,7 +32,7 @@ export function startClients(
       prng: world.fork(name),
       program: plays === undefined ? new Script(steps) : programOf(plays),
       history,
-      blame,
+      report,
       admin,
     };
     const client = library === true ? new LibraryClient(options) : new SimClient({ ...options, readOnly });

@@ -7,7 +7,7 @@ import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Exit } from "../world/host/types.ts";
-import type { Call, ClientHistory, Connection, WatchTold } from "../workload/history.ts";
+import type { Call, ClientHistory, Connection, ReceivedEvent } from "../workload/history.ts";
 import { OPERATOR } from "../base/names.ts";
 
 export type RunEvent = { readonly at: Micros } & (
@@ -23,7 +23,7 @@ export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "connected"; readonly connection: Connection }
   | { readonly kind: "asked"; readonly call: Call }
   | { readonly kind: "answered"; readonly call: Call }
-  | { readonly kind: "told"; readonly connection: Connection; readonly event: WatchTold }
+  | { readonly kind: "told"; readonly connection: Connection; readonly event: ReceivedEvent }
 );
 
 /** What clients asked and heard. */

@@ -4,7 +4,7 @@
  */
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
-import type { Call, Connection, WatchTold } from "../workload/history.ts";
+import type { Call, Connection, ReceivedEvent } from "../workload/history.ts";
 import type { RunEvent } from "./event-log.ts";
 import type { Operation } from "./operations.ts";
 import { eventName } from "../workload/watches.ts";
@@ -74,7 +74,7 @@ export class Interval {
   connected(connection: Connection, resumed: boolean): void {
     this.#arrivals.add(connection, resumed);
   }
-  watchTold({ client }: Connection, { at, type, path }: WatchTold): void {
+  watchTold({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
     this.#events.push({ at, text, weight: "minor" });
   }

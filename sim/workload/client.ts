@@ -73,7 +73,7 @@ export class SimClient implements ScenarioClient {
   #servedAt: Millis = 0;
   #wakeAt: Millis = 0;
   answered = 0;
-  told = 0;
+  eventsReceived = 0;
   expired = 0;
   readonly pauseMax: Millis = Infinity;
 
@@ -94,10 +94,10 @@ export class SimClient implements ScenarioClient {
   get settled(): boolean {
     return this.#ready && this.#sent.length === 0 && this.#program.done;
   }
-  play(program: Program): void {
+  setProgram(program: Program): void {
     this.#program = program;
   }
-  look(cx: Context): void {
+  wake(cx: Context): void {
     if (this.#conn !== undefined) this.#work(cx);
   }
 
@@ -247,7 +247,7 @@ export class SimClient implements ScenarioClient {
     if (xid === Xids.ping) return this.#noteAnswered("ping");
     if (this.#visit !== undefined) {
       const wrong = this.#visit.onReply(xid, zxid, err);
-      if (wrong !== undefined) this.#blame("C2", `${wrong} at a read-only server`);
+      if (wrong !== undefined) this.#report("C2", `${wrong} at a read-only server`);
       return;
     }
     const { history } = this.#options;
@@ -256,7 +256,7 @@ export class SimClient implements ScenarioClient {
     if (xid === Xids.notification) {
       const { type, path } = readWatcherEvent(r);
       heard.push({ kind: "event", at, zxid, type, path: path ?? "" });
-      this.told++;
+      this.eventsReceived++;
       this.#toldZxid = Math.max(this.#toldZxid, zxid);
       this.#watches.onEvent(type, path ?? "");
       return this.#program.onEvent?.(type, path ?? "", cx.now - this.#origin);
@@ -271,9 +271,9 @@ export class SimClient implements ScenarioClient {
     }
     // As in Java, an auth packet is answered at once, ahead of pending requests.
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
-    if (call?.xid !== xid) return this.#blame("C2", `got a reply to xid ${xid} instead of ${call?.xid}`);
+    if (call?.xid !== xid) return this.#report("C2", `got a reply to xid ${xid} instead of ${call?.xid}`);
     // A request that fails before it becomes a txn is answered with the server's last zxid, or with none.
-    if (zxid > 0 && zxid < this.#lastZxid) this.#blame("C3", `was answered with ${zxid} after ${this.#lastZxid}`);
+    if (zxid > 0 && zxid < this.#lastZxid) this.#report("C3", `was answered with ${zxid} after ${this.#lastZxid}`);
     this.#lastZxid = Math.max(this.#lastZxid, zxid);
     this.answered++;
     history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));
@@ -289,14 +289,14 @@ export class SimClient implements ScenarioClient {
   #onConnectResponse(cx: Context, r: Reader): void {
     const { timeOut, sessionId, passwd, readOnly } = readConnectResponse(r);
     if (timeOut <= 0) {
-      if (readOnly) this.#blame("E2", "had its session expired by a server without a quorum");
+      if (readOnly) this.#report("E2", "had its session expired by a server without a quorum");
       if (this.#session !== SESSION_NONE) this.expired++;
       this.#forgetSession();
       cx.close(this.#conn!);
       return this.#lost(cx, true);
     }
     const resumed = this.#session !== SESSION_NONE;
-    if (resumed && this.#session !== sessionId) this.#blame("C2", "had its session resumed as another one");
+    if (resumed && this.#session !== sessionId) this.#report("C2", "had its session resumed as another one");
     if (readOnly) {
       // A read-only session cannot be resumed, so its id is not kept.
       this.#timeout = timeOut;
@@ -390,10 +390,10 @@ export class SimClient implements ScenarioClient {
 
   #checkExpected(call: Call): void {
     const unmet = unmetExpectation(call);
-    if (unmet !== undefined) this.#blame(EXPECTED_RESULT, unmet);
+    if (unmet !== undefined) this.#report(EXPECTED_RESULT, unmet);
   }
 
-  #blame(invariant: string, what: string): void {
-    this.#options.blame(invariant, `${this.#options.name} ${what}`);
+  #report(invariant: string, what: string): void {
+    this.#options.report(invariant, `${this.#options.name} ${what}`);
   }
 }

@@ -45,11 +45,11 @@ export interface Rearmed {
 }
 
 /** A packet that a client received. `zxid` is from the reply header. */
-export type Heard =
+export type ReceivedPacket =
   | { readonly kind: "reply"; readonly at: Micros; readonly zxid: number; readonly call: Call }
-  | WatchTold
+  | ReceivedEvent
   | { readonly kind: "rearmed"; readonly at: Micros; readonly zxid: number; readonly watches: Rearmed };
-export interface WatchTold {
+export interface ReceivedEvent {
   readonly kind: "event";
   readonly at: Micros;
   readonly zxid: number;
@@ -63,7 +63,7 @@ export interface Connection {
   readonly session: bigint;
   readonly server: string;
   readonly began: Micros;
-  readonly heard: Heard[];
+  readonly heard: ReceivedPacket[];
 }
 
 /** A connection to a read-only server. Its requests are not recorded. */

@@ -19,7 +19,7 @@ export interface ScenarioClientOptions {
   readonly sessionTimeout: Millis;
   /** Absent: `backup` and `restore` steps do nothing. */
   readonly admin?: Admin | undefined;
-  readonly blame: (invariant: string, what: string) => void;
+  readonly report: (invariant: string, what: string) => void;
 }
 
 export interface ScenarioClient extends Actor {
@@ -35,10 +35,10 @@ export interface ScenarioClient extends Actor {
   /** Replies to its requests, over all sessions. */
   readonly answered: number;
   /** Watch events received. */
-  readonly told: number;
+  readonly eventsReceived: number;
   /** Sessions that expired without being closed or abandoned. */
   readonly expired: number;
-  /** Replaces its program. Call it between events; {@link look} starts the program at once. */
-  play(program: Program): void;
-  look(cx: Context): void;
+  /** Replaces its program. Call it between events; {@link wake} starts the program at once. */
+  setProgram(program: Program): void;
+  wake(cx: Context): void;
 }

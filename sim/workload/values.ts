@@ -8,7 +8,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
 
 /** The first half of the session id in a fake log entry. No real session has it. */
-export const IMITATED_SESSION = 0x7f7f7f7f;
+export const FAKE_SESSION = 0x7f7f7f7f;
 /** Shorter values are always the plain pattern. */
 const SPECIAL_BYTES_MIN = 128;
 const IMITATED_PAYLOAD_BYTES = 36;
@@ -30,7 +30,7 @@ function imitateEntries(bytes: Uint8Array): void {
   for (let at = 0, counter = 1 + (bytes.length % 40); at + step <= bytes.length; at += step, counter++) {
     const payload = new Writer(IMITATED_PAYLOAD_BYTES);
     // Session, cxid, zxid, time, and a txn that is an error.
-    for (const field of [IMITATED_SESSION, 1, counter, epoch, counter, 0, 1, OpCode.error, -1]) payload.int(field);
+    for (const field of [FAKE_SESSION, 1, counter, epoch, counter, 0, 1, OpCode.error, -1]) payload.int(field);
     const entry = new Writer(step);
     entry.long(adler32(payload.bytes, 0, payload.length));
     entry.int(payload.length);

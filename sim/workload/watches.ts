@@ -23,7 +23,7 @@ export function isPersistent({ kind }: Watch): boolean {
   return kind.startsWith("persistent");
 }
 
-export function tellWatch({ kind, path }: Watch): string {
+export function formatWatch({ kind, path }: Watch): string {
   return `${kind} watch on ${path}`;
 }
 

@@ -21,7 +21,7 @@ test("sequential consistency (C2): a client's requests take effect in the order 
   );
   const names = asked.map((pending) => scene.wait(pending));
   expect([...names].sort((a, b) => (a < b ? -1 : 1))).toEqual(names);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("a client sees its own writes, and reads behind them wait (C4)", () => {
@@ -44,7 +44,7 @@ test("no time passes between clients without sync (C4): a lagging server shows t
   expect(text(scene.do(reader, zk.getData("/a")))).toBe("1");
   scene.do(reader, zk.sync("/"));
   expect(text(scene.do(reader, zk.getData("/a")))).toBe("2");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("single system image (C3): a server that is behind a client does not take it", () => {
@@ -61,7 +61,7 @@ test("single system image (C3): a server that is behind a client does not take i
   scene.until(() => client.client.state === "connected", "another connection");
   expect(text(scene.do(client, zk.getData("/a")))).toBe("1");
   expect(scene.said).toContain(`${elsewhere}: refused a client that has seen a newer state than this server's`);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("a lost connection says nothing about the last write, which happened once or not at all (C7)", () => {
@@ -82,7 +82,7 @@ test("a lost connection says nothing about the last write, which happened once o
     expect(children.length).toBeLessThanOrEqual(1);
     if (lost.error === undefined) expect(children.length).toBe(1);
     found.add(`${lost.error ?? "done"} ${children.length}`);
-    expect(scene.blamed).toEqual([]);
+    expect(scene.violations).toEqual([]);
   }
   expect(found.size).toBeGreaterThan(1);
 });
@@ -124,7 +124,7 @@ test("an ephemeral lives as long as its session, on all servers, also when the s
   const after = (scene.ensemble.world.now - died) / 1000;
   expect(after).toBeGreaterThan(1000 - 300);
   expect(after).toBeLessThan(1000 + 400);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("a new leader gives every session its whole time-out (E2)", () => {
@@ -160,7 +160,7 @@ test("fail-over takes less than a second with these ticks, and clients go on wit
     scene.do(client, zk.setData("/a", String(i)));
   }
   expect(client.client.session.id).toBe(session);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("no stranger's bytes on the servers' ports end anything but their connection (L2)", () => {
@@ -190,5 +190,5 @@ test("no stranger's bytes on the servers' ports end anything but their connectio
   expect(closed).toBeGreaterThan(0);
   expect(scene.ensemble.names.every((name) => scene.ensemble.host(name).runs === 1)).toBe(true);
   expect(scene.isOne()).toBe(true);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });

@@ -40,7 +40,7 @@ const PATIENCE = 10_000;
 export class Scene {
   readonly ensemble: Ensemble;
   readonly checkers: EnsembleCheckers;
-  readonly blamed: string[] = [];
+  readonly violations: string[] = [];
   /** What the servers said in their logs: host and message. */
   readonly said: string[] = [];
   #clients = 0;
@@ -50,7 +50,7 @@ export class Scene {
     const names = Array.from({ length: servers + observers }, (_, i) => `server${i + 1}`);
     const voters = majorityOf(names.slice(0, servers));
     this.checkers = ensembleCheckers(
-      (invariant, what) => void this.blamed.push(`${invariant}: ${what}`),
+      (invariant, what) => void this.violations.push(`${invariant}: ${what}`),
       (host) => this.ensemble.host(host).disk.files(),
       new Set(names),
       () => voters,

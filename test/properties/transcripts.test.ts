@@ -16,7 +16,7 @@ test("discovery: three servers elect one, agree on an epoch, and begin it", asyn
   const talk = scene.listen("election", "quorum");
   scene.ensemble.start();
   scene.settle();
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("discovery", talk);
 });
 
@@ -31,7 +31,7 @@ test("a write: proposed, acknowledged, committed, answered", async () => {
   const client = scene.client(scene.followers.find((name) => scene.ensemble.host(name).running)!);
   scene.do(client, zk.create("/a", "1"));
   scene.until(() => scene.isOne());
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("write", talk);
 });
 
@@ -47,7 +47,7 @@ test("DIFF: a follower that was away for a few writes is sent these", async () =
   scene.ensemble.start(away!);
   scene.settle();
   expect(scene.isOne()).toBe(true);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("diff", talk);
 });
 
@@ -69,7 +69,7 @@ test("TRUNC: a leader that logged alone cuts that off when it comes back", async
   scene.until(() => scene.isOne());
   expect(scene.dataOn(old, "/alone")).toBeUndefined();
   expect(scene.dataOn(old, "/after")).toBe("3");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("trunc", talk);
 });
 
@@ -85,7 +85,7 @@ test("SNAP: a server without a history is sent the tree", async () => {
   scene.settle();
   expect(scene.isOne()).toBe(true);
   expect(scene.dataOn(late!, "/a")).toBe("1");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("snap", talk);
 });
 
@@ -110,7 +110,7 @@ test("a session moves: the next server asks the leader, and what the last one se
   scene.pass(400);
   expect(scene.dataOn(scene.leader, "/e")).toBe("here");
   expect(scene.isOne()).toBe(true);
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   await matches("session-move", talk);
 });
 

@@ -19,7 +19,7 @@ test("a leader that is cut off commits nothing (Q1, ZOOKEEPER-1675), and steps d
   scene.settle();
   expect(scene.isOne()).toBe(true);
   expect(scene.dataOn(old, "/a")).toBe("1");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("what was acknowledged survives the loss of power of all servers at once (D1, D4)", () => {
@@ -30,7 +30,7 @@ test("what was acknowledged survives the loss of power of all servers at once (D
   scene.ensemble.start();
   scene.settle();
   for (const name of scene.ensemble.names) expect(scene.dataOn(name, "/n19")).toBe("19");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("a leader that dies after a follower has its proposal: the txn happened, or it did not, on all servers alike", () => {
@@ -52,7 +52,7 @@ test("a leader that dies after a follower has its proposal: the txn happened, or
     scene.settle();
     scene.until(() => scene.isOne());
     outcomes.add(`${scene.dataOn(leader, "/a")} ${lost.error ?? "acknowledged"}`);
-    expect(scene.blamed).toEqual([]);
+    expect(scene.violations).toEqual([]);
   }
   expect(outcomes).toContain("1 CONNECTIONLOSS");
   expect([...outcomes].filter((outcome) => outcome.startsWith("2")).length).toBeGreaterThan(0);
@@ -90,7 +90,7 @@ test("whoever has committed txns leads, not who has the longer history (ZOOKEEPE
   scene.settle(scene.ensemble.names.filter((name) => name !== gone));
   expect(scene.leader).not.toBe(old);
   expect(scene.dataOn(old, "/a")).toBe("agreed");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("five servers serve with any two gone, and with three gone nobody commits", () => {
@@ -107,7 +107,7 @@ test("five servers serve with any two gone, and with three gone nobody commits",
   expect(scene.ensemble.leader()).toBeUndefined();
   scene.ensemble.start();
   scene.settle();
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("observers hear of everything and decide nothing (Q1)", () => {
@@ -122,7 +122,7 @@ test("observers hear of everything and decide nothing (Q1)", () => {
   scene.pass(1000);
   expect(lost.value).toBeUndefined();
   expect(scene.dataOn("server5", "/a")).toBe("1");
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });
 
 test("an epoch that has run out of zxids is followed by another, without a hole (ZOOKEEPER-1277)", () => {
@@ -139,5 +139,5 @@ test("an epoch that has run out of zxids is followed by another, without a hole 
   expect(scene.ensemble.roles.of(scene.leader).epoch).toBeGreaterThan(epoch);
   expect(scene.checkers.commits.newest).toBeGreaterThan(packZxid(epoch + 1, 0));
   scene.until(() => scene.isOne());
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
 });

@@ -17,7 +17,7 @@ const DIRECTORY = "log/version-2";
 const LOG = `${DIRECTORY}/log.1`;
 
 export class Timeline {
-  readonly blamed: string[] = [];
+  readonly violations: string[] = [];
   readonly checkers: EnsembleCheckers;
   readonly #opened: Set<Name> = new Set();
   /** What each disk really holds, for {@link crash}. */
@@ -26,7 +26,7 @@ export class Timeline {
   constructor() {
     const files = (host: string): Iterable<readonly [string, Uint8Array]> => this.#disks.get(host as Name) ?? [];
     this.checkers = ensembleCheckers(
-      (invariant, what) => void this.blamed.push(`${invariant}: ${what}`),
+      (invariant, what) => void this.violations.push(`${invariant}: ${what}`),
       files,
       new Set(SERVERS),
       () => majorityOf(SERVERS),

@@ -41,10 +41,10 @@ export interface HistoryOptions extends Rules {
   readonly firstCounter: number;
   /** The restores among the txns, in order. */
   readonly restored?: readonly Restored[];
-  readonly blame: ReportViolation;
+  readonly report: ReportViolation;
 }
 
-export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<HistoryOptions, "blame"> {
+export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<HistoryOptions, "report"> {
   return {
     skipAcl: config.skipAcl ?? false,
     extendedTypes: config.extendedTypesEnabled ?? false,
@@ -59,7 +59,7 @@ export function rulesOf({ config, ensemble, clients, faults }: Scenario): Omit<H
 
 /** `txns`: the final history in order, from the first one on. */
 export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], options: HistoryOptions): Checked {
-  const { blame } = options;
+  const { report } = options;
   const premises = new Map<string, number>(PREMISES.map((name) => [name, 0]));
   const count: Count = (invariant, times = 1) => {
     premises.set(invariant, (premises.get(invariant) ?? 0) + times);
@@ -95,30 +95,30 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     ({ zxid } = header);
     if (header.type === OpCode.createSession) begun.add(header.clientId);
     if (isFromClosedSession(entry, model) && !isLocal(header.clientId)) {
-      blame("E1", `${formatZxid(zxid)} belongs to closed session ${formatSession(header.clientId)}`);
+      report("E1", `${formatZxid(zxid)} belongs to closed session ${formatSession(header.clientId)}`);
     }
     writes.before(entry);
     if (entry.txn.type === OpCode.deleteContainer) {
       count("removal by servers");
       const early = explainReaping(entry.txn.path, header.time, model, options);
-      if (early !== undefined) blame("data model", `${formatZxid(zxid)} removes ${entry.txn.path}, which ${early}`);
+      if (early !== undefined) report("data model", `${formatZxid(zxid)} removes ${entry.txn.path}, which ${early}`);
     }
     const wrong = model.apply(entry);
-    if (wrong !== undefined) blame("E1", `the history is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
+    if (wrong !== undefined) report("E1", `the history is inconsistent at ${formatZxid(zxid)}: ${wrong}`);
     writes.after(entry);
   }
   advanceTo(Infinity);
   reads.checkUntil(Infinity);
   writes.end();
-  checkRealTime(history.calls, writes.zxidOf, blame, count);
+  checkRealTime(history.calls, writes.zxidOf, report, count);
   // The linearizability search starts from an empty tree, so it stops at the first restore.
   const epoch = restored[0] === undefined ? Infinity : epochOf(restored[0].zxid as Zxid);
   searchForOrder(
     { calls: history.calls.filter((call) => call.epoch < epoch), connections: history.connections },
-    blame,
+    report,
     count,
   );
-  checkSyncs(history.calls, blame, count);
+  checkSyncs(history.calls, report, count);
   return { model, premises };
 }
 
@@ -138,7 +138,7 @@ function explainReaping(
     return node.cversion > 0 || isOver ? undefined : "never had a child";
   }
   const ttl = Number(BigInt.asUintN(40, node.owner));
-  if (node.owner === 0n || model.isSessions(node)) return "is not a container";
+  if (node.owner === 0n || model.isEphemeral(node)) return "is not a container";
   return clocksJump || age > ttl ? undefined : `has ${ttl} ms to live and is ${age} ms old`;
 }
 

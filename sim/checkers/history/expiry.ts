@@ -42,11 +42,11 @@ export function checkExpiry(
   { leaders, proposed }: Terms,
   health: Health,
   scenario: Scenario,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): number {
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
   const pace = paceOf(scenario);
-  const reportTakes = touchReportOf(scenario) * MICROS_PER_MILLI;
+  const touchReportTakes = touchReportOf(scenario) * MICROS_PER_MILLI;
   // As in Java, an auth packet does not keep a session alive.
   const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
   // A learner resumes a global session only after the leader has renewed it.
@@ -73,18 +73,18 @@ export function checkExpiry(
     const nextTerm = Math.min(...Array.from(leaders, ([other, { since }]) => (other > epoch ? since : Infinity)));
     for (const packet of packets) {
       if (packet.session !== clientId || packet.epoch !== epoch) continue;
-      const report = { from: packet.asked, to: packet.answered + reportTakes };
+      const touchReport = { from: packet.asked, to: packet.answered + touchReportTakes };
       const isValidated = leaderValidates && "kind" in packet && packet.kind === "resume";
       const isHeard =
         packet.server === leader.host || (isValidated && packet.answered < nextTerm)
           ? packet.answered < at
-          : report.to < at && health.isHealthy(packet.server, leader.host, epoch, report, false);
+          : touchReport.to < at && health.isHealthy(packet.server, leader.host, epoch, touchReport, false);
       if (isHeard) heard = Math.max(heard, packet.asked);
     }
     const had = ((at - heard) / MICROS_PER_MILLI) * pace;
     if (Math.ceil(had) >= session.timeout) continue;
     const what = `session ${formatSession(clientId)} with a timeout of ${session.timeout} ms expired (${formatZxid(zxid)})`;
-    blame("E2", `${what} only ${Math.floor(had)} ms after ${leader.host} became leader or last heard from it`, at);
+    report("E2", `${what} only ${Math.floor(had)} ms after ${leader.host} became leader or last heard from it`, at);
   }
   return expired;
 }

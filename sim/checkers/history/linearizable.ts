@@ -21,12 +21,12 @@ type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
 /** The limit on model steps; most histories take a few hundred. A search that exceeds it is undecided. */
 const STEPS_MAX = 20_000;
 
-export function searchForOrder(history: Calls, blame: ReportViolation, count: Count): void {
+export function searchForOrder(history: Calls, report: ReportViolation, count: Count): void {
   const writes = writesOf(history);
   if (writes === undefined) return;
   const verdict = findOrder(writes, zookeeper, { steps: STEPS_MAX });
   count(verdict.kind === "undecided" ? "order not found in time" : "search for an order");
-  if (verdict.kind === "violation") blame("C1", `the writes are not linearizable:\n${verdict.explanation}`);
+  if (verdict.kind === "violation") report("C1", `the writes are not linearizable:\n${verdict.explanation}`);
 }
 
 /** A run's writes as a history for check/. Undefined with container or TTL nodes, whose removal no client sees. */

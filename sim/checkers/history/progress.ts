@@ -19,7 +19,7 @@ export function checkProgress(
   committed: ReadonlyMap<number, Micros>,
   health: Health,
   electorates: readonly Electorate[],
-  blame: ReportViolation,
+  report: ReportViolation,
 ): number {
   const servers = [...new Set(electorates.flatMap(({ voters }) => voters))];
   for (const [zxid, proposedAt] of proposed) {
@@ -31,7 +31,7 @@ export function checkProgress(
     const healthy = servers.filter((host) => health.isHealthy(host, leader, epoch, period, true));
     if (!healthy.includes(leader) || !electorates.every((voters) => voters.isQuorum(new Set(healthy)))) continue;
     const quorum = `although no fault affected ${healthy.join(", ")}`;
-    blame("L7", `${leader} did not commit ${formatZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
+    report("L7", `${leader} did not commit ${formatZxid(zxid)} within ${COMMITS_WITHIN} ms, ${quorum}`, period.to);
   }
   return proposed.size;
 }

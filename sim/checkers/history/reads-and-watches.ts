@@ -12,12 +12,12 @@ import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
-import type { OwedEvent } from "../../model/watch-model.ts";
+import type { PendingEvent } from "../../model/watch-model.ts";
 import { WatchModel } from "../../model/watch-model.ts";
-import type { Call, Connection, Heard, WatchTold } from "../../workload/history.ts";
+import type { Call, Connection, ReceivedPacket, ReceivedEvent } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { Watch } from "../../workload/watches.ts";
-import { covers, eventName, isPersistent, tellWatch, triggers, watchOf } from "../../workload/watches.ts";
+import { covers, eventName, isPersistent, formatWatch, triggers, watchOf } from "../../workload/watches.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 
@@ -29,20 +29,20 @@ interface ClientCursor {
   next: number;
   watches: WatchModel;
   /** Events received before the setWatches reply. */
-  early: WatchTold[];
+  early: ReceivedEvent[];
 }
 
 export class ReadsAndWatches {
   readonly #cursors: ClientCursor[] = [];
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #count: Count;
 
   constructor(connections: readonly Connection[], model: TreeModel, options: HistoryOptions, count: Count) {
     this.#model = model;
     this.#options = options;
-    this.#blame = options.blame;
+    this.#report = options.report;
     this.#count = count;
     const byClient = new Map<string, ClientCursor>();
     for (const connection of connections) {
@@ -75,7 +75,7 @@ export class ReadsAndWatches {
   }
 
   /** The client's next packet. A server drops watches and undelivered events when the connection ends. */
-  #peek(cursor: ClientCursor): Heard | undefined {
+  #peek(cursor: ClientCursor): ReceivedPacket | undefined {
     while (cursor.at < cursor.connections.length) {
       const heard = cursor.connections[cursor.at]!.heard[cursor.next];
       if (heard !== undefined) return heard;
@@ -88,7 +88,7 @@ export class ReadsAndWatches {
     return undefined;
   }
 
-  #onReply(cursor: ClientCursor, { call, at }: Heard & { readonly kind: "reply" }): void {
+  #onReply(cursor: ClientCursor, { call, at }: ReceivedPacket & { readonly kind: "reply" }): void {
     this.#nothingMissed(cursor, call.zxid, `the reply to xid ${call.xid}`, at);
     const { watches } = cursor;
     watches.users = call.users;
@@ -116,7 +116,7 @@ export class ReadsAndWatches {
         const expected = watches.has(path, type) ? Code.OK : Code.NOWATCHER;
         if (err !== expected) {
           const found = `${cursor.client}'s ${op} ${path} (${type}) returned ${codeName(err)}`;
-          this.#blame(
+          this.#report(
             "W7",
             `${found}, expected ${codeName(expected)}${describeWatches(cursor, (watch) => watch.path === path)}`,
             at,
@@ -138,10 +138,10 @@ export class ReadsAndWatches {
     const path = "path" in request ? request.path : "";
     const what = `${client}'s ${request.op} ${path} at ${server} as of ${formatZxid(zxid)}`;
     if (zxid !== this.#model.lastZxid && !this.#beginsEpoch(zxid)) {
-      return this.#blame("C4", `${what} read a state that is not in the history`, call.answered);
+      return this.#report("C4", `${what} read a state that is not in the history`, call.answered);
     }
     const wrong = explainRead(call, this.#model, this.#options);
-    if (wrong !== undefined) this.#blame("C4", `${what} ${wrong}`, call.answered);
+    if (wrong !== undefined) this.#report("C4", `${what} ${wrong}`, call.answered);
   }
 
   /** Whether `zxid` is the start of an epoch instead of a txn. It names the epoch's initial state. */
@@ -150,13 +150,13 @@ export class ReadsAndWatches {
     return counter === 0 || counter === this.#options.firstCounter;
   }
 
-  #onEvent(cursor: ClientCursor, event: WatchTold): void {
+  #onEvent(cursor: ClientCursor, event: ReceivedEvent): void {
     if (event.zxid === -1) return void cursor.early.push(event);
     this.#nothingMissed(cursor, event.zxid - 1, tell(event), event.at);
     this.#settle(cursor, event);
   }
 
-  #onRearmed(cursor: ClientCursor, { at, zxid, watches }: Heard & { readonly kind: "rearmed" }): void {
+  #onRearmed(cursor: ClientCursor, { at, zxid, watches }: ReceivedPacket & { readonly kind: "rearmed" }): void {
     this.#nothingMissed(cursor, zxid, "the setWatches reply", at);
     cursor.watches.rearm(watches, this.#model);
     this.#count("W5", cursor.watches.owed.length);
@@ -165,7 +165,7 @@ export class ReadsAndWatches {
     const [missed] = cursor.watches.owed;
     if (missed === undefined) return;
     const context = describeWatches(cursor, (watch) => !isPersistent(watch) && triggers(watch, missed));
-    this.#blame(
+    this.#report(
       "W5",
       `${cursor.client} never received ${tell(missed)}, which happened while it was disconnected${context}`,
       at,
@@ -173,14 +173,14 @@ export class ReadsAndWatches {
   }
 
   /** The events of one txn may come in any order: a closeSession deletes many nodes. */
-  #settle(cursor: ClientCursor, { at: when, zxid, type, path }: WatchTold): void {
+  #settle(cursor: ClientCursor, { at: when, zxid, type, path }: ReceivedEvent): void {
     const { client, watches } = cursor;
     this.#count("W10");
     const { owed } = watches;
     const at = owed.findIndex((one) => one.zxid === zxid && one.type === type && one.path === path);
     if (at >= 0) return void owed.splice(at, 1);
     const why = "but it has no such watch, already received the event, or the change did not happen";
-    this.#blame(
+    this.#report(
       "W10",
       `${client} received ${tell({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,
       when,
@@ -192,7 +192,7 @@ export class ReadsAndWatches {
     const [first] = watches.owed;
     if (first === undefined || first.zxid > zxid) return;
     const context = describeWatches(cursor, (watch) => triggers(watch, first));
-    this.#blame(
+    this.#report(
       "W2",
       `${client} received ${told} as of ${formatZxid(zxid)} before the event ${tell(first)}${context}`,
       at,
@@ -211,7 +211,7 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
     for (const one of i === at ? heard.slice(0, next) : heard) {
       const watch = one.kind === "reply" ? watchOf(one.call) : undefined;
       if (watch === undefined || !matches(watch)) continue;
-      watches.add(tellWatch(watch));
+      watches.add(formatWatch(watch));
       reconnects = [];
     }
   }
@@ -219,6 +219,6 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
   return ` (${[...watches].join(", ")}; ${reconnects.length === 0 ? "no reconnect since" : `reconnected ${reconnects.join(", ")}`})`;
 }
 
-function tell({ type, path, zxid }: OwedEvent): string {
+function tell({ type, path, zxid }: PendingEvent): string {
   return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
 }

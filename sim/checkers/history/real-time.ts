@@ -10,7 +10,7 @@ import type { Count } from "./txns.ts";
 export function checkRealTime(
   calls: readonly Call[],
   zxidOf: (call: Call) => number | undefined,
-  blame: ReportViolation,
+  report: ReportViolation,
   count: Count,
 ): void {
   // `calls` is sorted by send time.
@@ -25,6 +25,6 @@ export function checkRealTime(
     count("C1");
     if (zxid > newest) continue;
     const what = `xid ${call.xid} of ${call.client} was sent after ${formatZxid(newest)} was acknowledged`;
-    blame("C1", `${what}, but was ordered as ${formatZxid(zxid)}`, call.answered);
+    report("C1", `${what}, but was ordered as ${formatZxid(zxid)}`, call.answered);
   }
 }

@@ -27,7 +27,7 @@ export function checkReaping(
   model: TreeModel,
   end: EndOfRun,
   config: Partial<ServerConfig>,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): void {
   const { removed, committed, since, now, wall } = end;
   const { containerCheckInterval, containerMaxPerMinute, containerMaxNeverUsedInterval } = {
@@ -35,7 +35,7 @@ export function checkReaping(
     ...config,
   };
   if (containerCheckInterval === 0) {
-    if (removed > 0) blame("data model", `servers removed ${removed} nodes although container checks are disabled`);
+    if (removed > 0) report("data model", `servers removed ${removed} nodes although container checks are disabled`);
     return;
   }
   const expiredFor = ({ owner, cversion, mtime }: ModelNode): Millis => {
@@ -43,7 +43,7 @@ export function checkReaping(
     return cversion > 0 ? Infinity : wall - mtime - (containerMaxNeverUsedInterval || Infinity);
   };
   const due = [...model.nodes].filter(
-    ([, node]) => node.owner !== 0n && !model.isSessions(node) && node.children.size === 0 && expiredFor(node) > 0,
+    ([, node]) => node.owner !== 0n && !model.isEphemeral(node) && node.children.size === 0 && expiredFor(node) > 0,
   );
   // Removals are rate-limited, and all earlier ones may have been queued ahead of these.
   const takes =
@@ -52,6 +52,6 @@ export function checkReaping(
     const emptyFor = Math.floor((now - Math.max(since, committed.get(node.pzxid) ?? now)) / MICROS_PER_MILLI);
     if (Math.min(emptyFor, expiredFor(node)) <= takes) continue;
     const kind = node.owner === CONTAINER_OWNER ? "container" : "expired TTL node";
-    blame("data model", `${kind} ${path} has been empty for ${emptyFor} ms and was not removed`);
+    report("data model", `${kind} ${path} has been empty for ${emptyFor} ms and was not removed`);
   }
 }

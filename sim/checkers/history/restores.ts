@@ -16,27 +16,27 @@ export function checkRestores(
   restores: readonly RestoreCall[],
   calls: readonly Call[],
   tookEffect: (zxid: number, restore: RestoreCall) => boolean,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): Restored[] {
   const restored: Restored[] = [];
   for (const restore of restores) {
     const { client, server, backup, stored, outcome, ended } = restore;
     const subject = `${client}'s restore at ${server}`;
-    if (stored.length > 1) blame("B1", `${subject} was stored twice, as ${stored.map(formatZxid).join(" and ")}`);
+    if (stored.length > 1) report("B1", `${subject} was stored twice, as ${stored.map(formatZxid).join(" and ")}`);
     const zxid = stored.find((each) => tookEffect(each, restore));
     if (zxid === undefined) {
-      if (outcome?.kind === "restored") blame("B1", `${subject} succeeded, but is not in the history`, ended);
+      if (outcome?.kind === "restored") report("B1", `${subject} succeeded, but is not in the history`, ended);
       continue;
     }
     restored.push({ zxid, backup });
     if (outcome?.kind === "refused" || outcome?.kind === "failed")
-      blame("B1", `${subject} was answered "${outcome.reason}", but took effect as ${formatZxid(zxid)}`, ended);
+      report("B1", `${subject} was answered "${outcome.reason}", but took effect as ${formatZxid(zxid)}`, ended);
     const undone = calls.find(
       (call) => call.asked > ended && call.zxid > 0 && call.zxid < zxid && isWrite(call.request),
     );
     if (undone === undefined) continue;
     const write = `${undone.client}'s write ${formatZxid(undone.zxid)}`;
-    blame("B1", `${subject} undid ${write}, which was sent after the restore had ended`, undone.answered);
+    report("B1", `${subject} undid ${write}, which was sent after the restore had ended`, undone.answered);
   }
   return restored.sort((a, b) => a.zxid - b.zxid);
 }

@@ -10,14 +10,14 @@ import { formatZxid } from "../../base/names.ts";
 import type { Call } from "../../workload/history.ts";
 import type { Count } from "./txns.ts";
 
-export function checkSyncs(calls: readonly Call[], blame: ReportViolation, count: Count): void {
+export function checkSyncs(calls: readonly Call[], report: ReportViolation, count: Count): void {
   for (const call of calls) {
     if (call.request.op !== "sync" || call.answered === Infinity || call.err !== Code.OK) continue;
     if (call.known.length > 0) count("C6");
     for (const known of call.known) {
       if (epochOf(known as Zxid) > call.epoch || known <= call.zxid) continue;
       const what = `${call.client} was synced by ${call.server} to ${formatZxid(call.zxid)} in epoch ${call.epoch}`;
-      blame("C6", `${what}; ${formatZxid(known)} had been acknowledged before`, call.answered);
+      report("C6", `${what}; ${formatZxid(known)} had been acknowledged before`, call.answered);
     }
   }
 }

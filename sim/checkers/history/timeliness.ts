@@ -43,7 +43,7 @@ export function checkTimeliness(
   history: readonly number[],
   committed: ReadonlyMap<number, Micros>,
   within: Millis,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): number {
   let missing = 0;
   for (const { request, client, server, asked, answered, zxid } of calls) {
@@ -55,7 +55,7 @@ export function checkTimeliness(
     const late = Math.floor((asked - since) / MICROS_PER_MILLI);
     if (late <= within) continue;
     const what = `${server} served ${client} a stale read without ${formatZxid(missed!)}`;
-    blame("C8", `${what}, committed ${late} ms before the request`, answered);
+    report("C8", `${what}, committed ${late} ms before the request`, answered);
   }
   return missing;
 }

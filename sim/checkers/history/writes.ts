@@ -36,7 +36,7 @@ interface Session {
 export class Writes {
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #count: Count;
   readonly #sessions: Map<bigint, Session> = new Map();
   readonly #zxids: Map<Call, number> = new Map();
@@ -54,7 +54,7 @@ export class Writes {
     this.#isLocal = isLocal;
     this.#model = model;
     this.#options = options;
-    this.#blame = options.blame;
+    this.#report = options.report;
     this.#count = count;
     for (const call of calls) {
       if (!isWrite(call.request)) continue;
@@ -76,17 +76,17 @@ export class Writes {
     const found = this.#zxids.get(call);
     if (found !== undefined) {
       const twice = `${tell(call)} happened twice, as ${formatZxid(found)} and ${formatZxid(zxid)}`;
-      this.#blame("C7", twice, momentOf(call));
+      this.#report("C7", twice, momentOf(call));
     }
     this.#zxids.set(call, zxid);
     this.#inOrder(call, entry);
     if (isEnded(entry) && this.#model.sessions.has(call.session))
-      this.#blame("E2", `${tell(call)} was refused as expired while its session was open`, momentOf(call));
+      this.#report("E2", `${tell(call)} was refused as expired while its session was open`, momentOf(call));
     if (isSessionRefusal(entry)) return;
     this.#count("data model");
     const wrong = explainWrite(call.request, entry, this.#model, call.users, this.#options);
     if (wrong === undefined) return;
-    this.#blame("data model", `${tell(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
+    this.#report("data model", `${tell(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
   }
 
   /** Call it after the txn is applied to the model. */
@@ -98,14 +98,14 @@ export class Writes {
     this.#count("C7");
     if (isEnded(entry)) this.#sessions.get(call.session)!.refused ??= call;
     const err = txn.type === OpCode.error ? txn.err : Code.OK;
-    const blame = (otherwise: string): void => this.#blame("C7", `${tell(call)}${otherwise}`, call.answered);
+    const report = (otherwise: string): void => this.#report("C7", `${tell(call)}${otherwise}`, call.answered);
     const told = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
-    if (call.zxid !== header.zxid) blame(`${told}; in the history it is ${formatZxid(header.zxid)}`);
-    if (call.err !== err && txn.type !== OpCode.multi) blame(`${told}; the history says ${codeName(err)}`);
+    if (call.zxid !== header.zxid) report(`${told}; in the history it is ${formatZxid(header.zxid)}`);
+    if (call.err !== err && txn.type !== OpCode.multi) report(`${told}; the history says ${codeName(err)}`);
     const path = "path" in txn ? txn.path : undefined;
     const wrong =
       txn.type === OpCode.multi ? explainMultiReply(call, txn.txns) : explainWriteReply(call, path, this.#model);
-    if (wrong !== undefined) blame(`, ${formatZxid(header.zxid)}, ${wrong}`);
+    if (wrong !== undefined) report(`, ${formatZxid(header.zxid)}, ${wrong}`);
   }
 
   /**
@@ -117,16 +117,16 @@ export class Writes {
         if (call.answered === Infinity) continue;
         if (call.err !== Code.OK) {
           if (this.#zxids.has(call) || REFUSALS_WITHOUT_TXN.has(call.err)) continue;
-          this.#blame("C7", `${tell(call)} returned ${codeName(call.err)} and is not in the history`, call.answered);
+          this.#report("C7", `${tell(call)} returned ${codeName(call.err)} and is not in the history`, call.answered);
           continue;
         }
         if (refused !== undefined && call.answered > refused.answered) {
-          this.#blame("E2", `${tell(refused)} returned SESSIONEXPIRED, but the session continued`);
+          this.#report("E2", `${tell(refused)} returned SESSIONEXPIRED, but the session continued`);
         }
         if (this.#zxids.has(call)) continue;
         if (call.request.op === "closeSession" && this.#isLocal(call.session)) continue;
         const told = `${tell(call)} was acknowledged as ${formatZxid(call.zxid)} and is not in the history`;
-        this.#blame("C7", told, call.answered);
+        this.#report("C7", told, call.answered);
       }
     }
   }
@@ -139,7 +139,7 @@ export class Writes {
     const session = this.#sessions.get(call.session)!;
     this.#count("C2");
     if (call.xid < session.last)
-      this.#blame("C2", `${tell(call)} took effect after xid ${session.last}`, momentOf(call));
+      this.#report("C2", `${tell(call)} took effect after xid ${session.last}`, momentOf(call));
     session.last = call.xid;
   }
 

@@ -10,7 +10,7 @@ import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
 import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
-import { eventName, isPersistent, tellWatch, triggers } from "../../workload/watches.ts";
+import { eventName, isPersistent, formatWatch, triggers } from "../../workload/watches.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
 
@@ -25,7 +25,7 @@ interface Change {
 export interface ListenerOptions extends Pick<Rules, "skipAcl"> {
   /** The zxid of the first restore, or Infinity. A restore changes the tree without events, so the check ends there. */
   readonly restoredAt: number;
-  readonly blame: ReportViolation;
+  readonly report: ReportViolation;
 }
 
 const TYPES = { created: EventType.nodeCreated, changed: EventType.nodeDataChanged, deleted: EventType.nodeDeleted };
@@ -36,7 +36,7 @@ export function checkListeners(
   txns: readonly TxnEntry[],
   options: ListenerOptions,
 ): number {
-  const { restoredAt, blame } = options;
+  const { restoredAt, report } = options;
   let changes: readonly Change[] | undefined;
   let checked = 0;
   for (const { client, observations: all } of logs) {
@@ -48,7 +48,7 @@ export function checkListeners(
       changes ??= changesOf(txns.filter(({ header }) => header.zxid < restoredAt));
       checkListener(one.listener, observations.slice(i + 1), changes, {
         ...options,
-        blame: (invariant, what, at) => blame(invariant, `${client}'s ${tellWatch(one.listener)} ${what}`, at),
+        report: (invariant, what, at) => report(invariant, `${client}'s ${formatWatch(one.listener)} ${what}`, at),
       });
     }
   }
@@ -75,7 +75,7 @@ function checkListener(
   changes: readonly Change[],
   options: ListenerOptions,
 ): void {
-  const { blame } = options;
+  const { report } = options;
   /** The changes that the listener has not received yet, in order. */
   let untold = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
   const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
@@ -95,7 +95,7 @@ function checkListener(
       if (!isPersistent(listener) && due[0] !== undefined) mustHold &&= isVisible(due[0]);
       const missed = mustHold ? due.find(isVisible) : undefined;
       if (missed === undefined) continue;
-      return blame("K2", `did not get ${tell(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
+      return report("K2", `did not get ${tell(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
     } else if (one.listener !== listener) continue;
     else if (one.kind === "gap") hasGap = true;
     else if (one.kind !== "event") return;
@@ -110,12 +110,12 @@ function checkListener(
         change.path === one.path && (change.zxid > listener.since || !isVisible(change));
       const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;
       if (!isReal)
-        return blame("K2", `got ${tell(one)}, which is not a new change since ${formatZxid(listener.since)}`, one.at);
+        return report("K2", `got ${tell(one)}, which is not a new change since ${formatZxid(listener.since)}`, one.at);
       if (one.zxid === undefined && isPersistent(listener)) continue;
       const skipped = untold.filter(({ zxid }) => zxid < (one.zxid ?? 0));
       const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
       const missed = mayMiss ? undefined : skipped.find(isVisible);
-      if (missed !== undefined) return blame("K2", `did not get ${tell(missed)} before ${tell(one)}`, one.at);
+      if (missed !== undefined) return report("K2", `did not get ${tell(missed)} before ${tell(one)}`, one.at);
       if (!isPersistent(listener)) return;
       untold = untold.toSpliced(at, 1).slice(skipped.length);
     }

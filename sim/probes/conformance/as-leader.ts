@@ -8,7 +8,7 @@ import { nameOf } from "../../base/names.ts";
 import { pick } from "../../base/random.ts";
 import { DELIVERY } from "../connection.ts";
 import type { Field } from "../jute.ts";
-import { OPEN_ACL, jute, showFields } from "../jute.ts";
+import { OPEN_ACL, jute, formatFields } from "../jute.ts";
 import {
   MALFORMED_PACKETS,
   EXTENSIONS,
@@ -105,6 +105,6 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
       : []),
   ];
   const mistake = chosen?.(epoch) ?? pick(prng, wrong);
-  learner.sendBytes(mistake).expectClosed(`the packet ${showFields(mistake)} in phase ${phase}`, DELIVERY);
+  learner.sendBytes(mistake).expectClosed(`the packet ${formatFields(mistake)} in phase ${phase}`, DELIVERY);
   bed.expectWarning("leaving the role");
 }

@@ -10,7 +10,7 @@ import type { ProbeConnection } from "../connection.ts";
 import { DELIVERY } from "../connection.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
-import { jute, restOf, showFields, sized } from "../jute.ts";
+import { jute, restOf, formatFields, sized } from "../jute.ts";
 import type { Ballot } from "./peer-wire.ts";
 import { MALFORMED_PACKETS, ballot, configText, expectVote, greet, listenAs, sendVote } from "./peer-wire.ts";
 import type { Testbed } from "./testbed.ts";
@@ -181,9 +181,9 @@ function greetings(bed: Testbed): void {
     [99n, -1],
     [99n, 2 ** 19 + 1],
   ])
-    open(wrong).expectClosed(`the greeting ${showFields(wrong)}`, DELIVERY);
+    open(wrong).expectClosed(`the greeting ${formatFields(wrong)}`, DELIVERY);
   for (const valid of [98n, ANONYMOUS, [-65_535n, 97n, "h:1|g:1"], [-65_536n, ANONYMOUS, "h"]])
-    expectVote(bed, open([valid, sized(ballot(own), 1)]), `its answer after the greeting ${showFields(valid)}`, own);
+    expectVote(bed, open([valid, sized(ballot(own), 1)]), `its answer after the greeting ${formatFields(valid)}`, own);
   // The higher id connects: a lower one is called back, at the first of its addresses that works.
   listenAs(bed, 0, "election");
   open([-65_535n, 0n, "0.0.0.0:1|h:1|server0:3888"]).expectClosed("the greeting of a lower id", DELIVERY);

@@ -5,7 +5,7 @@ import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import { nameOf } from "../../base/names.ts";
 import { expectBytes, expectEqual } from "../expect.ts";
 import type { Field } from "../jute.ts";
-import { OPEN_ACL, jute, restOf, showFields, sized } from "../jute.ts";
+import { OPEN_ACL, jute, restOf, formatFields, sized } from "../jute.ts";
 import type { Testbed } from "./testbed.ts";
 
 const { OK, BADARGUMENTS, MARSHALLINGERROR, NONODE, INVALIDACL, BADVERSION, NOAUTH } = Code;
@@ -136,7 +136,11 @@ export function probeRequests(bed: Testbed): void {
 export function probeApacheRequests(bed: Testbed): void {
   const client = bed.session();
   const expectBody = (type: number, body: Field, expected: Field): void =>
-    expectBytes(`the reply to ${opName(type)} ${showFields(body)}`, restOf(client.callRaw(type, body)), jute(expected));
+    expectBytes(
+      `the reply to ${opName(type)} ${formatFields(body)}`,
+      restOf(client.callRaw(type, body)),
+      jute(expected),
+    );
   expectBody(OpCode.create, node("/a", 1), "/a");
   expectBody(OpCode.getAllChildrenNumber, "/", 4);
   expectBody(OpCode.getAllChildrenNumber, "", 5);

@@ -36,7 +36,7 @@ export function failLeader(run: EnsembleRun): void {
   for (let ends = 0; ends <= sick.length; ends++) {
     run.expect("L3", `${who}, and there is no leader`, sick.length * patience, isLed);
     if (run.runUntil(patience / 2, () => !isLed()) !== "when") break;
-    if (ends === sick.length) run.blame("L3", `${who}, and they do not keep their leader`);
+    if (ends === sick.length) run.report("L3", `${who}, and they do not keep their leader`);
   }
   run.faulty = [];
   run.ensemble.heal();

@@ -26,7 +26,7 @@ export function stayHealthy(run: EnsembleRun): void {
   checkJoined(run);
   const moved = names.find((name, i) => roles.of(name) !== before[i]);
   if (moved !== undefined && !run.scenario.ensemble.initialCounter)
-    run.blame("L5", `${moved} left its role although nothing failed`);
+    run.report("L5", `${moved} left its role although nothing failed`);
 }
 
 function checkJoined(run: EnsembleRun): void {
@@ -40,7 +40,7 @@ function checkJoined(run: EnsembleRun): void {
     // A write that failed before the faults healed is retried.
     run.runUntil(2 * DISK_RETRY_INTERVAL, () => findMissing() === undefined);
     const missing = findMissing();
-    if (missing !== undefined) run.blame("R4", `${name} has not recorded that ${missing} has joined`);
+    if (missing !== undefined) run.report("R4", `${name} has not recorded that ${missing} has joined`);
   }
 }
 
@@ -64,7 +64,7 @@ function expireSession(run: EnsembleRun): void {
   const longest = Math.max(...run.clients.map((_, i) => expiryOf(run.scenario, i)));
   expectEnd(run, (one) => others.every((client) => client.session !== one), longest);
   run.clients.forEach((client, i) => {
-    if (client.expired > expired[i]!) run.blame("E2", `client${i + 1} lost a session that it kept alive`);
+    if (client.expired > expired[i]!) run.report("E2", `client${i + 1} lost a session that it kept alive`);
   });
 }
 

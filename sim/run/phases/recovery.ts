@@ -37,7 +37,7 @@ export function converge(run: EnsembleRun): void {
   run.runUntil(run.patience, () => findObserving() === undefined);
   const observing = findObserving();
   if (observing !== undefined)
-    run.blame("L1", `${observing} is a voter of the committed configuration, but only observes`);
+    run.report("L1", `${observing} is a voter of the committed configuration, but only observes`);
   run.expect("L1", "servers do not converge", run.patience, () => {
     const zxids = run.ensemble.names.map((name) => run.databaseOf(name)?.tree.shownZxid);
     return (

@@ -2,7 +2,7 @@
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { lateBy } from "../../scenario/bounds.ts";
-import { lastSteps } from "../../workload/last-steps.ts";
+import { livenessSteps } from "../../workload/liveness-steps.ts";
 import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
@@ -22,7 +22,7 @@ export function serveClients(run: EnsembleRun): void {
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
   const missed = ask(run, all, patience) && ask(run, all, patience);
   run.expect("L1", "clients are not served", patience, () => run.isServed());
-  if (missed !== undefined) run.blame("L1", `a request of ${missed} gets no reply after all faults healed`);
+  if (missed !== undefined) run.report("L1", `a request of ${missed} gets no reply after all faults healed`);
 }
 
 /** All clients watch a node that the first one creates. Each gets its event without sending a request. */
@@ -32,15 +32,18 @@ export function notifyWatchers(run: EnsembleRun): void {
   const path = "/calm0";
   ask(run, all, patience, [{ at: 0, op: "exists", path, watch: true }]);
   const term = termOf(run);
-  const before = run.clients.map(({ told }) => told);
+  const before = run.clients.map(({ eventsReceived }) => eventsReceived);
   ask(run, [0], patience, [{ at: 0, op: "create", path }]);
   // An ACL or a quota may have refused it.
   if (run.history.calls.at(-1)?.err !== Code.OK) return;
-  const isTold = (i: number): boolean => run.clients[i]!.told > before[i]!;
+  const isTold = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
   run.runUntil(TOLD_WITHIN, () => all.every(isTold));
   const late = all.find((i) => !isTold(i));
   if (late === undefined || termOf(run) !== term) return;
-  run.blame("W11", `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${TOLD_WITHIN} ms`);
+  run.report(
+    "W11",
+    `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${TOLD_WITHIN} ms`,
+  );
 }
 
 /** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
@@ -59,7 +62,7 @@ export function pauseLearner(run: EnsembleRun): void {
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
   run.runUntil(patience, () => run.ensemble.host(late).paused);
   const missed = ask(run, asking, PROMPTLY);
-  if (missed !== undefined) run.blame("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
+  if (missed !== undefined) run.report("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
   run.expect("L1", `${late} does not rejoin`, patience, () => run.ensemble.united() && run.isServed());
 }
 
@@ -69,9 +72,9 @@ function ask(run: EnsembleRun, asking: readonly number[], within: Millis, given?
   const term = termOf(run);
   const owed = asking.map((i) => {
     const client = run.clients[i]!;
-    const steps = given ?? lastSteps(i, run.scenario.ensemble);
-    client.play(new Script(steps));
-    run.ensemble.host(`client${i + 1}`).run((cx) => client.look(cx));
+    const steps = given ?? livenessSteps(i, run.scenario.ensemble);
+    client.setProgram(new Script(steps));
+    run.ensemble.host(`client${i + 1}`).run((cx) => client.wake(cx));
     return client.answered + steps.length;
   });
   run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));

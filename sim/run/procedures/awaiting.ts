@@ -32,7 +32,7 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
   const trees = deployment.settledTrees(servers, withLeader);
   if (trees === undefined) {
     const when = acceptedAt === "never" ? "" : " after the command";
-    return run.blame("H5", `no leader results${when}: ${formatStates(run, servers)}`);
+    return run.report("H5", `no leader results${when}: ${formatStates(run, servers)}`);
   }
   histories.checkEqual(trees);
   const first = servers[0]!;
@@ -51,7 +51,7 @@ export function awaitReason(run: ProcedureRun, servers: readonly string[]): void
   const hasNoted = (server: string): boolean =>
     !run.emptied.has(server) || run.world.host(server).disk.file(REWRITE_NOTE) !== undefined;
   if (!run.waitFor(() => servers.every((server) => Boolean(waitingOf(run, server)?.reason) && hasNoted(server))))
-    run.blame("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
+    run.report("H5", `not every server waits and states a reason: ${formatStates(run, servers)}`);
 }
 
 function waitingOf(run: ProcedureRun, server: string): ServerStatus["waiting"] {

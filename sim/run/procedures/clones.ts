@@ -7,11 +7,11 @@ export function checkClones(
   world: Simulator,
   clones: readonly string[],
   isRestarted: () => boolean,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): void {
   const isSource = (host: string): boolean => host.startsWith("server") && !clones.includes(host);
   world.network.overhear(({ host }, to) => {
-    if (clones.includes(host.name) && isSource(to)) blame("H3", `the clone ${host.name} contacts ${to} of its source`);
+    if (clones.includes(host.name) && isSource(to)) report("H3", `the clone ${host.name} contacts ${to} of its source`);
   });
   let hasFault = false;
   world.hear({
@@ -19,7 +19,7 @@ export function checkClones(
     struck: () => void (hasFault = true),
     fact(host, _name, _role, epoch) {
       if (epoch > 0 || !isSource(host) || !clones.some((clone) => world.host(clone).running)) return;
-      if (!hasFault && !isRestarted()) blame("H3", `${host} leaves its role while a clone runs`);
+      if (!hasFault && !isRestarted()) report("H3", `${host} leaves its role while a clone runs`);
     },
   });
 }

@@ -14,7 +14,7 @@ import type { Exit } from "../../world/host/types.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import { configOnDisk } from "../../ensemble/config-files.ts";
 import { Ensemble, memberLine } from "../../ensemble/ensemble.ts";
-import { describeExit } from "../operator.ts";
+import { formatExit } from "../operator.ts";
 import { featureSettings } from "../../scenario/features.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 
@@ -33,7 +33,7 @@ export class Deployment {
     scenario: Scenario,
     mutants: Mutants | undefined,
     listeners: readonly FactListener[],
-    blame: ReportViolation,
+    report: ReportViolation,
   ) {
     this.#clones = scenario.procedure!.clones ?? [];
     this.ensemble = new Ensemble({
@@ -45,7 +45,7 @@ export class Deployment {
       clockOf: (id) => scenario.clocks[id - 1] ?? STEADY_CLOCK,
       onExit: (host: SimHost, exit: Exit) => {
         if (exit.kind === "crashed") return;
-        if (exit.kind === "threw" || exit.code !== 0) blame("L2", `${host.name} ended: ${describeExit(exit)}`);
+        if (exit.kind === "threw" || exit.code !== 0) report("L2", `${host.name} ended: ${formatExit(exit)}`);
         else if (this.started.has(host.name)) host.startLater(RESTART_MICROS);
       },
     });

@@ -24,17 +24,17 @@ export class Histories {
   readonly acknowledged: Map<string, string> = new Map();
   readonly #reader: FileReader;
   readonly #diskOf: (server: string) => Disk;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   /** The write before each write, in the first tree that had it. */
   readonly #previous = new Map<string, string>();
   readonly #copies = new Map<string, Copy>();
   /** The writes that each disk has held since the operator last changed it. True: only in its last epoch's log. */
   readonly #held = new Map<string, Map<string, boolean>>();
 
-  constructor(reader: FileReader, diskOf: (server: string) => Disk, blame: ReportViolation) {
+  constructor(reader: FileReader, diskOf: (server: string) => Disk, report: ReportViolation) {
     this.#reader = reader;
     this.#diskOf = diskOf;
-    this.#blame = blame;
+    this.#report = report;
   }
 
   /** Each write must have the same predecessor in every tree, or two histories have been mixed. */
@@ -44,7 +44,7 @@ export class Histories {
       const previous = writes[i - 1] ?? FIRST;
       const known = this.#previous.get(write) ?? previous;
       this.#previous.set(write, known);
-      if (known !== previous) this.#blame("H2", `${where} has ${write} after ${previous}, but it followed ${known}`);
+      if (known !== previous) this.#report("H2", `${where} has ${write} after ${previous}, but it followed ${known}`);
     }
     return writes;
   }
@@ -55,14 +55,14 @@ export class Histories {
     for (const [server, tree] of trees) {
       const writes = this.checkTree(tree, server).join();
       first ??= [server, writes];
-      if (writes !== first[1]) this.#blame("H2", `${server} and ${first[0]} serve different trees at the same zxid`);
+      if (writes !== first[1]) this.#report("H2", `${server} and ${first[0]} serve different trees at the same zxid`);
     }
   }
 
   checkServed(tree: DataTree, owed: Iterable<string>, server: string): void {
     const served = new Set(writesIn(tree));
     const lost = [...owed].find((write) => this.acknowledged.has(write) && !served.has(write));
-    if (lost !== undefined) this.#blame("H4", `${server} serves a tree without the acknowledged write ${lost}`);
+    if (lost !== undefined) this.#report("H4", `${server} serves a tree without the acknowledged write ${lost}`);
   }
 
   /** Records what the server would recover from its disk. */
@@ -102,7 +102,7 @@ export class Histories {
       const recovered = this.#reader.recover(files);
       if (recovered instanceof StorageError) {
         if (place !== DAMAGED_FILES)
-          this.#blame("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
+          this.#report("H2", `${place} of ${server} is not a complete history: ${recovered.message}`);
         continue;
       }
       // A fuzzy snapshot without the txns that complete it has only some of their effects.
@@ -114,7 +114,7 @@ export class Histories {
     for (const [write, isRecent] of held) if (mayTruncate && isRecent && !kept.has(write)) held.delete(write);
     const lost = [...held.keys()].find((write) => this.acknowledged.has(write) && !kept.has(write));
     if (lost !== undefined)
-      this.#blame("H1", `${server} held the acknowledged write ${lost}, and neither serves it nor has it in a file`);
+      this.#report("H1", `${server} held the acknowledged write ${lost}, and neither serves it nor has it in a file`);
   }
 }
 

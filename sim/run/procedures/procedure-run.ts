@@ -47,7 +47,7 @@ export class ProcedureRun {
 
   constructor(scenario: Scenario, { mutants, listeners = [], attach }: RunOptions) {
     const { clones = [] } = scenario.procedure!;
-    const { blame } = this;
+    const { report } = this;
     this.scenario = scenario;
     this.#listeners = listeners.map((listener) => withHostNumbers(listener, clones));
     this.truth = new DiskTruth(
@@ -60,11 +60,11 @@ export class ProcedureRun {
       fact() {},
       ended: (host, _power, exit) => void (exit.kind === "crashed" && this.killed.add(host)),
     };
-    this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, kills, ...this.#listeners], blame);
+    this.deployment = new Deployment(scenario, mutants, [this.truth, this.marks, kills, ...this.#listeners], report);
     const { world, roles } = this.deployment.ensemble;
     this.world = world;
     this.reader = new FileReader(scenario.config, scenario.oneVolume);
-    this.histories = new Histories(this.reader, (server) => world.host(server).disk, blame);
+    this.histories = new Histories(this.reader, (server) => world.host(server).disk, report);
     const history = new ClientHistory(
       () => world.now,
       (server) => roles.of(server).epoch,
@@ -76,8 +76,8 @@ export class ProcedureRun {
       if (tree !== undefined) this.histories.checkTree(tree, server);
     };
     attach?.(world, history, this.truth);
-    this.writers = new Writers(world, scenario, history, blame);
-    if (clones.length > 0) checkClones(world, clones, () => this.isSourceRestarted, blame);
+    this.writers = new Writers(world, scenario, history, report);
+    if (clones.length > 0) checkClones(world, clones, () => this.isSourceRestarted, report);
     world.at(scenario.calmAt, () => this.heal());
   }
 
@@ -85,7 +85,7 @@ export class ProcedureRun {
     return Math.floor(this.world.now / MICROS_PER_MILLI);
   }
 
-  readonly blame: ReportViolation = (invariant, what) => {
+  readonly report: ReportViolation = (invariant, what) => {
     this.violation ??= { invariant, what, at: this.now };
   };
 
@@ -119,7 +119,7 @@ export class ProcedureRun {
       return condition();
     };
     const end = this.world.run({ until, events: EVENTS_MAX, when });
-    if (end === "events") this.blame("L1", "the run exceeds its event limit");
+    if (end === "events") this.report("L1", "the run exceeds its event limit");
     return end === "when" && this.violation === undefined;
   }
 
@@ -132,7 +132,7 @@ export class ProcedureRun {
     return this.runTo(this.now + patience, condition);
   }
 
-  report(): Report {
+  toReport(): Report {
     const { hash, events } = this.world;
     const premises = new Map([[PROCEDURE_PREMISE + this.scenario.procedure!.kind, 1]]);
     return { hash, violation: this.violation, events, lasted: this.now, premises, marks: this.marks.seen };

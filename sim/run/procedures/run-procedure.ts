@@ -1,5 +1,5 @@
 /** Runs the steps of a scenario's operator procedure in order. */
-import { checkSpins } from "../../checkers/spins.ts";
+import { checkBusyWaiting } from "../../checkers/busy-waiting.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Report, RunOptions } from "../report.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
@@ -25,8 +25,8 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
     if (clause !== undefined) run.say(clause);
     take(run, step, backups);
   }
-  checkSpins(run.deployment.ensemble, run.blame);
-  return run.report();
+  checkBusyWaiting(run.deployment.ensemble, run.report);
+  return run.toReport();
 }
 
 function take(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>): void {
@@ -84,7 +84,7 @@ function stop(run: ProcedureRun, servers: readonly string[], isGraceful: boolean
     }
     return hosts.every((host) => !host.running);
   };
-  if (isGraceful && !run.waitFor(haveStopped)) run.blame("L1", "a server does not stop when asked to");
+  if (isGraceful && !run.waitFor(haveStopped)) run.report("L1", "a server does not stop when asked to");
   // This also cancels the restart after a fault.
   for (const host of hosts) host.crash(undefined, run.world.fork("kill"));
 }
@@ -100,7 +100,7 @@ function replace(run: ProcedureRun, server: string, files: Files): void {
 function write(run: ProcedureRun, servers: readonly string[], count: number, every: number | undefined): void {
   const job = run.writers.run(servers, run.writers.creates(count, every ?? 0));
   if (every !== undefined) return;
-  if (!run.waitFor(job.isDone)) run.blame("L1", "a client is not served");
+  if (!run.waitFor(job.isDone)) run.report("L1", "a client is not served");
   job.end();
 }
 
@@ -118,7 +118,7 @@ function reconfigure(run: ProcedureRun, servers: readonly string[]): void {
     servers,
     Array.from({ length: 200 }, (_, i) => ({ ...request, at: i * RECONFIG_RETRY })),
   );
-  if (!run.waitFor(isStored)) run.blame("H5", "a reconfiguration does not take effect on all of its voters");
+  if (!run.waitFor(isStored)) run.report("H5", "a reconfiguration does not take effect on all of its voters");
   job.end();
   // Removed servers stay up until these files would survive a power loss.
   for (const server of servers) run.world.host(server).disk.flush();

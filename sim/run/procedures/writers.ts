@@ -14,15 +14,15 @@ export class Writers {
   readonly #world: Simulator;
   readonly #scenario: Scenario;
   readonly #history: ClientHistory;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #clients = new Map<string, SimClient>();
   #nodes = 0;
 
-  constructor(world: Simulator, scenario: Scenario, history: ClientHistory, blame: ReportViolation) {
+  constructor(world: Simulator, scenario: Scenario, history: ClientHistory, report: ReportViolation) {
     this.#world = world;
     this.#scenario = scenario;
     this.#history = history;
-    this.#blame = blame;
+    this.#report = report;
     for (const name of clientsOf(scenario)) world.addHost({ name, boot: () => this.#clients.get(name)! });
   }
 
@@ -48,7 +48,7 @@ export class Writers {
       prng,
       program: new Script(steps),
       history: this.#history,
-      blame: this.#blame,
+      report: this.#report,
       readOnly: false,
     });
     this.#clients.set(name, client);

@@ -33,7 +33,7 @@ const NEED_CONNECTION: ReadonlySet<string> = new Set<Act["op"]>([
 
 export class LibraryClient implements ScenarioClient {
   answered = 0;
-  told = 0;
+  eventsReceived = 0;
   expired = 0;
   readonly #options: ScenarioClientOptions;
   readonly #caller: Caller;
@@ -54,8 +54,8 @@ export class LibraryClient implements ScenarioClient {
     const { name, history } = options;
     this.#options = options;
     this.#program = options.program;
-    const blame = (invariant: string, what: string): void => options.blame(invariant, `${name} ${what}`);
-    this.#caller = { name, history, users: [], lastZxid: 0, blame };
+    const report = (invariant: string, what: string): void => options.report(invariant, `${name} ${what}`);
+    this.#caller = { name, history, users: [], lastZxid: 0, report };
   }
 
   get session(): SessionId {
@@ -78,10 +78,10 @@ export class LibraryClient implements ScenarioClient {
     return this.#session?.state === "connected";
   }
 
-  play(program: Program): void {
+  setProgram(program: Program): void {
     this.#program = program;
   }
-  look(cx: Context): void {
+  wake(cx: Context): void {
     this.#handle(cx, () => {});
   }
 
@@ -201,7 +201,7 @@ export class LibraryClient implements ScenarioClient {
         if (call !== undefined) this.#program.onReply?.(call, this.#now);
       },
       onEvent: (type, path) => {
-        this.told++;
+        this.eventsReceived++;
         this.#program.onEvent?.(type, path, this.#now);
       },
     });

@@ -6,7 +6,7 @@ import type { WatchEvent, WatcherType } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import type { Watch } from "../watches.ts";
-import { isPersistent, tellWatch } from "../watches.ts";
+import { isPersistent, formatWatch } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { Caller } from "./traffic.ts";
 
@@ -39,17 +39,18 @@ export class Listeners {
   onEvent(listener: Listener | undefined, { type, state, path, zxid }: WatchEvent): number | undefined {
     const caller = this.#caller;
     if (listener === undefined || !this.#active.has(listener)) {
-      const watch = listener === undefined ? "a watch that is not set" : `its ${tellWatch(listener)}, which has ended`;
-      caller.blame("K2", `got ${type} for ${watch}`);
+      const watch =
+        listener === undefined ? "a watch that is not set" : `its ${formatWatch(listener)}, which has ended`;
+      caller.report("K2", `got ${type} for ${watch}`);
       return undefined;
     }
     if (type === "none" && !isFinal(state)) {
-      if (!isPersistent(listener)) caller.blame("K2", `was told of a gap in its ${tellWatch(listener)}`);
+      if (!isPersistent(listener)) caller.report("K2", `was told of a gap in its ${formatWatch(listener)}`);
       return void this.#log.push({ kind: "gap", listener });
     }
     const isRemoval = type.endsWith("WatchRemoved");
     if (isRemoval && !this.#leaving.includes(listener))
-      caller.blame("K2", `got ${type} for its ${tellWatch(listener)}, which it has not removed`);
+      caller.report("K2", `got ${type} for its ${formatWatch(listener)}, which it has not removed`);
     if (isRemoval || type === "none") {
       this.#active.delete(listener);
       return void this.#log.push({ kind: "ended", listener });
@@ -66,13 +67,15 @@ export class Listeners {
     return (isRemoved) => {
       for (const one of named) this.#leaving.splice(this.#leaving.indexOf(one), 1);
       const left = named.find((one) => this.#active.has(one));
-      if (left !== undefined) this.#caller.blame("K2", `removed its ${tellWatch(left)}, but the listener was not told`);
-      if (isRemoved && named.length === 0) this.#caller.blame("K2", `removed a watch on ${path} that it does not have`);
+      if (left !== undefined)
+        this.#caller.report("K2", `removed its ${formatWatch(left)}, but the listener was not told`);
+      if (isRemoved && named.length === 0)
+        this.#caller.report("K2", `removed a watch on ${path} that it does not have`);
     };
   }
 
   checkAllEnded(): void {
     const [left] = this.#active;
-    if (left !== undefined) this.#caller.blame("K2", `ended its session, but its ${tellWatch(left)} was not told`);
+    if (left !== undefined) this.#caller.report("K2", `ended its session, but its ${formatWatch(left)} was not told`);
   }
 }

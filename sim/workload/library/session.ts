@@ -100,10 +100,10 @@ export class LibrarySession {
       sent === undefined ? isConnected : !isConnected || sent.answered !== Infinity,
     );
     const left = stuck ?? (isOver ? (this.#pending[0] ?? this.#local[0]) : undefined);
-    if (left !== undefined) this.#blameCall(left.request, `the call hangs in the state ${this.#state}`);
+    if (left !== undefined) this.#reportCall(left.request, `the call hangs in the state ${this.#state}`);
     if (isOver) this.#listeners.checkAllEnded();
-    else if (this.#saidExpired) this.#caller.blame("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
-    else if (this.traffic?.isExpired === true) this.#caller.blame("K3", "was not told that its session has expired");
+    else if (this.#saidExpired) this.#caller.report("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
+    else if (this.traffic?.isExpired === true) this.#caller.report("K3", "was not told that its session has expired");
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
@@ -126,7 +126,7 @@ export class LibrarySession {
     const before = this.#state;
     this.run(cx, (tapped) => this.client.onDeadline(tapped));
     if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
-      this.#caller.blame("K3", `is still ${before} after ${cx.now - this.#heardAt} ms without a packet`);
+      this.#caller.report("K3", `is still ${before} after ${cx.now - this.#heardAt} ms without a packet`);
   }
 
   call(cx: Context, request: Request): void {
@@ -165,7 +165,7 @@ export class LibrarySession {
       session === this.id && sent.op === "addAuth" && sent.user === user && answered !== Infinity;
     const completion = this.#track(this.#local, request, (outcome) => {
       if (outcome === undefined && !caller.history.calls.some(isAccepted))
-        this.#blameCall(request, "succeeds before a server has accepted it");
+        this.#reportCall(request, "succeeds before a server has accepted it");
     });
     this.client.addCredentials(cx, credentialsFor(user), completion);
   }
@@ -178,7 +178,7 @@ export class LibrarySession {
     });
     const completion = this.#track(this.#pending, request, (outcome, sent) => {
       const wrong = explainOutcome(outcome, sent);
-      if (wrong !== undefined) this.#blameCall(request, wrong);
+      if (wrong !== undefined) this.#reportCall(request, wrong);
       if (sent === undefined || sent.answered === Infinity) {
         this.#saidExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
         return;
@@ -201,8 +201,8 @@ export class LibrarySession {
     const settle = (outcome: unknown): void => {
       const { sent } = call;
       const at = calls.indexOf(call);
-      if (at < 0) return this.#blameCall(request, "the call settles twice");
-      if (at > 0 && sent !== undefined) this.#blameCall(request, "the call settles before an earlier one");
+      if (at < 0) return this.#reportCall(request, "the call settles twice");
+      if (at > 0 && sent !== undefined) this.#reportCall(request, "the call settles before an earlier one");
       calls.splice(at, 1);
       check(outcome, sent);
       const err = outcome instanceof ZooKeeperError ? outcome.errno : Code.OK;
@@ -218,7 +218,7 @@ export class LibrarySession {
     const previous = this.#state;
     this.#state = state;
     const wrong = this.#explainState(state, previous);
-    if (wrong !== undefined) this.#caller.blame("K3", `went from ${previous} to ${state}${wrong}`);
+    if (wrong !== undefined) this.#caller.report("K3", `went from ${previous} to ${state}${wrong}`);
     if (state === "connected") this.id = this.client.session.id;
     else this.#log.push({ kind: "disconnected" });
     this.#observer.onState(state);
@@ -251,11 +251,11 @@ export class LibrarySession {
 
   #checkExpected(result: StepResult): void {
     const unmet = unmetExpectation(result);
-    if (unmet !== undefined) this.#caller.blame(EXPECTED_RESULT, unmet);
+    if (unmet !== undefined) this.#caller.report(EXPECTED_RESULT, unmet);
   }
 
-  #blameCall(request: Request, what: string): void {
-    this.#caller.blame("K1", `${formatAct(request)}, and ${what}`);
+  #reportCall(request: Request, what: string): void {
+    this.#caller.report("K1", `${formatAct(request)}, and ${what}`);
   }
 
   /** A context that records the library's packets. It has only the members that the library uses. */

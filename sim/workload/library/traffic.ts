@@ -45,7 +45,7 @@ export interface Caller {
   /** The newest zxid of a reply. */
   lastZxid: number;
   /** Prefixes the client's name. */
-  blame(invariant: string, what: string): void;
+  report(invariant: string, what: string): void;
 }
 
 const LENGTH_BYTES = 4;
@@ -83,7 +83,7 @@ export class Traffic {
     const r = new Reader(packet, LENGTH_BYTES, packet.length);
     if (this.#asked === undefined) return this.#onConnectRequest(r);
     const { connection, server } = this;
-    if (connection === undefined) return this.#caller.blame("K1", "sent a request before its session was established");
+    if (connection === undefined) return this.#caller.report("K1", "sent a request before its session was established");
     const { history, users } = this.#caller;
     const [xid, type] = [r.int(), r.int()];
     const ask = (request: Request): Call => history.ask(connection, xid, type, request, users);
@@ -110,7 +110,7 @@ export class Traffic {
         const request = next && asSent(next.request, type, packet.subarray(r.offset));
         if (request !== undefined) return void this.#inFlight.push((next!.sent = ask(request)));
         const due = next === undefined ? "no call is waiting" : `its next call ${formatAct(next.request)}`;
-        this.#caller.blame("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
+        this.#caller.report("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
       }
     }
   }
@@ -158,8 +158,8 @@ export class Traffic {
     }
     const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();
     const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;
-    if (sent === undefined || due !== xid) return caller.blame("C2", `got a reply to xid ${xid} instead of ${due}`);
-    if (zxid > 0 && zxid < caller.lastZxid) caller.blame("C3", `was answered with ${zxid} after ${caller.lastZxid}`);
+    if (sent === undefined || due !== xid) return caller.report("C2", `got a reply to xid ${xid} instead of ${due}`);
+    if (zxid > 0 && zxid < caller.lastZxid) caller.report("C3", `was answered with ${zxid} after ${caller.lastZxid}`);
     caller.lastZxid = Math.max(caller.lastZxid, zxid);
     if ("watches" in sent) {
       sent.keepAlive.answered = at;

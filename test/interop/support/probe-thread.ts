@@ -18,7 +18,7 @@ import { ProbeConnection } from "../../../sim/probes/connection.ts";
 import type { ProbeHost } from "../../../sim/probes/host.ts";
 import type { ProbeContext } from "../../../sim/probes/probe.ts";
 import { flood, malformed, resume, silence } from "../../../sim/probes/sessions.ts";
-import { words } from "../../../sim/probes/words.ts";
+import { words } from "../../../sim/probes/four-letter-words.ts";
 
 export type Order =
   | { readonly kind: "connect" | "end" | "pause" | "resume"; readonly conn: number }

@@ -94,15 +94,15 @@ test("whatever a client reads must not be too old", () => {
   runScenario(scenario({ clients: [{ steps }] }), { brief: true, attach: (_, clients) => (history = clients) });
   const [created, ...calls] = history.calls.slice(0, steps.length);
   const missed = created!.zxid + 1;
-  const blamed: string[] = [];
+  const violations: string[] = [];
   checkTimeliness(
     calls,
     [created!.zxid, missed],
     new Map([[missed, 0]]),
     300,
-    (invariant) => void blamed.push(invariant),
+    (invariant) => void violations.push(invariant),
   );
-  expect(blamed).toEqual(reads.map(() => "C8"));
+  expect(violations).toEqual(reads.map(() => "C8"));
 });
 
 test("a session that its client has left ends, whoever the client was", () => {

@@ -11,13 +11,13 @@ const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter(
 );
 
 test("every invariant that somebody is blamed for has a sentence, and every sentence somebody to blame", () => {
-  const blamed = new Set<string>();
+  const violations = new Set<string>();
   for (const file of files) {
     const text = readFileSync(SIM + file, "utf8");
-    for (const [, id] of text.matchAll(/(?:blame|expect)\(\s*"([^"]+)"/g)) blamed.add(id!);
+    for (const [, id] of text.matchAll(/(?:report|expect)\(\s*"([^"]+)"/g)) violations.add(id!);
   }
-  expect([...blamed].filter((id) => !INVARIANTS.some((one) => one.id === id))).toEqual([]);
-  expect(INVARIANTS.map(({ id }) => id).filter((id) => !blamed.has(id))).toEqual([]);
+  expect([...violations].filter((id) => !INVARIANTS.some((one) => one.id === id))).toEqual([]);
+  expect(INVARIANTS.map(({ id }) => id).filter((id) => !violations.has(id))).toEqual([]);
 });
 
 test("the manual lists every invariant as reports print it", () => {

@@ -30,7 +30,7 @@ function lived(): ClientHistory {
   return history;
 }
 
-function blamed(change: (calls: readonly Call[]) => void): string[] {
+function violations(change: (calls: readonly Call[]) => void): string[] {
   const history = lived();
   change(history.calls);
   const complaints: string[] = [];
@@ -43,10 +43,10 @@ function blamed(change: (calls: readonly Call[]) => void): string[] {
 }
 
 test("a life has an order, and no longer when one answer is changed", () => {
-  expect(blamed(() => {})).toEqual([]);
+  expect(violations(() => {})).toEqual([]);
   const second = ({ client, request }: Call): boolean => client === "client2" && request.op === "create";
-  const [complaint] = blamed((calls) => void (calls.find(second)!.err = Code.OK));
+  const [complaint] = violations((calls) => void (calls.find(second)!.err = Code.OK));
   expect(complaint).toMatch(/^C1: the writes are not linearizable/);
   const set = ({ request }: Call): boolean => request.op === "setData";
-  expect(blamed((calls) => void (calls.find(set)!.err = Code.NONODE))).toHaveLength(1);
+  expect(violations((calls) => void (calls.find(set)!.err = Code.NONODE))).toHaveLength(1);
 });

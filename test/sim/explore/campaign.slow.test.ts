@@ -12,7 +12,7 @@ import { Tally } from "../../../sim/explore/tally.ts";
 import { tellCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
-import { MARKS, SAID } from "../../../sim/run/marks.ts";
+import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
 import { idle } from "../../support/idle-actor.ts";
 
 const SEEDS = 12;
@@ -171,6 +171,6 @@ test("chance that does not come from the seed is pinned to the first event that 
 test("what marks are recognised by is what servers say", () => {
   const sources = readdirSync("core", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
   const core = sources.map((name) => readFileSync(`core/${name}`, "utf8")).join("");
-  expect(SAID.filter(([part]) => !core.includes(part))).toEqual([]);
-  expect(SAID.filter(([, mark]) => !MARKS.includes(mark))).toEqual([]);
+  expect(LOG_MARKS.filter(([part]) => !core.includes(part))).toEqual([]);
+  expect(LOG_MARKS.filter(([, mark]) => !MARKS.includes(mark))).toEqual([]);
 });

@@ -45,7 +45,7 @@ function secondWrite(write: "committed" | "applied" | "answered", fault: (server
   scene.until(() => pending.settled, "an answer");
   scene.until(() => scene.ensemble.names.every((name) => scene.ensemble.host(name).running), "a restart");
   scene.settle();
-  expect(scene.blamed).toEqual([]);
+  expect(scene.violations).toEqual([]);
   scene.until(() => scene.ensemble.names.every((name) => scene.dataOn(name, "/b") === ""), "/b on every server");
   return pending.error ?? "done";
 }

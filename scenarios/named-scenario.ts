@@ -9,7 +9,7 @@ import { runScenario } from "../sim/replay/run-scenario.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
 import type { ClientHistory } from "../sim/workload/history.ts";
-import { testimony } from "./client-results.ts";
+import { formatResults } from "./client-results.ts";
 
 /** An entry of the catalogue: a scenario and its expected results. */
 export interface NamedScenario {
@@ -52,17 +52,17 @@ export function runNamedScenario(story: NamedScenario, options: RunOptions = {})
     },
   });
   const missing = missingOf(story, report, struck);
-  const what = report.violation === undefined ? untoldOf(story, history!) : undefined;
+  const what = report.violation === undefined ? missingResultOf(story, history!) : undefined;
   if (what === undefined) return { ...report, missing };
   return { ...report, missing, violation: { invariant: "story", what, at: report.lasted } };
 }
 
 /** Describes the first expected client result that is missing. */
-export function untoldOf(
+export function missingResultOf(
   { told }: NamedScenario,
   history: Pick<ClientHistory, "calls" | "connections">,
 ): string | undefined {
-  const lines = testimony(history);
+  const lines = formatResults(history);
   const untold = told?.find((line) => !lines.has(line));
   return untold === undefined ? undefined : `expected the client result "${untold}", got: ${[...lines].join("; ")}`;
 }

@@ -6,7 +6,7 @@ import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
 import { intAt } from "../../core/storage/snapshot-body.ts";
 import { zxidIn } from "../../core/storage/txn-log-reader.ts";
-import { IMITATED_SESSION } from "../workload/values.ts";
+import { FAKE_SESSION } from "../workload/values.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
@@ -16,16 +16,16 @@ const HEARS = ["recovered"] as const;
 /** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
 
-export class DamageIsNoEnd implements Checker {
+export class LogCorruption implements Checker {
   readonly name = "D9";
   readonly hears: typeof HEARS = HEARS;
-  readonly #blame: ReportViolation;
+  readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #filesOf: FilesOf;
   premises = 0;
 
-  constructor(blame: ReportViolation, truth: DiskTruth, filesOf: FilesOf) {
-    this.#blame = blame;
+  constructor(report: ReportViolation, truth: DiskTruth, filesOf: FilesOf) {
+    this.#report = report;
     this.#truth = truth;
     this.#filesOf = filesOf;
   }
@@ -34,7 +34,7 @@ export class DamageIsNoEnd implements Checker {
     // A killed process's writes may be only in the page cache, and the server is about to vote with them.
     const [truth, zxid] = [this.#truth, Number(a)];
     if (truth.logged(host, zxid) && !truth.holds(host, zxid) && !truth.mayBeDamaged(host))
-      this.#blame("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
+      this.#report("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
     const log = this.#truth.newestLogOf(host);
     if (log === undefined) return;
     this.premises++;
@@ -43,7 +43,7 @@ export class DamageIsNoEnd implements Checker {
       const left = wholeFrom(bytes, log.end);
       if (left === undefined || left <= Number(a)) continue;
       const found = `${host} starts at ${formatZxid(Number(a))} although its log continues`;
-      this.#blame("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
+      this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
     }
   }
 }
@@ -61,7 +61,7 @@ function wholeFrom(bytes: Uint8Array, from: number): number | undefined {
     const start = at + ENTRY_PREFIX_BYTES;
     const end = start + length;
     if (length < HEADER_BYTES || end >= bytes.length || bytes[end] !== ENTRY_END) continue;
-    if (intAt(bytes, start) === IMITATED_SESSION) continue;
+    if (intAt(bytes, start) === FAKE_SESSION) continue;
     if (adler32(bytes, start, end) === intAt(bytes, at + 4) >>> 0) return zxidIn(bytes, start);
   }
   return undefined;

@@ -9,11 +9,11 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Terms } from "./expiry.ts";
 import { isEnded, isSessionRefusal } from "./txns.ts";
 
-export function checkMoves(
+export function checkSessionMoves(
   txns: readonly TxnEntry[],
   history: ClientHistory,
   { proposed }: Terms,
-  blame: ReportViolation,
+  report: ReportViolation,
 ): void {
   for (const entry of txns) {
     const { clientId, cxid, zxid } = entry.header;
@@ -24,12 +24,12 @@ export function checkMoves(
       ({ session, xid, asked }) => session === clientId && xid === cxid && asked <= at,
     );
     if (at < (history.resumed.get(clientId) ?? Infinity))
-      blame("E3", `${refuses}, but it has had only one connection`, at);
+      report("E3", `${refuses}, but it has had only one connection`, at);
     else if (calls.length > 0 && !calls.some((call) => mayHaveMoved(call, at, history)))
-      blame("E3", `${refuses}, but the request came from its latest connection, at ${calls[0]!.server}`, at);
+      report("E3", `${refuses}, but the request came from its latest connection, at ${calls[0]!.server}`, at);
     const answered = calls.find((call) => call.zxid === zxid);
     if (answered !== undefined)
-      blame("E3", `${refuses}, and ${answered.server} replies instead of closing the connection`, answered.answered);
+      report("E3", `${refuses}, and ${answered.server} replies instead of closing the connection`, answered.answered);
   }
 }
 

@@ -6,7 +6,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withVote } from "./membership.ts";
-import type { NamedScenario } from "./story.ts";
+import type { NamedScenario } from "./named-scenario.ts";
 
 function crash(when: When, host: string, down: Millis): ScheduledFault {
   return { when, fault: { kind: "crash", host, power: "nothing", seed: 0, down } };

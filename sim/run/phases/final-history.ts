@@ -6,7 +6,7 @@ import { majorityOf } from "../../ensemble/electorate.ts";
 import { formatZxid } from "../../base/names.ts";
 import { checkHistory, rulesOf } from "../../checkers/history/check-history.ts";
 import { checkExpiry } from "../../checkers/history/expiry.ts";
-import { checkMoves } from "../../checkers/history/moves.ts";
+import { checkSessionMoves } from "../../checkers/history/session-moves.ts";
 import { checkProgress } from "../../checkers/history/progress.ts";
 import { checkReaping } from "../../checkers/history/reaping.ts";
 import { checkRestores } from "../../checkers/history/restores.ts";
@@ -19,7 +19,7 @@ import type { EnsembleRun } from "../ensemble-run.ts";
 const CONFIG_NODE = "/zookeeper/config";
 
 /** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
-export function judge(run: EnsembleRun): void {
+export function checkFinalHistory(run: EnsembleRun): void {
   const stalled = run.violation;
   if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.excused) return;
   run.violation = undefined;
@@ -27,7 +27,7 @@ export function judge(run: EnsembleRun): void {
   const tip = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
   const chain = run.checkers.agreement.historyUpTo(tip, run.checkers.truth.payloads);
   if (chain !== undefined) checkChain(run, chain, stalled === undefined);
-  else if (stalled === undefined) run.blame("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
+  else if (stalled === undefined) run.report("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
   run.violation ??= stalled;
 }
 
@@ -36,42 +36,42 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const txns = chain
     .filter((zxid) => payloads.has(zxid))
     .map((zxid): TxnEntry => readTxnEntry(new Reader(payloads.get(zxid)!))!);
-  run.marks.happened(txns);
-  const { blame } = run;
+  run.marks.countTxnMarks(txns);
+  const { report } = run;
   const rules = rulesOf(run.scenario);
   const { calls } = run.history;
-  const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), blame);
+  const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), report);
   run.premises.set("B1", run.admin.restores.length);
   // A restore or a loss of data may begin another history.
   if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
-    run.setAside.check(chain, blame);
-  const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, blame });
+    run.setAside.check(chain, report);
+  const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, report });
   for (const [name, times] of premises) run.premises.set(name, times);
   const restoredAt = restored[0]?.zxid ?? Infinity;
-  run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, blame }));
-  const late = checkTimeliness(calls, chain, run.commits.of, staleFor(run.scenario), blame);
+  run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, report }));
+  const late = checkTimeliness(calls, chain, run.commits.of, staleFor(run.scenario), report);
   run.premises.set("C8", late);
   run.premises.set(
     "end of a silent session",
-    checkExpiry(txns, run.history, run.terms, run.health, run.scenario, blame),
+    checkExpiry(txns, run.history, run.terms, run.health, run.scenario, report),
   );
-  checkMoves(txns, run.history, run.terms, blame);
+  checkSessionMoves(txns, run.history, run.terms, report);
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario.weights), ...configs];
-  run.premises.set("L7", checkProgress(run.terms, run.commits.of, run.health, electorates, blame));
+  run.premises.set("L7", checkProgress(run.terms, run.commits.of, run.health, electorates, report));
   if (!compare) return;
   const since = run.terms.leaders.get(run.epochs.newest)?.since ?? Infinity;
   const { now } = run.ensemble.world;
   const removed = premises.get("removal by servers")!;
   const walls = run.ensemble.names.map((name) => run.ensemble.host(name).clock.wall(now));
   const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
-  checkReaping(model, { removed, committed: run.commits.of, since, now, wall }, run.scenario.config, blame);
+  checkReaping(model, { removed, committed: run.commits.of, since, now, wall }, run.scenario.config, report);
   for (const name of run.ensemble.names) {
     const { tree, sessions } = run.databaseOf(name)!;
     const difference = model.difference(tree, CONFIG_NODE) ?? model.sessionDifference(sessions.committed());
-    if (difference !== undefined) run.blame("D6", `at the end, on ${name}, ${difference}`);
+    if (difference !== undefined) run.report("D6", `at the end, on ${name}, ${difference}`);
     for (const owner of tree.sessionsWithEphemerals()) {
-      if (!model.sessions.has(owner)) run.blame("E1", `at the end ${name} has ephemeral nodes of a closed session`);
+      if (!model.sessions.has(owner)) run.report("E1", `at the end ${name} has ephemeral nodes of a closed session`);
     }
   }
 }

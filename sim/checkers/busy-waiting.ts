@@ -5,10 +5,10 @@ import type { ReportViolation } from "../base/report-violation.ts";
 /** A compressed snapshot may take a few slices to produce its first bytes. */
 const SPIN_MAX = 10;
 
-export function checkSpins(ensemble: Ensemble, blame: ReportViolation): void {
+export function checkBusyWaiting(ensemble: Ensemble, report: ReportViolation): void {
   for (const name of ensemble.names) {
     const { longestSpin } = ensemble.host(name);
     if (longestSpin > SPIN_MAX)
-      blame("L6", `${name} asked ${longestSpin} times in a row to be woken at once, and did nothing`);
+      report("L6", `${name} asked ${longestSpin} times in a row to be woken at once, and did nothing`);
   }
 }
