@@ -11,7 +11,7 @@ import { isWaived } from "../sim/faults/waivers.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
 import { SaidPoints } from "../sim/faults/packet-triggers.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
-import { kindOf, formatFault } from "../sim/faults/table.ts";
+import { formatFault, kindOf, traitsOf } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { WritePoints } from "../sim/faults/write-triggers.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
@@ -67,7 +67,7 @@ export function differencesOf(
     const why = whyNotReal(scheduled);
     if (why !== undefined) return [`left out: ${formatFault(scheduled)} (${why})`];
     const real = asReal(scheduled.fault);
-    return real === scheduled.fault ? [] : [`milder: ${formatFault(scheduled)} (${kindOf(real).tell(real)})`];
+    return real === scheduled.fault ? [] : [`milder: ${formatFault(scheduled)} (${kindOf(real).format(real)})`];
   });
   return [...differences, ...ofFaults];
 }
@@ -79,8 +79,6 @@ function asReal(fault: Fault): Fault {
   return killed;
 }
 
-/** Kinds of fault after which a server has to be started again. */
-const ENDS: ReadonlySet<string> = new Set(["crash", "stop", "moveAddress", "loseDisk", "oldDisk", "twin"]);
 /** How soon an operator starts a server that stopped in good order. */
 const OPERATOR_DELAY = 150_000;
 const REPLACED_AFTER = 2_000_000;
@@ -130,7 +128,8 @@ export class RealWorld implements AnyWorld {
       points: this.#points.filter(({ when, left }) => when.host === name && left > 0),
     });
     const restarts = this.#scenario.faults.filter(
-      ({ fault }) => ENDS.has(fault.kind) && kindOf(fault).hostsOf(fault).includes(name),
+      ({ fault }) =>
+        traitsOf(fault).restarts && kindOf(fault).real !== undefined && kindOf(fault).hostsOf(fault).includes(name),
     );
     const server = new RealServer(name, local, launch, restarts.length, orders, {
       started: () => this.network.setPresent(name, true),
@@ -197,9 +196,9 @@ export class RealWorld implements AnyWorld {
     if (index >= 0) this.struck.add(index);
     const real = asReal(fault);
     // The caller reports unknown hosts. A slow reader needs no process here, only its routes.
-    if ("host" in real && real.kind !== "slowReader" && !this.#hosts.has(real.host)) return;
+    if ("host" in real && traitsOf(real).targets !== "links" && !this.#hosts.has(real.host)) return;
     this.#events.struck(real);
-    (kindOf(real) as RealFaultKind<FaultRecord>).strike(this, real);
+    (kindOf(real) as RealFaultKind<FaultRecord>).inject(this, real);
   }
 
   /** For good: no process is left when it resolves. `now`: without giving them time. */

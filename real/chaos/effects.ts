@@ -8,12 +8,12 @@ import type { Injector, Struck } from "../control/injector.ts";
 import { HOLDER, hostsIn } from "../control/records.ts";
 import { Logs } from "../observe/txn-logs.ts";
 import { waitFor } from "./wait.ts";
+import type { ControlFault } from "../control/records.ts";
+import { traitsOf } from "../../sim/faults/table.ts";
 
 /** What a process sent just before its pause has arrived by then. */
 const IN_FLIGHT_MS = 300;
 const DISCONNECT_MS = 3000;
-/** Faults after which the proxy reads a client's bytes long after they were sent. */
-const HOLD_BYTES = ["partition", "block", "refuse", "narrow", "slowReader"];
 const WHY =
   "The command did not start that process, or it detached itself at once, as build daemons and containers do.";
 
@@ -49,7 +49,7 @@ export class Effects {
   spoke(client: string): void {
     const pause = this.#pauses.get(client);
     if (pause === undefined || !this.#hosts.get(client)!.paused) return;
-    if (this.#injector.struck.some(({ fault }) => HOLD_BYTES.includes(fault.kind))) return;
+    if (this.#injector.struck.some(({ fault }) => holdsBytes(fault))) return;
     this.withoutEffect.add(pause);
     this.warnings.add(
       `a pause does not count, because a process of ${client} was out of reach and kept sending. ${WHY}`,
@@ -76,4 +76,9 @@ export class Effects {
     logs.read(() => {});
     return [...logs.payloads.values()].some((txn) => readTxnHeader(new Reader(txn)).type === OpCode.deleteContainer);
   }
+}
+
+/** After such a fault the proxy reads a client's bytes long after they were sent. */
+function holdsBytes(fault: ControlFault): boolean {
+  return fault.kind !== "expire" && ["connectivity", "bandwidth"].includes(traitsOf(fault).slows);
 }

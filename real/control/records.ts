@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";
-import { FAULT_KINDS, kindOf } from "../../sim/faults/table.ts";
+import { FAULT_KINDS, kindOf, traitsOf } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import { hostsOfWhen, formatWhen, whenSchema } from "../../sim/faults/when.ts";
 import type { Schema } from "../../sim/base/schema.ts";
@@ -34,8 +34,6 @@ export const FAULTS_MAX = 1000;
 /** One day. Node's timers fire at once beyond 24 days. */
 const MILLIS_MAX = 86_400_000;
 const TIMES = ["at", "lasts", "down", "stale", "age", "by", "tail"];
-const SIGNALS = ["crash", "stop", "pause"];
-const SERVERS_ONLY = ["moveAddress", "twin", "loseDisk", "oldDisk", "refuse"];
 
 const SCHEMAS = new Map<unknown, Schema<unknown>>([
   ...FAULT_KINDS.filter(({ real }) => real !== undefined).map(({ kind, schema }) => [kind, schema] as const),
@@ -71,7 +69,7 @@ export function describeFault(fault: ControlFault): string {
     return describeFault({ ...fault, host: `every ${fault.host.slice(0, -1)}` });
   return fault.kind === "expire"
     ? `${fault.host} is disconnected until its session expires`
-    : kindOf(fault).tell(fault);
+    : kindOf(fault).format(fault);
 }
 
 export function describePlanned({ when, fault }: Planned): string {
@@ -97,9 +95,10 @@ function wrongFault(fault: ControlFault, { servers, clients, processes }: Hosts)
     return '"power" and "again" exist only in the simulator';
   if (fault.kind === "twin" && fault.id > servers.length) return `no server has the id ${fault.id}`;
   if (fault.kind === "partition" && fault.groups.length > 64) return "expected 64 groups at most";
-  if (SERVERS_ONLY.includes(fault.kind)) return unknown(named, anyServer);
+  const { targets } = traitsOf(fault);
+  if (targets === "servers") return unknown(named, anyServer);
   const wrong = unknown(named, [...anyServer, ...clients, HOLDER]);
-  if (wrong !== undefined || !SIGNALS.includes(fault.kind)) return wrong;
+  if (wrong !== undefined || targets === "links") return wrong;
   const signalled = [...anyServer, ...processes, ...(processes.length > 0 ? [HOLDER] : [])];
   return signalled.includes(named[0]!)
     ? undefined

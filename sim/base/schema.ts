@@ -1,9 +1,9 @@
-/** The vocabulary of a scenario file, as schemas: what reads it says where it is wrong and what would be right. */
+/** Schemas for the values in scenario files. Their errors say where a value is wrong, and what is expected. */
 import * as v from "valibot";
 import type { GenericSchema } from "valibot";
 import type { Millis } from "../../core/actor.ts";
 
-/** Reads anything, and gives a `T` or says what is wrong. */
+/** Parses any input into a `T`. */
 export type Schema<T> = GenericSchema<unknown, T>;
 
 const FOREVER = "forever";
@@ -13,7 +13,7 @@ export const millis: Schema<Millis> = v.pipe(
   v.minValue(0, "expected a time that is not before 0"),
   v.finite("expected a finite number of milliseconds"),
 );
-/** JSON has no infinity. */
+/** A duration, or "forever", since JSON has no Infinity. */
 export const lasting: Schema<Millis> = v.union(
   [
     millis,
@@ -38,7 +38,7 @@ export const count: Schema<number> = v.pipe(
   v.safeInteger("expected a whole number"),
   v.minValue(1, "expected 1 or more"),
 );
-/** What ZooKeeper sends as an int. */
+/** A jute int. */
 export const int32: Schema<number> = v.pipe(
   v.number("expected a whole number"),
   v.safeInteger("expected a whole number"),
@@ -55,7 +55,7 @@ export function oneOf<const T extends readonly string[]>(names: T): Schema<T[num
   return v.picklist(names, `expected one of ${names.join(", ")}`);
 }
 
-/** These keys and no others; whoever writes another one is told which there are. */
+/** An object with these keys and no others. The error for an unknown key lists the known ones. */
 export function exactly<const Entries extends v.ObjectEntries>(
   entries: Entries,
 ): v.StrictObjectSchema<Entries, v.ErrorMessage<v.StrictObjectIssue>> {
@@ -66,31 +66,31 @@ export function exactly<const Entries extends v.ObjectEntries>(
   });
   return {
     ...schema,
-    // To valibot an array is an object, too, and an empty one has no key that is wrong.
+    // valibot would accept an empty array as an object.
     "~run"(dataset, config) {
       return schema["~run"].call(this, Array.isArray(dataset.value) ? { value: undefined } : dataset, config);
     },
   };
 }
 
-/** Validates with the schema that `choose` picks, for a precise complaint. The JSON Schema lists `forms` instead. */
+/** Validates with the schema that `choose` picks, for a precise error. The JSON Schema lists `forms` instead. */
 export function chosenFrom<T>(forms: readonly Schema<unknown>[], choose: (input: unknown) => Schema<T>): Schema<T> {
   return Object.assign(v.lazy(choose), { forms });
 }
 
-/** What the schema makes of `input`. Throws what `refuse` makes of its complaints: where, and what would be right. */
-export function read<T>(schema: Schema<T>, input: unknown, refuse: (complaints: string) => Error): T {
+/** Parses `input`, or throws the error that `refuse` makes of the first few problems. */
+export function read<T>(schema: Schema<T>, input: unknown, refuse: (problems: string) => Error): T {
   const result = v.safeParse(schema, input, { abortPipeEarly: true });
   if (result.success) return result.output;
-  const lines = result.issues.slice(0, COMPLAINTS_MAX).map((issue) => {
+  const lines = result.issues.slice(0, PROBLEMS_MAX).map((issue) => {
     const where = v.getDotPath(issue);
     return where === null ? issue.message : `${where}: ${issue.message}`;
   });
   throw refuse(lines.join("\n"));
 }
-const COMPLAINTS_MAX = 5;
+const PROBLEMS_MAX = 5;
 
-/** What `JSON.stringify` calls a replacer: the inverse of the transformations above. */
+/** A replacer for `JSON.stringify` that writes Infinity as "forever". */
 export function plain(_key: string, value: unknown): unknown {
   return value === Infinity ? FOREVER : value;
 }

@@ -20,10 +20,10 @@ import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import { formatSession } from "../base/names.ts";
+import { kindOf, traitsOf } from "../faults/table.ts";
 
 /** Allowance for bytes in flight, also on a link with limited bandwidth. */
 const UNDER_WAY: Millis = 150;
-const DELAYING: ReadonlySet<Fault["kind"]> = new Set(["pause", "slowProcess", "slow", "slowDisk", "drift"]);
 
 interface Ended {
   readonly at: Micros;
@@ -79,12 +79,14 @@ export class DeadSessions implements FactListener {
   struck(fault: Fault): void {
     if (!("lasts" in fault)) return;
     const until = this.#world().now + fault.lasts * MICROS_PER_MILLI;
-    if (DELAYING.has(fault.kind)) {
+    const { slows } = traitsOf(fault);
+    if (slows === "process" || slows === "latency") {
       this.#delaying.push({ when: { at: 0 }, fault });
       this.#delayedUntil = Math.max(this.#delayedUntil, until + heldBackBy(this.#delaying) * MICROS_PER_MILLI);
     }
-    const narrowed = fault.kind === "narrow" ? fault.to : fault.kind === "slowReader" ? fault.host : "";
-    if (this.#servers.includes(narrowed)) this.#narrowUntil = Math.max(this.#narrowUntil, until);
+    const receiver = kindOf(fault).hostsOf(fault).at(-1)!;
+    if (slows === "bandwidth" && this.#servers.includes(receiver))
+      this.#narrowUntil = Math.max(this.#narrowUntil, until);
   }
 
   #onHeard({ client, session, server, timeout }: InSession, history: ClientHistory): void {

@@ -14,12 +14,11 @@ import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
+import { traitsOf } from "../faults/table.ts";
 
 const LOG_FILE = /^\w+\/version-2\/log\.[0-9a-f]+$/;
 const SNAPSHOT_FILE = /^\w+\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
 const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
-
-const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk"];
 
 type EpochFile = "acceptedEpoch" | "currentEpoch";
 
@@ -157,7 +156,7 @@ export class DiskTruth implements Checker {
     return this.#server(host).mayBeDamaged;
   }
   struck(fault: Fault): void {
-    if (DAMAGING.includes(fault.kind) && "host" in fault) this.noteDamage(fault.host);
+    if (traitsOf(fault).damagesDisk && "host" in fault) this.noteDamage(fault.host);
   }
 
   noteDamage(host: string): void {

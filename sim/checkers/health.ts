@@ -6,6 +6,7 @@ import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { Fault } from "../faults/table.ts";
+import { traitsOf } from "../faults/table.ts";
 
 interface Period {
   readonly from: Micros;
@@ -71,7 +72,7 @@ export class Health implements FactListener {
 /** A crash or a reset shows as the end of a role. A fault that waits for a disk operation has no end that is known. */
 function lastsOf(fault: Fault): Millis {
   if ("lasts" in fault) return fault.lasts;
-  return fault.kind === "diskError" || fault.kind === "misdirect" || fault.kind === "garble" ? Infinity : 0;
+  return traitsOf(fault).isDeferred ? Infinity : 0;
 }
 
 function affectedBy(fault: Fault): Affected["affects"] {

@@ -1,8 +1,4 @@
-/**
- * What a kind of fault is: a plain record, how it is read from a file, what it does to a world, how it is told, and how
- * schedules of it are drawn. Each kind is one file of this folder and one row of table.ts; nothing else in the world
- * goes wrong by itself.
- */
+/** The interface of a kind of fault. Each kind is one file in kinds/; see docs/internals/extending.md. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../world/disk/file-image.ts";
@@ -15,16 +11,16 @@ import type { ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
 import { pick } from "../base/random.ts";
 
-/** What a fault can reach in a world that is made of real processes too. */
+/** The operations that both the simulator and real processes offer to a fault. */
 export interface AnyWorld {
   readonly network: Pick<Network, "block" | "unblock" | "impair" | "refuse" | "garble" | "cut" | "heal">;
   host(name: string): AnyHost;
   hosts(): Iterable<AnyHost>;
-  /** Ends what lasts. Never happens when the world is healed before; with Infinity it lasts until then. */
+  /** Calls `end` after `delay`, unless all faults heal first. */
   after(delay: Millis, end: () => void): void;
-  /** Has another fault happen when it says. */
+  /** Schedules another fault. */
   arm(scheduled: ScheduledFault): void;
-  /** What waits for a protocol point strikes no more. */
+  /** Cancels the faults that wait for a trigger. */
   disarm(): void;
 }
 export interface AnyHost extends Pick<
@@ -32,28 +28,28 @@ export interface AnyHost extends Pick<
   "name" | "running" | "crash" | "startLater" | "pause" | "requestStop" | "pose" | "heal"
 > {
   readonly disk: AnyDisk;
-  /** Until it starts again: 0 while it runs, Infinity if nobody will start it. Real hosts that are down do not say. */
+  /** The time until it restarts: 0 while it runs, Infinity if no restart is scheduled. Real hosts omit it. */
   readonly downFor?: Micros;
 }
-/** What a copy consists of is known to its own world. */
+/** A copy is opaque: only the disk that made it can use it. */
 export interface AnyDisk {
   copy(): ReadonlyMap<string, object>;
   replace(copy: ReadonlyMap<string, object>): void;
 }
 
-/** What it can reach of the simulator. */
+/** The operations that the simulator offers to a fault. */
 export interface FaultWorld extends AnyWorld {
   host(name: string): SimHost;
   hosts(): Iterable<SimHost>;
 }
 
-/** Whom a schedule is drawn for. */
+/** The hosts and times for which faults are drawn. */
 export interface Stage {
   /** In order of id, observers last. */
   readonly servers: readonly string[];
   readonly voters: readonly string[];
   readonly clients: readonly string[];
-  /** A moment before the calm, near those of other faults: what happens together breaks things. */
+  /** A time before the faults heal. Times are clustered, because overlapping faults find more bugs. */
   moment(prng: Prng): Millis;
 }
 
@@ -62,12 +58,29 @@ export interface FaultRecord {
 }
 
 /**
- * `uptime`: the server may end by itself, and is started again. `memory`: it may have forgotten what was on its disk.
- * `agreement`: it may lack something in the middle and not know. `truth`: what it hears may be wrong.
+ * What a fault does that Zab does not tolerate. `uptime`: the server may exit. `memory`: it may lose durable data.
+ * `agreement`: its history may have an undetected gap. `truth`: messages are corrupted. Reports store these values.
  */
-export type Cost = "uptime" | "memory" | "agreement" | "truth";
+export type Waivable = "uptime" | "memory" | "agreement" | "truth";
 
-/** A fault that is drawn; without `when` it strikes at a moment or a protocol point of the drawer's choice. */
+/** What checkers and real runs must know of a kind. They read these fields instead of listing kinds. */
+export interface FaultTraits {
+  /** What it acts on: only `servers`, the `processes` of servers and clients, or the `links` between any hosts. */
+  readonly targets: "servers" | "processes" | "links";
+  /**
+   * What it slows while it lasts; time limits of the checkers grow accordingly. `process`: the host's events or timers.
+   * `latency`: each message or disk operation. `bandwidth`: a link's throughput. `connectivity`: bytes do not pass.
+   */
+  readonly slows: "nothing" | "process" | "latency" | "bandwidth" | "connectivity";
+  /** The server's recovery may find corrupt or missing files. */
+  readonly damagesDisk: boolean;
+  /** It ends the process, which then starts again. */
+  readonly restarts: boolean;
+  /** It takes effect at some later disk operation or segment, so its end is unknown. */
+  readonly isDeferred: boolean;
+}
+
+/** A drawn fault. Without `when`, the schedule picks a trigger. */
 export interface Drawn<F extends FaultRecord> {
   readonly fault: F;
   readonly when?: When;
@@ -75,35 +88,36 @@ export interface Drawn<F extends FaultRecord> {
 
 export interface FaultKind<F extends FaultRecord> {
   readonly kind: F["kind"];
-  /** What goes wrong, for people who choose: a clause without a subject. */
+  /** One clause for the manual. */
   readonly about: string;
   readonly schema: Schema<F>;
-  /** Shown to people, and tried by tests. */
+  /** The manual shows it, and the tests inject it. */
   readonly example: F;
-  /** What cannot be asked of an ensemble any more that it strikes, with the rest of its schedule. Absent: nothing. */
-  costs?(fault: F, schedule: readonly ScheduledFault[]): readonly Cost[];
-  /** By what it happens to real processes; see {@link RealFaultKind}. */
+  readonly traits: FaultTraits;
+  /** The waivers that the fault needs within `schedule`. Undefined if Zab tolerates this kind. */
+  readonly waives: ((fault: F, schedule: readonly ScheduledFault[]) => readonly Waivable[]) | undefined;
+  /** How it is done to real processes; see {@link RealFaultKind}. */
   readonly real?: string;
-  /** Hosts that it names. */
+  /** The hosts that the fault names. */
   hostsOf(fault: F): readonly string[];
-  strike(world: FaultWorld, fault: F): void;
-  /** One clause of a story: "server2 loses power". */
-  tell(fault: F): string;
-  /** Absent: drawn schedules have none. Several faults may belong together. */
-  draw?(prng: Prng, stage: Stage): readonly Drawn<FaultRecord>[];
-  /** Milder or plainer faults of this kind that may still show the same failure, the plainest first. */
+  inject(this: void, world: FaultWorld, fault: F): void;
+  /** One clause for a timeline: "server2 loses power". */
+  format(this: void, fault: F): string;
+  /** Draws faults for a random schedule. Absent: the kind is never drawn. */
+  draw?(prng: Prng, stage: Stage): readonly Drawn<F>[];
+  /** Simpler variants for the shrinker to try, the simplest first. */
   simpler?(fault: F): Iterable<F>;
 }
 
-/** One that `vivarium replay --real` does to real processes. */
-export interface RealFaultKind<F extends FaultRecord> extends Omit<FaultKind<F>, "strike"> {
+/** A kind that `replay --real` and `chaos` can inject into real processes. */
+export interface RealFaultKind<F extends FaultRecord> extends Omit<FaultKind<F>, "inject"> {
   readonly real: string;
-  strike(world: AnyWorld, fault: F): void;
+  inject(world: AnyWorld, fault: F): void;
 }
 
 /**
- * A host dies, and is started again if it was running, or going to: when everything that keeps it down is over. Without
- * `power` its machine goes on.
+ * Crashes a host, and restarts it after `down` or at its scheduled restart, whichever is later. A host that was down
+ * for good stays down.
  */
 export function restart(host: AnyHost, power: Survival | undefined, seed: number, down: Millis): void {
   const delay = Math.max(host.downFor ?? (host.running ? 0 : Infinity), down * MICROS_PER_MILLI);
@@ -111,24 +125,24 @@ export function restart(host: AnyHost, power: Survival | undefined, seed: number
   if (delay !== Infinity) host.startLater(delay);
 }
 
-/** How long something lasts: often a moment, sometimes longer than anybody waits. */
+/** A duration: from well below the timeouts to well above them. */
 export function drawDuration(prng: Prng): Millis {
   const scale = prng.below(3);
   return scale === 0 ? 10 + prng.below(200) : scale === 1 ? 100 + prng.below(1500) : 1000 + prng.below(6000);
 }
 
-/** Where there are none, a server other than `than`. */
+/** A client or, if there is none, a server other than `than`. */
 export function pickClient(prng: Prng, { servers, clients }: Stage, than: string = ""): string {
   return clients.length > 0 ? pick(prng, clients) : pickOther(prng, servers, than);
 }
 
-/** Anybody else. */
+/** A host other than `than`, if there is one. */
 export function pickOther(prng: Prng, from: readonly string[], than: string): string {
   const others = from.filter((name) => name !== than);
   return others.length === 0 ? than : pick(prng, others);
 }
 
-/** For people: "for 120 ms", "until healed". */
+/** "for 120 ms", "until healed". */
 export function formatDuration(lasts: Millis): string {
   return lasts === Infinity ? "until healed" : `for ${lasts} ms`;
 }

@@ -107,10 +107,10 @@ export class Simulator extends World implements FaultWorld {
     const kind = kindOf(fault);
     this.trace.begin(this.now, kind.hostsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);
-    if (this.trace.wordy) this.trace.detail(kind.tell(fault));
+    if (this.trace.wordy) this.trace.detail(kind.format(fault));
     this.trace.end();
     for (const listener of this.#listeners) listener.struck?.(fault, scheduled);
-    kind.strike(this, fault);
+    kind.inject(this, fault);
   }
 
   protected override crashesInEvent(host: SimHost): boolean {

@@ -4,13 +4,13 @@
  * servers that forget. The rules are plain, and give up rather too much than too little.
  */
 import type { Millis } from "../../core/actor.ts";
-import type { Cost } from "./fault-kind.ts";
+import type { Waivable } from "./fault-kind.ts";
 import type { ScheduledFault } from "./table.ts";
 import { kindOf } from "./table.ts";
 
 export interface Waiver {
   /** Also `durability`: what was committed may be gone, and with it everything that rests on that. */
-  readonly what: Cost | "durability";
+  readonly what: Waivable | "durability";
   /** A clause about this schedule. */
   readonly because: string;
   /** Whom it strikes. */
@@ -31,7 +31,7 @@ export interface Waivers {
 /** With ticks of a tenth of a second. */
 const AGREED_WITHIN: Millis = 2000;
 
-const BECAUSE: Readonly<Record<Cost, string>> = {
+const BECAUSE: Readonly<Record<Waivable, string>> = {
   uptime: "a server may exit",
   memory: "a server may lose durable data",
   agreement: "a server may have an undetected gap in its history",
@@ -51,9 +51,9 @@ export function waiversOf(
   const givesUp: Waiver[] = [];
   for (const one of schedule.filter(tookEffect)) {
     const kind = kindOf(one.fault);
-    const told = kind.tell(one.fault);
+    const told = kind.format(one.fault);
     const hosts = struckBy(one);
-    for (const cost of kind.costs?.(one.fault, schedule) ?? []) {
+    for (const cost of kind.waives?.(one.fault, schedule) ?? []) {
       givesUp.push({ what: cost, because: `${BECAUSE[cost]}: ${told}`, hosts });
       if (cost !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
       if (!isSafeDataLoss(one, schedule, agreedWithin)) {
@@ -80,7 +80,7 @@ export function isWaived(budget: Waivers, what: Waiver["what"], of?: string): bo
 
 /** Whether a server may lose by it what it has promised. */
 export function losesDurableData({ fault }: ScheduledFault, schedule: readonly ScheduledFault[]): boolean {
-  return kindOf(fault).costs?.(fault, schedule).includes("memory") ?? false;
+  return kindOf(fault).waives?.(fault, schedule).includes("memory") ?? false;
 }
 
 /**

@@ -19,7 +19,7 @@ class Stop extends Error {
   readonly index: number;
   readonly line: string;
   constructor(index: number, line: string) {
-    super("the second run left the path of the first");
+    super("the second run diverged from the first");
     this.index = index;
     this.line = line;
   }

@@ -3,8 +3,8 @@ import type { Millis } from "../../core/actor.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Waivers } from "../faults/waivers.ts";
 import { waiversOf } from "../faults/waivers.ts";
-import type { ScheduledFault } from "../faults/table.ts";
-import { hostsOf } from "../faults/table.ts";
+import type { Fault, ScheduledFault } from "../faults/table.ts";
+import { hostsOf, traitsOf } from "../faults/table.ts";
 import type { Scenario } from "./scenario.ts";
 import { serversOf } from "./scenario.ts";
 
@@ -99,7 +99,7 @@ export function heldBackBy(faults: Scenario["faults"]): Millis {
   const late = new Map<string, Millis>();
   for (const one of faults) {
     const { fault } = one;
-    if (fault.kind !== "slow" && fault.kind !== "slowDisk") continue;
+    if (traitsOf(fault).slows !== "latency" || !("by" in fault)) continue;
     const way = hostsOf({ ...one, when: { at: 0 } }).join();
     const tail = fault.kind === "slow" ? (fault.tail ?? 0) : 0;
     // What a disk is asked for waits for what it was asked before.
@@ -113,12 +113,12 @@ export function heldBackBy(faults: Scenario["faults"]): Millis {
 export function staleFor({ config, ensemble, faults }: Pick<Scenario, "config" | "ensemble" | "faults">): Millis {
   const { syncLimit = 5 } = ensemble;
   // Whoever stands still, or is slow, answers late with what it has.
-  const standing = faults.reduce((sum, { fault }) => sum + (SLUGGISH.has(fault.kind) ? lastsOf(fault) : 0), 0);
+  const standing = faults.reduce((sum, { fault }) => sum + stallOf(fault), 0);
   return 1.5 * tickOf(config) * (syncLimit + 1) + heldBackBy(faults) + standing + SLOWNESS;
 }
-const SLUGGISH: ReadonlySet<string> = new Set(["pause", "slowProcess", "slowReader", "narrow", "drift"]);
-function lastsOf(fault: object): Millis {
-  return "lasts" in fault ? Number(fault.lasts) : 0;
+function stallOf(fault: Fault): Millis {
+  const { slows } = traitsOf(fault);
+  return (slows === "process" || slows === "bandwidth") && "lasts" in fault ? fault.lasts : 0;
 }
 
 export function tickOf({ tickTime = FAST_ENSEMBLE.tickTime }: Scenario["config"]): Millis {

@@ -116,12 +116,12 @@ export class Narrator {
 
   #onFault(at: Micros, fault: Fault, weight: Weight): void {
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#calmAt) return this.#turn(at, kindOf(fault).tell(fault), weight);
+    if (at < this.#calmAt) return this.#turn(at, kindOf(fault).format(fault), weight);
     if (fault.kind === "heal") return this.#turn(at, "all faults healed; checking recovery");
     if (fault.kind === "crash" && fault.down === Infinity) {
       return this.#turn(at, `${fault.host} is killed; its session must expire`, weight);
     }
-    this.#turn(at, kindOf(fault).tell(fault), weight);
+    this.#turn(at, kindOf(fault).format(fault), weight);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {

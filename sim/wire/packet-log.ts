@@ -19,7 +19,7 @@ import {
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketStream } from "../../core/protocol/quorum-packets.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
-import { SnapshotSkip, describePacket } from "./quorum-packet-format.ts";
+import { SnapshotSkip, formatPacket } from "./quorum-packet-format.ts";
 import type { End } from "../world/network/impairments.ts";
 import { afterAuthPackets } from "../../core/server/quorum-auth/handshake.ts";
 
@@ -148,13 +148,13 @@ class Votes implements Listener {
     while (this.#frames.next() === "frame") {
       const { start, end } = this.#frames;
       const notification = readNotification(this.#frames.bytes, start, end);
-      say(notification === undefined ? "a notification that cannot be read" : describeNotification(notification));
+      say(notification === undefined ? "a notification that cannot be read" : formatNotification(notification));
     }
     this.#frames.keep();
   }
 }
 
-function describeNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
+function formatNotification({ state, leader, zxid, round, peerEpoch }: Notification): string {
   const vote = leader < 0 ? "nobody" : `${leader} with epoch ${peerEpoch}, zxid ${formatZxid(zxid)}`;
   return `${STATES.get(state)} votes in round ${round} for ${vote}`;
 }
@@ -171,7 +171,7 @@ class Packets implements Listener {
       if (status === "malformed") return say("what is no packet");
       if (status === "partial") break;
       const { type, zxid, data } = this.#stream;
-      const packet = describePacket(type, zxid, data);
+      const packet = formatPacket(type, zxid, data);
       say(packet.line ?? PING);
       if (!packet.beginsSnapshot) continue;
       this.#skip = new SnapshotSkip();

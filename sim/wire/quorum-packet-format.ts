@@ -1,4 +1,4 @@
-/** One line for each packet of the quorum port; belongs to packet-log.ts. */
+/** Formats the packets of the quorum port, one line each. */
 import { Reader } from "../../core/jute/reader.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { epochOf } from "../../core/base/zxid.ts";
@@ -20,12 +20,12 @@ import { readTxnEntry } from "../../core/protocol/txns.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
 
 export interface PacketLine {
-  /** Undefined: not worth one (pings that say nothing). */
+  /** Undefined for a ping without session touches. */
   readonly line: string | undefined;
   readonly beginsSnapshot: boolean;
 }
 
-export function describePacket(type: number, zxid: Zxid, data: Uint8Array | null): PacketLine {
+export function formatPacket(type: number, zxid: Zxid, data: Uint8Array | null): PacketLine {
   const details = detailsOf(type, zxid, data);
   const line = details === undefined ? undefined : `${packetName(type)} ${details}`.trimEnd();
   return { line, beginsSnapshot: type === PacketType.snap };
@@ -49,7 +49,7 @@ function detailsOf(type: number, zxid: Zxid, data: Uint8Array | null): string | 
     }
     case PacketType.proposal:
     case PacketType.inform:
-      return `${formatZxid(zxid)} ${describeTxn(data)}`;
+      return `${formatZxid(zxid)} ${formatTxn(data)}`;
     case PacketType.informAndActivate:
     case PacketType.commitAndActivate:
       return `${formatZxid(zxid)} leader ${readActivate(data)?.designated}`;
@@ -70,7 +70,7 @@ function detailsOf(type: number, zxid: Zxid, data: Uint8Array | null): string | 
   }
 }
 
-function describeTxn(data: Uint8Array | null): string {
+function formatTxn(data: Uint8Array | null): string {
   const entry = data === null ? undefined : readTxnEntry(new Reader(data));
   if (entry === undefined) return "that cannot be read";
   const { header, txn } = entry;
@@ -94,7 +94,7 @@ export class SnapshotSkip {
   #bytes: Uint8Array = new Uint8Array(0);
   summary = "";
 
-  /** What follows the snapshot, once it is over. */
+  /** Returns the bytes after the snapshot, once it has ended. */
   accept(bytes: Uint8Array): Uint8Array | undefined {
     const all = new Uint8Array(this.#bytes.length + bytes.length);
     all.set(this.#bytes);

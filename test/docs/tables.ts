@@ -33,7 +33,7 @@ const PARTS: Readonly<Record<string, () => string>> = {
     table(
       ["`kind`", "what goes wrong", "other fields", "in a timeline", "real"],
       FAULT_KINDS.map((row) => {
-        return [code(row.kind), row.about, fieldsOf(row.schema, "kind"), row.tell(row.example), row.real ?? ""];
+        return [code(row.kind), row.about, fieldsOf(row.schema, "kind"), row.format(row.example), row.real ?? ""];
       }),
     ) +
     '\n\nA field with `?` may be left out. Times are in milliseconds; `down`, `lasts` and `stale` may be `"forever"`. ' +

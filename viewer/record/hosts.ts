@@ -112,7 +112,7 @@ export class HostItems {
 
   #onFault(at: number, fault: Fault): void {
     const kind = kindOf(fault);
-    const label = kind.tell(fault);
+    const label = kind.format(fault);
     if (fault.kind === "heal") return this.#lasting.splice(0).forEach((band) => close(band, at));
     if ("down" in fault && fault.kind !== "oldDisk") return this.#goDown(fault.host, at, label);
     for (const lane of new Set(kind.hostsOf(fault))) {

@@ -5,7 +5,7 @@ import { drawDuration, pickClient, pickOther, formatDuration } from "../fault-ki
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
 
-/** Nothing passes from one host to the other; TCP repeats it later. */
+/** No bytes pass from one host to the other. TCP delivers them when the fault ends. */
 export interface Block {
   readonly kind: "block";
   readonly from: string;
@@ -18,19 +18,21 @@ export const block: RealFaultKind<Block> = {
   about: "traffic from one host to another is blocked, in one direction only",
   schema: exactly({ kind: v.literal("block"), from: text, to: text, lasts: lasting }),
   example: { kind: "block", from: "server1", to: "server2", lasts: 300 },
+  traits: { targets: "links", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ from, to }) => [from, to],
-  strike(world, { from, to, lasts }) {
+  inject(world, { from, to, lasts }) {
     const { network } = world;
     network.block(from, to);
     world.after(lasts, () => network.unblock(from, to));
   },
-  tell: ({ from, to, lasts }) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts)}`,
+  format: ({ from, to, lasts }) => `traffic from ${from} to ${to} is blocked ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const { servers } = stage;
     const one = pick(prng, servers);
     const other = prng.chance(1, 4) ? pickClient(prng, stage, one) : pickOther(prng, servers, one);
     const [from, to] = prng.chance(1, 2) ? [one, other] : [other, one];
-    return [{ fault: { kind: "block", from, to, lasts: drawDuration(prng) } satisfies Block }];
+    return [{ fault: { kind: "block", from, to, lasts: drawDuration(prng) } }];
   },
 };

@@ -9,8 +9,8 @@ import { restart } from "../fault-kind.ts";
 import { count, exactly, lasting, oneOf, text, whole } from "../../base/schema.ts";
 
 /**
- * The process ends. With `power`, what was not synced survives as it says. It starts again after `down`, and with `again`
- * it dies the same way after so many events, most often while it recovers; then it is left alone.
+ * The process is killed. With `power`, the machine loses power too, and unsynced writes survive as it says. It restarts
+ * after `down`. With `again`, it crashes once more after that many events, usually during recovery.
  */
 export interface Crash {
   readonly kind: "crash";
@@ -18,7 +18,7 @@ export interface Crash {
   readonly power?: Survival;
   /** Decides what survives, so that a crash does the same after the rest of the schedule was edited. */
   readonly seed: number;
-  /** Infinity: not before somebody starts it. */
+  /** Infinity: it stays down until all faults heal. */
   readonly down: Millis;
   readonly again?: number;
 }
@@ -35,17 +35,19 @@ export const crash: RealFaultKind<Crash> = {
     again: v.exactOptional(count),
   }),
   example: { kind: "crash", host: "server1", power: "prefix", seed: 7, down: 200 },
+  traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
+  waives: undefined,
   real: "SIGKILL",
   hostsOf: ({ host }) => [host],
-  strike(world, fault) {
+  inject(world, fault) {
     const { host, power, seed, down } = fault;
     restart(world.host(host), power, seed, down);
     const { again, ...once } = fault;
-    // What happens to a host from here on is the next run's.
+    // The events are counted from the restart.
     if (again !== undefined) world.arm({ when: { host, nth: again }, fault: once });
   },
-  tell({ host, power, down, again }) {
-    const how = power === undefined ? `${host} is killed` : `${host} loses power (${TOLD[power]})`;
+  format({ host, power, down, again }) {
+    const how = power === undefined ? `${host} is killed` : `${host} loses power (${LABELS[power]})`;
     const back = down === Infinity ? how : `${how} and restarts after ${down} ms`;
     return again === undefined
       ? back
@@ -63,7 +65,7 @@ export const crash: RealFaultKind<Crash> = {
   },
 };
 
-const TOLD: Readonly<Record<Survival, string>> = {
+const LABELS: Readonly<Record<Survival, string>> = {
   nothing: "unsynced writes are lost",
   everything: "unsynced writes survive",
   prefix: "a prefix of the unsynced writes survives",
@@ -75,7 +77,7 @@ const TOLD: Readonly<Record<Survival, string>> = {
 export function drawCrash(prng: Prng, host: string): Crash {
   const down = 1 + prng.below(prng.chance(1, 3) ? 3000 : 200);
   const killed: Crash = { kind: "crash", host, seed: prng.next(), down };
-  const once = prng.chance(1, 3) ? killed : { ...killed, power: pick(prng, LIKELY) };
+  const once = prng.chance(1, 3) ? killed : { ...killed, power: pick(prng, DRAWN) };
   return prng.chance(1, 6) ? { ...once, again: 1 + prng.below(60) } : once;
 }
-const LIKELY: readonly Survival[] = ["nothing", "nothing", "everything", "prefix", "suffix", "sectors", "mixed"];
+const DRAWN: readonly Survival[] = ["nothing", "nothing", "everything", "prefix", "suffix", "sectors", "mixed"];

@@ -17,10 +17,12 @@ export const cut: RealFaultKind<Cut> = {
   about: "connections between two hosts are reset or left half-open",
   schema: exactly({ kind: v.literal("cut"), from: text, to: text, how: oneOf(["reset", "half"]) }),
   example: { kind: "cut", from: "client1", to: "server2", how: "half" },
+  traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ from, to }) => [from, to],
-  strike: (world, { from, to, how }) => void world.network.cut(from, to, how),
-  tell: ({ from, to, how }) =>
+  inject: (world, { from, to, how }) => void world.network.cut(from, to, how),
+  format: ({ from, to, how }) =>
     how === "reset"
       ? `connections between ${from} and ${to} are reset`
       : `${from} drops its connections to ${to}, leaving them half-open`,
@@ -28,7 +30,7 @@ export const cut: RealFaultKind<Cut> = {
     const { servers } = stage;
     const to = pick(prng, servers);
     const from = prng.chance(1, 2) ? pickClient(prng, stage, to) : pickOther(prng, servers, to);
-    return [{ fault: { kind: "cut", from, to, how: prng.chance(1, 2) ? "reset" : "half" } satisfies Cut }];
+    return [{ fault: { kind: "cut", from, to, how: prng.chance(1, 2) ? "reset" : "half" } }];
   },
   *simpler(fault) {
     if (fault.how === "half") yield { ...fault, how: "reset" };

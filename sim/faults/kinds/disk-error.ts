@@ -16,8 +16,8 @@ export interface DiskError {
   readonly times: number;
 }
 
-/** A failed sync of the log is not among them: what it covered may vanish later even where all goes well from then on. */
-const LIKELY: readonly (readonly [DiskVerb, string])[] = [
+/** A sync of the log is not drawn: its data may be lost even if all later operations succeed, which needs a waiver. */
+const DRAWN: readonly (readonly [DiskVerb, string])[] = [
   ["append", "/log."],
   ["append", "/log."],
   ["append", "Epoch"],
@@ -44,20 +44,21 @@ export const diskError: FaultKind<DiskError> = {
     times: count,
   }),
   example: { kind: "diskError", host: "server1", verb: "sync", name: "snapshot.", error: "io", times: 1 },
-  // A kernel calls later syncs of such a file a success and may have dropped what the first one was to write.
-  costs: ({ verb, name }) =>
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: true },
+  // After a failed fsync, the kernel may drop the data and still report success for later ones.
+  waives: ({ verb, name }) =>
     verb === "sync" && "log/version-2/log.".includes(name) ? ["uptime", "memory"] : ["uptime"],
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
-  tell: ({ host, verb, name, error, times }) => {
+  inject: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
+  format: ({ host, verb, name, error, times }) => {
     const what = tellWork(verb, name);
     return `${host}'s disk fails (${error}) at the next ${times === 1 ? what : `${times} of ${what}`}`;
   },
   draw: (prng, { servers }) => {
-    const [verb, name] = pick(prng, LIKELY);
+    const [verb, name] = pick(prng, DRAWN);
     return [
       {
-        fault: { kind: "diskError", host: pick(prng, servers), verb, name, error: "io", times: 1 } satisfies DiskError,
+        fault: { kind: "diskError", host: pick(prng, servers), verb, name, error: "io", times: 1 },
       },
     ];
   },

@@ -18,12 +18,13 @@ export const diskFull: FaultKind<DiskFull> = {
   about: "a disk fills up (ENOSPC) after a given number of bytes",
   schema: exactly({ kind: v.literal("diskFull"), host: text, room: whole, lasts: lasting }),
   example: { kind: "diskFull", host: "server1", room: 2000, lasts: 500 },
-  costs: () => ["uptime"],
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: () => ["uptime"],
   hostsOf: ({ host }) => [host],
-  strike(world, { host, room, lasts }) {
+  inject(world, { host, room, lasts }) {
     world.after(lasts, world.host(host).disk.fill(room));
   },
-  tell: ({ host, room, lasts }) => `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts)}`,
+  format: ({ host, room, lasts }) => `${host}'s disk has room for ${room} more bytes ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {
     const fault: DiskFull = {
       kind: "diskFull",

@@ -5,7 +5,7 @@ import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text, whole } from "../../base/schema.ts";
 
-/** Both clocks of a machine run fast or slow: its ticks and timeouts are not those of the others. */
+/** Both clocks of a machine run fast or slow, so its ticks and timeouts differ from those of the others. */
 export interface Drift {
   readonly kind: "drift";
   readonly host: string;
@@ -22,22 +22,24 @@ export const drift: FaultKind<Drift> = {
   schema: exactly({
     kind: v.literal("drift"),
     host: text,
-    permille: v.pipe(whole, v.minValue(-900, "expected -900 or more: a clock goes on")),
+    permille: v.pipe(whole, v.minValue(-900, "expected -900 or more: a clock cannot stop")),
     lasts: lasting,
   }),
   example: { kind: "drift", host: "client1", permille: 50, lasts: 3000 },
+  traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, permille, lasts }) {
+  inject(world, { host: name, permille, lasts }) {
     const host = world.host(name);
     host.drift(permille * MILLIONTHS);
     world.after(lasts, () => host.drift(-permille * MILLIONTHS));
   },
-  tell: ({ host, permille, lasts }) =>
+  format: ({ host, permille, lasts }) =>
     `${host}'s clocks ${permille < 0 ? "lose" : "gain"} ${Math.abs(permille)} ms in a second ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 3) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const most = prng.chance(1, 4) ? 300 : 30;
     const permille = (1 + prng.below(most)) * (prng.chance(1, 2) ? 1 : -1);
-    return [{ fault: { kind: "drift", host, permille, lasts: 4 * drawDuration(prng) } satisfies Drift }];
+    return [{ fault: { kind: "drift", host, permille, lasts: 4 * drawDuration(prng) } }];
   },
 };

@@ -3,15 +3,14 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly, text, whole } from "../../base/schema.ts";
 
 /**
- * Bits of one byte flip between two hosts, and TCP's checksum misses it. ZooKeeper has no checksum of its own on the wire,
- * so a changed value is believed: this is for seeing what a receiver makes of malformed input, and no schedule is drawn
- * with it.
+ * One byte is corrupted in transit, undetected by TCP's checksum. ZooKeeper has no checksum on the wire and believes a
+ * changed value, so this fault only tests the handling of malformed input, and is never drawn.
  */
 export interface Garble {
   readonly kind: "garble";
   readonly from: string;
   readonly to: string;
-  /** Which byte of the next segment, counted round and round. */
+  /** The offset in the next segment, modulo its length. */
   readonly at: number;
 }
 
@@ -25,9 +24,10 @@ export const garble: RealFaultKind<Garble> = {
     at: v.pipe(whole, v.minValue(0, "expected a byte that is not before the first")),
   }),
   example: { kind: "garble", from: "client1", to: "server1", at: 3 },
+  traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: true },
   real: "proxy",
-  costs: () => ["truth"],
+  waives: () => ["truth"],
   hostsOf: ({ from, to }) => [from, to],
-  strike: (world, { from, to, at }) => world.network.garble(from, to, at),
-  tell: ({ from, to, at }) => `byte ${at} of the next segment from ${from} to ${to} is corrupted`,
+  inject: (world, { from, to, at }) => world.network.garble(from, to, at),
+  format: ({ from, to, at }) => `byte ${at} of the next segment from ${from} to ${to} is corrupted`,
 };

@@ -2,10 +2,7 @@ import * as v from "valibot";
 import type { RealFaultKind } from "../fault-kind.ts";
 import { exactly } from "../../base/schema.ts";
 
-/**
- * Blocks, partitions, slow links, pauses, full and broken disks are over, and what waits for a protocol point strikes no
- * more. Dead hosts stay dead.
- */
+/** Ends all active faults, and cancels those that wait for a trigger. Crashed hosts stay down. */
 export interface Heal {
   readonly kind: "heal";
 }
@@ -15,12 +12,14 @@ export const heal: RealFaultKind<Heal> = {
   about: "all active faults end",
   schema: exactly({ kind: v.literal("heal") }),
   example: { kind: "heal" },
+  traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "SIGCONT, proxy",
   hostsOf: () => [],
-  strike(world) {
+  inject(world) {
     world.network.heal();
     world.disarm();
     for (const host of world.hosts()) host.heal();
   },
-  tell: () => "all faults healed",
+  format: () => "all faults healed",
 };

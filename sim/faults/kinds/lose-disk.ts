@@ -5,7 +5,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 
-/** A machine dies, and another one comes in its place: the same name, configuration and myid, and no data. */
+/** A server is killed, and restarts with its name, configuration and myid, but an empty disk. */
 export interface LoseDisk {
   readonly kind: "loseDisk";
   readonly host: string;
@@ -17,17 +17,16 @@ export const loseDisk: RealFaultKind<LoseDisk> = {
   about: "a server loses its disk and rejoins with an empty one",
   schema: exactly({ kind: v.literal("loseDisk"), host: text, down: lasting }),
   example: { kind: "loseDisk", host: "server1", down: 500 },
-  costs: () => ["memory"],
+  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: true, isDeferred: false },
+  waives: () => ["memory"],
   real: "SIGKILL, files",
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, down }) {
+  inject(world, { host: name, down }) {
     const host = world.host(name);
     host.disk.replace(new Map());
     restart(host, "nothing", 0, down);
   },
-  tell: ({ host, down }) =>
+  format: ({ host, down }) =>
     `${host} loses its disk${down === Infinity ? "" : ` and comes back after ${down} ms with an empty one`}`,
-  draw: (prng, { servers }) => {
-    return [{ fault: { kind: "loseDisk", host: pick(prng, servers), down: 1 + prng.below(3000) } satisfies LoseDisk }];
-  },
+  draw: (prng, { servers }) => [{ fault: { kind: "loseDisk", host: pick(prng, servers), down: 1 + prng.below(3000) } }],
 };

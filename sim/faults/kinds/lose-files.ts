@@ -5,14 +5,19 @@ import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 
-/** What the names of the files contain. */
+/** Parts of the files' names. */
 const NAMES = {
   logs: ["log."],
   newestLog: ["log."],
   snapshots: ["snapshot."],
   history: ["log.", "snapshot."],
 } as const;
-const TOLD = { logs: "logs", newestLog: "newest log", snapshots: "snapshots", history: "logs and snapshots" } as const;
+const LABELS = {
+  logs: "logs",
+  newestLog: "newest log",
+  snapshots: "snapshots",
+  history: "logs and snapshots",
+} as const;
 export const LOSABLE = Object.keys(NAMES) as readonly (keyof typeof NAMES)[];
 
 /** A server is killed, and returns without some of its files: a lost volume, a changed dataLogDir, a careless cleanup. */
@@ -28,8 +33,10 @@ export const loseFiles: FaultKind<LoseFiles> = {
   about: "a server restarts without its logs or snapshots",
   schema: exactly({ kind: v.literal("loseFiles"), host: text, files: oneOf(LOSABLE), down: lasting }),
   example: { kind: "loseFiles", host: "server1", files: "logs", down: 500 },
+  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: true, isDeferred: false },
+  waives: undefined,
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, files, down }) {
+  inject(world, { host: name, files, down }) {
     const host = world.host(name);
     const { disk } = host;
     restart(host, "everything", 0, down);
@@ -40,10 +47,10 @@ export const loseFiles: FaultKind<LoseFiles> = {
     // The checkers read the disk again whenever a host ends.
     restart(host, "everything", 0, down);
   },
-  tell: ({ host, files, down }) =>
-    `${host} loses its ${TOLD[files]}${down === Infinity ? "" : ` and restarts after ${down} ms`}`,
+  format: ({ host, files, down }) =>
+    `${host} loses its ${LABELS[files]}${down === Infinity ? "" : ` and restarts after ${down} ms`}`,
   draw: (prng, { servers }) => {
     const [host, files, down] = [pick(prng, servers), pick(prng, LOSABLE), 1 + prng.below(1000)];
-    return [{ fault: { kind: "loseFiles", host, files, down } satisfies LoseFiles }];
+    return [{ fault: { kind: "loseFiles", host, files, down } }];
   },
 };

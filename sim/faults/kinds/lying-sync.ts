@@ -5,10 +5,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 
-/**
- * A disk says that it has synced and keeps it all in a cache that does not outlive a loss of power. Once it is over, the
- * cache is written.
- */
+/** A disk reports syncs as done, but keeps the data in a volatile cache until the fault ends. */
 export interface LyingSync {
   readonly kind: "lyingSync";
   readonly host: string;
@@ -20,12 +17,13 @@ export const lyingSync: FaultKind<LyingSync> = {
   about: "fsync succeeds without making data durable",
   schema: exactly({ kind: v.literal("lyingSync"), host: text, lasts: lasting }),
   example: { kind: "lyingSync", host: "server1", lasts: 2000 },
-  costs({ host }, schedule) {
+  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
+  waives({ host }, schedule) {
     const losesPower = schedule.some(({ fault }) => fault.kind === "crash" && fault.host === host && fault.power);
     return losesPower ? ["memory"] : [];
   },
   hostsOf: ({ host }) => [host],
-  strike(world, { host, lasts }) {
+  inject(world, { host, lasts }) {
     const { disk } = world.host(host);
     const ends = (["sync", "syncDirectory"] as const).map((verb) =>
       disk.fail({ verb, name: "", error: "lost", times: Infinity }),
@@ -35,10 +33,8 @@ export const lyingSync: FaultKind<LyingSync> = {
       disk.settleUp();
     });
   },
-  tell: ({ host, lasts }) => `${host}'s disk ignores fsync ${formatDuration(lasts)}`,
-  draw: (prng, { servers }) => {
-    return [
-      { fault: { kind: "lyingSync", host: pick(prng, servers), lasts: 2 * drawDuration(prng) } satisfies LyingSync },
-    ];
-  },
+  format: ({ host, lasts }) => `${host}'s disk ignores fsync ${formatDuration(lasts)}`,
+  draw: (prng, { servers }) => [
+    { fault: { kind: "lyingSync", host: pick(prng, servers), lasts: 2 * drawDuration(prng) } },
+  ],
 };

@@ -4,12 +4,12 @@ import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { tellFile } from "../when.ts";
 
-/** The next append to a file whose name contains `name` lands on older bytes of it, and leaves zeros where it belongs. */
+/** The next append to a file whose name contains `name` overwrites older bytes, and leaves zeros where it belongs. */
 export interface Misdirect {
   readonly kind: "misdirect";
   readonly host: string;
   readonly name: string;
-  /** Counted round and round. */
+  /** The offset, modulo the file's length. */
   readonly to: number;
 }
 
@@ -23,16 +23,15 @@ export const misdirect: FaultKind<Misdirect> = {
     to: v.pipe(whole, v.minValue(0, "expected a byte that is not before the first")),
   }),
   example: { kind: "misdirect", host: "server1", name: "/log.", to: 300 },
+  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: true },
   // Zeros in the middle of a log look like its end.
-  costs: () => ["uptime", "memory", "agreement"],
+  waives: () => ["uptime", "memory", "agreement"],
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, name, to }) =>
+  inject: (world, { host, name, to }) =>
     void world.host(host).disk.fail({ verb: "append", name, error: "astray", to, times: 1 }),
-  tell: ({ host, name, to }) => `${host}'s disk misdirects the next append to ${tellFile(name)} to offset ${to}`,
+  format: ({ host, name, to }) => `${host}'s disk misdirects the next append to ${tellFile(name)} to offset ${to}`,
   draw: (prng, { servers }) => {
     const name = pick(prng, ["/log.", "/log.", "/snapshot."]);
-    return [
-      { fault: { kind: "misdirect", host: pick(prng, servers), name, to: prng.below(1 << 20) } satisfies Misdirect },
-    ];
+    return [{ fault: { kind: "misdirect", host: pick(prng, servers), name, to: prng.below(1 << 20) } }];
   },
 };

@@ -6,14 +6,14 @@ import { restart, formatDuration } from "../fault-kind.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
 
 /**
- * A server is started on another machine, with its disk and its name. Whoever was connected is not told; whoever
- * connects is led to the old address, where nobody listens, until the name has got round.
+ * A server restarts on another machine, with its disk and its name. Connected peers are not told. New connections go to
+ * the old address, and are refused until DNS has the new one.
  */
 export interface MoveAddress {
   readonly kind: "moveAddress";
   readonly host: string;
   readonly down: Millis;
-  /** From when the server runs again. */
+  /** How long DNS is stale after the restart. */
   readonly stale: Millis;
 }
 
@@ -22,13 +22,15 @@ export const moveAddress: RealFaultKind<MoveAddress> = {
   about: "a server restarts at a new address while DNS still has the old one",
   schema: exactly({ kind: v.literal("moveAddress"), host: text, down: millis, stale: lasting }),
   example: { kind: "moveAddress", host: "server1", down: 200, stale: 1500 },
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
+  waives: undefined,
   real: "SIGKILL, proxy",
   hostsOf: ({ host }) => [host],
-  strike(world, { host, down, stale }) {
+  inject(world, { host, down, stale }) {
     restart(world.host(host), "everything", 0, down);
     world.after(down + stale, world.network.refuse({ host, port: undefined, how: "refused" }));
   },
-  tell: ({ host, down, stale }) =>
+  format: ({ host, down, stale }) =>
     `${host} restarts after ${down} ms at a new address; DNS is stale ${formatDuration(stale)}`,
   draw: (prng, { servers }) => {
     const stale = prng.below(prng.chance(1, 2) ? 3000 : 300);

@@ -5,7 +5,7 @@ import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, lasting, text } from "../../base/schema.ts";
 
-/** Between two hosts only so many bytes pass in a millisecond, over all their connections; the rest waits its turn. */
+/** The bandwidth from one host to another is limited, over all their connections. */
 export interface Narrow {
   readonly kind: "narrow";
   readonly from: string;
@@ -19,16 +19,18 @@ export const narrow: RealFaultKind<Narrow> = {
   about: "bandwidth from one host to another is limited",
   schema: exactly({ kind: v.literal("narrow"), from: text, to: text, bytesPerMilli: count, lasts: lasting }),
   example: { kind: "narrow", from: "server1", to: "server2", bytesPerMilli: 5, lasts: 1000 },
+  traits: { targets: "links", slows: "bandwidth", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ from, to }) => [from, to],
-  strike: (world, { from, to, bytesPerMilli, lasts }) =>
+  inject: (world, { from, to, bytesPerMilli, lasts }) =>
     world.after(lasts, world.network.impair(from, to, { bytesPerMilli })),
-  tell: ({ from, to, bytesPerMilli, lasts }) =>
+  format: ({ from, to, bytesPerMilli, lasts }) =>
     `bandwidth from ${from} to ${to} is limited to ${bytesPerMilli} bytes/ms ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {
     const to = pick(prng, servers);
     const from = pickOther(prng, servers, to);
     const bytesPerMilli = 1 + prng.below(prng.chance(1, 2) ? 50 : 5);
-    return [{ fault: { kind: "narrow", from, to, bytesPerMilli, lasts: 3 * drawDuration(prng) } satisfies Narrow }];
+    return [{ fault: { kind: "narrow", from, to, bytesPerMilli, lasts: 3 * drawDuration(prng) } }];
   },
 };

@@ -6,8 +6,8 @@ import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 
 /**
- * A disk is copied, and after `age` the server dies and goes on with the copy: a backup, a virtual machine's snapshot. Not
- * if everything is healed before that.
+ * A disk is copied, as for a backup. After `age`, the server is killed and restarts from the copy, unless all faults
+ * have healed by then.
  */
 export interface OldDisk {
   readonly kind: "oldDisk";
@@ -21,10 +21,11 @@ export const oldDisk: RealFaultKind<OldDisk> = {
   about: "a server restarts from an old copy of its disk",
   schema: exactly({ kind: v.literal("oldDisk"), host: text, age: millis, down: millis }),
   example: { kind: "oldDisk", host: "server1", age: 800, down: 100 },
-  costs: () => ["memory"],
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
+  waives: () => ["memory"],
   real: "SIGKILL, files",
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, age, down }) {
+  inject(world, { host: name, age, down }) {
     const host = world.host(name);
     const copy = host.disk.copy();
     world.after(age, () => {
@@ -32,12 +33,10 @@ export const oldDisk: RealFaultKind<OldDisk> = {
       restart(host, "nothing", 0, down);
     });
   },
-  tell: ({ host, age, down }) =>
+  format: ({ host, age, down }) =>
     `${host}'s disk is copied; ${age} ms later it is killed, and restarts from the copy after ${down} ms`,
   draw: (prng, { servers }) => {
     const age = 1 + prng.below(prng.chance(1, 2) ? 3000 : 300);
-    return [
-      { fault: { kind: "oldDisk", host: pick(prng, servers), age, down: 1 + prng.below(500) } satisfies OldDisk },
-    ];
+    return [{ fault: { kind: "oldDisk", host: pick(prng, servers), age, down: 1 + prng.below(500) } }];
   },
 };

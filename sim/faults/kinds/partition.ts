@@ -7,9 +7,8 @@ import { pick } from "../../base/random.ts";
 import { exactly, flag, lasting, text } from "../../base/schema.ts";
 
 /**
- * Hosts that have no group in common do not reach each other; hosts of no group reach everybody. A host of two groups is a
- * bridge, and in a ring of pairs everybody reaches a majority, and no two the same.
- * `oneWay`: only what an earlier group sends to a later one is held back.
+ * Hosts that share no group cannot reach each other; a host in no group reaches all. A host in two groups is a bridge,
+ * and overlapping pairs make a ring. `oneWay`: only traffic from an earlier group to a later one is blocked.
  */
 export interface Partition {
   readonly kind: "partition";
@@ -28,9 +27,11 @@ export const partition: RealFaultKind<Partition> = {
     lasts: lasting,
   }),
   example: { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: false, lasts: 800 },
+  traits: { targets: "links", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ groups }) => groups.flat(),
-  strike(world, fault) {
+  inject(world, fault) {
     const { network } = world;
     const pairs = separatedPairs(fault);
     for (const [from, to] of pairs) network.block(from, to);
@@ -38,7 +39,7 @@ export const partition: RealFaultKind<Partition> = {
       for (const [from, to] of pairs) network.unblock(from, to);
     });
   },
-  tell({ groups, oneWay, lasts }) {
+  format({ groups, oneWay, lasts }) {
     const sides = groups.map((group) => `{${group.join(", ")}}`);
     const how = oneWay ? `one-way partition ${sides.join(" -/-> ")}` : `partition ${sides.join(" | ")}`;
     return `${how} ${formatDuration(lasts)}`;
@@ -64,7 +65,7 @@ export const partition: RealFaultKind<Partition> = {
   },
 };
 
-/** One alone, halves, halves and a bridge, a ring, clients without servers. */
+/** A ring, clients against servers, two halves, a bridge, or one isolated server. */
 function drawGroups(prng: Prng, { servers, clients }: Stage): string[][] {
   const shape = prng.below(10);
   if (shape === 0 && servers.length > 3) return servers.map((name, i) => [name, servers[(i + 1) % servers.length]!]);

@@ -6,7 +6,7 @@ import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text } from "../../base/schema.ts";
 
-/** Stop-the-world: the process does nothing, its kernel goes on. */
+/** The process handles no events, but its kernel still accepts connections and bytes. */
 export interface Pause {
   readonly kind: "pause";
   readonly host: string;
@@ -18,12 +18,14 @@ export const pause: RealFaultKind<Pause> = {
   about: "a process is paused, as by SIGSTOP or a long garbage collection",
   schema: exactly({ kind: v.literal("pause"), host: text, lasts: lasting }),
   example: { kind: "pause", host: "server1", lasts: 400 },
+  traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "SIGSTOP",
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
-  tell: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
+  inject: (world, { host, lasts }) => world.host(host).pause(lasts * MICROS_PER_MILLI),
+  format: ({ host, lasts }) => `${host} is paused ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
-    return [{ fault: { kind: "pause", host, lasts: drawDuration(prng) } satisfies Pause }];
+    return [{ fault: { kind: "pause", host, lasts: drawDuration(prng) } }];
   },
 };

@@ -7,13 +7,13 @@ import { exactly, lasting, oneOf, text } from "../../base/schema.ts";
 
 const PORTS = ["client", "quorum", "election"] as const;
 
-/** A firewall, or a full backlog: nobody gets a new connection to a host; those that stand go on. */
+/** New connections to a host fail, as with a firewall or a full backlog. Open ones are not affected. */
 export interface Refuse {
   readonly kind: "refuse";
   readonly host: string;
   /** Absent: all of them. */
   readonly port?: (typeof PORTS)[number];
-  /** `refused`: at once, by a RST. `unreachable`: after a while, by silence. */
+  /** `refused`: at once, with RST. `unreachable`: by a timeout. */
   readonly how: "refused" | "unreachable";
   readonly lasts: Millis;
 }
@@ -29,10 +29,12 @@ export const refuse: RealFaultKind<Refuse> = {
     lasts: lasting,
   }),
   example: { kind: "refuse", host: "server1", port: "quorum", how: "refused", lasts: 600 },
+  traits: { targets: "servers", slows: "connectivity", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, port, how, lasts }) => world.after(lasts, world.network.refuse({ host, port, how })),
-  tell: ({ host, port, how, lasts }) =>
+  inject: (world, { host, port, how, lasts }) => world.after(lasts, world.network.refuse({ host, port, how })),
+  format: ({ host, port, how, lasts }) =>
     `new connections to ${host}${port === undefined ? "" : `'s ${port} port`} are ` +
     `${how === "refused" ? "refused" : "not answered"} ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {

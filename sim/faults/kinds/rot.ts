@@ -9,7 +9,7 @@ export interface Rot {
   readonly kind: "rot";
   readonly host: string;
   readonly name: string;
-  /** Counted round and round, so that it is always a byte of the file. */
+  /** Modulo the file's length. */
   readonly offset: number;
   readonly mask: number;
 }
@@ -27,11 +27,12 @@ export const rot: FaultKind<Rot> = {
     mask: v.pipe(whole, v.minValue(1, "expected 1 to 255"), v.maxValue(255, "expected 1 to 255")),
   }),
   example: { kind: "rot", host: "server1", name: "/log.", offset: 700, mask: 1 },
+  traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
   // Logs and snapshots have checksums, and a leader repairs them. Epoch files have neither.
-  costs: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
+  waives: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
-  tell: ({ host, name, offset }) => `byte ${offset} of the newest ${tellFile(name)} on ${host}'s disk is corrupted`,
+  inject: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
+  format: ({ host, name, offset }) => `byte ${offset} of the newest ${tellFile(name)} on ${host}'s disk is corrupted`,
   draw: (prng, { servers }) => {
     const mask = 1 << prng.below(8);
     return [
@@ -42,7 +43,7 @@ export const rot: FaultKind<Rot> = {
           name: pick(prng, FILES),
           offset: prng.below(1 << 20),
           mask,
-        } satisfies Rot,
+        },
       },
     ];
   },

@@ -6,7 +6,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 
-/** A disk that somebody else is busy with, or that is about to fail. */
+/** Every disk operation takes `by` longer, as on an overloaded or failing disk. */
 export interface SlowDisk {
   readonly kind: "slowDisk";
   readonly host: string;
@@ -19,17 +19,17 @@ export const slowDisk: FaultKind<SlowDisk> = {
   about: "every disk operation is delayed",
   schema: exactly({ kind: v.literal("slowDisk"), host: text, by: millis, lasts: lasting }),
   example: { kind: "slowDisk", host: "server1", by: 80, lasts: 2000 },
+  traits: { targets: "servers", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   hostsOf: ({ host }) => [host],
-  strike(world, { host, by, lasts }) {
+  inject(world, { host, by, lasts }) {
     const { disk } = world.host(host);
     disk.slow(by * MICROS_PER_MILLI);
     world.after(lasts, () => disk.slow(-by * MICROS_PER_MILLI));
   },
-  tell: ({ host, by, lasts }) => `${host}'s disk operations take ${by} ms longer ${formatDuration(lasts)}`,
+  format: ({ host, by, lasts }) => `${host}'s disk operations take ${by} ms longer ${formatDuration(lasts)}`,
   draw: (prng, { servers }) => {
     const by = 1 + prng.below(prng.chance(1, 3) ? 1000 : 60);
-    return [
-      { fault: { kind: "slowDisk", host: pick(prng, servers), by, lasts: 2 * drawDuration(prng) } satisfies SlowDisk },
-    ];
+    return [{ fault: { kind: "slowDisk", host: pick(prng, servers), by, lasts: 2 * drawDuration(prng) } }];
   },
 };

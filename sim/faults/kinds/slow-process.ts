@@ -6,7 +6,7 @@ import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
 
-/** A process takes so long over every event: a busy machine, a swapped-out heap, a debugger. Nothing is lost by it. */
+/** A process needs `by` for every event, as on an overloaded machine. No input is lost. */
 export interface SlowProcess {
   readonly kind: "slowProcess";
   readonly host: string;
@@ -19,16 +19,18 @@ export const slowProcess: FaultKind<SlowProcess> = {
   about: "a process handles each event slowly, and its input queues up",
   schema: exactly({ kind: v.literal("slowProcess"), host: text, by: millis, lasts: lasting }),
   example: { kind: "slowProcess", host: "server1", by: 5, lasts: 1000 },
+  traits: { targets: "processes", slows: "process", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, by, lasts }) {
+  inject(world, { host: name, by, lasts }) {
     const host = world.host(name);
     host.slow(by * MICROS_PER_MILLI);
     world.after(lasts, () => host.slow(-by * MICROS_PER_MILLI));
   },
-  tell: ({ host, by, lasts }) => `${host} takes ${by} ms per event ${formatDuration(lasts)}`,
+  format: ({ host, by, lasts }) => `${host} takes ${by} ms per event ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const by = 1 + prng.below(prng.chance(1, 3) ? 60 : 6);
-    return [{ fault: { kind: "slowProcess", host, by, lasts: 2 * drawDuration(prng) } satisfies SlowProcess }];
+    return [{ fault: { kind: "slowProcess", host, by, lasts: 2 * drawDuration(prng) } }];
   },
 };

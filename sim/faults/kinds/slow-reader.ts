@@ -5,10 +5,7 @@ import { drawDuration, pickClient, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, lasting, text } from "../../base/schema.ts";
 
-/**
- * A host reads what it is sent a few bytes at a time and its kernel keeps little, so that the rest piles up where it was
- * sent, in every sender's queue.
- */
+/** A host reads slowly and has a small receive window, so the send queues of all its peers grow. */
 export interface SlowReader {
   readonly kind: "slowReader";
   readonly host: string;
@@ -21,18 +18,20 @@ export const slowReader: RealFaultKind<SlowReader> = {
   about: "a host reads slowly, so its peers' send queues grow",
   schema: exactly({ kind: v.literal("slowReader"), host: text, bytesPerMilli: count, lasts: lasting }),
   example: { kind: "slowReader", host: "server2", bytesPerMilli: 10, lasts: 1000 },
+  traits: { targets: "links", slows: "bandwidth", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ host }) => [host],
-  strike(world, { host, bytesPerMilli, lasts }) {
+  inject(world, { host, bytesPerMilli, lasts }) {
     for (const { name } of world.hosts()) {
       if (name !== host) world.after(lasts, world.network.impair(name, host, { bytesPerMilli }));
     }
   },
-  tell: ({ host, bytesPerMilli, lasts }) =>
+  format: ({ host, bytesPerMilli, lasts }) =>
     `${host} reads only ${bytesPerMilli} bytes/ms from each of the others ${formatDuration(lasts)}`,
   draw: (prng, stage) => {
     const host = prng.chance(1, 4) ? pickClient(prng, stage) : pick(prng, stage.servers);
     const bytesPerMilli = 1 + prng.below(prng.chance(1, 2) ? 100 : 10);
-    return [{ fault: { kind: "slowReader", host, bytesPerMilli, lasts: 2 * drawDuration(prng) } satisfies SlowReader }];
+    return [{ fault: { kind: "slowReader", host, bytesPerMilli, lasts: 2 * drawDuration(prng) } }];
   },
 };

@@ -6,13 +6,13 @@ import { drawDuration, pickClient, pickOther, formatDuration } from "../fault-ki
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, millis, text } from "../../base/schema.ts";
 
-/** What one host sends to the other takes longer by so many milliseconds; nothing overtakes. */
+/** The latency from one host to the other rises by `by`. Segments keep their order. */
 export interface Slow {
   readonly kind: "slow";
   readonly from: string;
   readonly to: string;
   readonly by: Millis;
-  /** And up to this much more: most segments a little, a few a lot. */
+  /** Jitter: up to this much more, skewed towards small values. */
   readonly tail?: Millis;
   readonly lasts: Millis;
 }
@@ -29,13 +29,15 @@ export const slow: RealFaultKind<Slow> = {
     lasts: lasting,
   }),
   example: { kind: "slow", from: "server1", to: "server2", by: 40, tail: 500, lasts: 1000 },
+  traits: { targets: "links", slows: "latency", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   real: "proxy",
   hostsOf: ({ from, to }) => [from, to],
-  strike(world, { from, to, by, tail = 0, lasts }) {
+  inject(world, { from, to, by, tail = 0, lasts }) {
     const impairment = { by: by * MICROS_PER_MILLI, tail: tail * MICROS_PER_MILLI };
     world.after(lasts, world.network.impair(from, to, impairment));
   },
-  tell({ from, to, by, tail = 0, lasts }) {
+  format({ from, to, by, tail = 0, lasts }) {
     const longer = tail === 0 ? `${by} ms` : by === 0 ? `up to ${tail} ms` : `${by} to ${by + tail} ms`;
     return `latency from ${from} to ${to} rises by ${longer} ${formatDuration(lasts)}`;
   },

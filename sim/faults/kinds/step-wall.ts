@@ -17,12 +17,14 @@ export const stepWall: FaultKind<StepWall> = {
   about: "a wall clock is set forward or back",
   schema: exactly({ kind: v.literal("stepWall"), host: text, by: whole }),
   example: { kind: "stepWall", host: "server1", by: -3_600_000 },
+  traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
   hostsOf: ({ host }) => [host],
-  strike: (world, { host, by }) => world.host(host).clock.stepWall(by),
-  tell: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
+  inject: (world, { host, by }) => world.host(host).clock.stepWall(by),
+  format: ({ host, by }) => `${host}'s wall clock is set ${by < 0 ? `back by ${-by}` : `forward by ${by}`} ms`,
   draw: (prng, stage) => {
     const by = prng.chance(1, 4) ? prng.below(80_000_000) - 40_000_000 : prng.below(20_000) - 10_000;
     const host = prng.chance(1, 6) ? pickClient(prng, stage) : pick(prng, stage.servers);
-    return [{ fault: { kind: "stepWall", host, by } satisfies StepWall }];
+    return [{ fault: { kind: "stepWall", host, by } }];
   },
 };

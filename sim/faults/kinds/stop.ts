@@ -3,7 +3,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, text } from "../../base/schema.ts";
 
-/** SIGTERM. Whoever runs the world starts it again. */
+/** SIGTERM. The run restarts the server after it has exited. */
 export interface Stop {
   readonly kind: "stop";
   readonly host: string;
@@ -14,9 +14,11 @@ export const stop: RealFaultKind<Stop> = {
   about: "a server shuts down gracefully and restarts",
   schema: exactly({ kind: v.literal("stop"), host: text }),
   example: { kind: "stop", host: "server1" },
+  traits: { targets: "processes", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
+  waives: undefined,
   real: "SIGTERM",
   hostsOf: ({ host }) => [host],
-  strike: (world, { host }) => world.host(host).requestStop(),
-  tell: ({ host }) => `${host} is asked to stop`,
+  inject: (world, { host }) => world.host(host).requestStop(),
+  format: ({ host }) => `${host} is asked to stop`,
   draw: (prng, { servers }) => [{ fault: { kind: "stop", host: pick(prng, servers) } }],
 };

@@ -5,7 +5,7 @@ import { drawDuration, pickOther, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, lasting, text } from "../../base/schema.ts";
 
-/** A server is started with another one's myid, on its own disk and its own addresses. After a while somebody notices. */
+/** A server runs with another server's myid, but its own disk and addresses. After `lasts` it restarts with its own. */
 export interface Twin {
   readonly kind: "twin";
   readonly host: string;
@@ -19,17 +19,19 @@ export const twin: RealFaultKind<Twin> = {
   about: "two servers run with the same myid",
   schema: exactly({ kind: v.literal("twin"), host: text, id: count, lasts: lasting }),
   example: { kind: "twin", host: "server3", id: 1, lasts: 1500 },
+  traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: true, isDeferred: false },
+  waives: undefined,
   real: "SIGKILL",
   hostsOf: ({ host }) => [host],
-  strike(world, { host: name, id, lasts }) {
+  inject(world, { host: name, id, lasts }) {
     const host = world.host(name);
     host.pose(id);
     world.after(lasts, () => host.pose(undefined));
   },
-  tell: ({ host, id, lasts }) => `${host} runs with myid ${id} ${formatDuration(lasts)}`,
+  format: ({ host, id, lasts }) => `${host} runs with myid ${id} ${formatDuration(lasts)}`,
   draw: (prng, { voters }) => {
     const host = pick(prng, voters);
     const other = voters.indexOf(pickOther(prng, voters, host)) + 1;
-    return [{ fault: { kind: "twin", host, id: other, lasts: drawDuration(prng) } satisfies Twin }];
+    return [{ fault: { kind: "twin", host, id: other, lasts: drawDuration(prng) } }];
   },
 };

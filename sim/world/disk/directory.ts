@@ -1,4 +1,6 @@
-/** The names of one directory of a simulated disk: what programs see, and what a loss of power leaves. Belongs to disk.ts. */
+/**
+ * The entries of one directory of a simulated disk: the current ones, and the durable ones that survive a power loss.
+ */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { DiskFile, Survival } from "./file-image.ts";
 
@@ -7,7 +9,7 @@ type NameChange =
   | { readonly kind: "unlink"; readonly name: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly file: DiskFile };
 
-/** Last parts of names only. */
+/** Its names have no directory part. */
 export class Directory {
   names: Map<string, DiskFile> = new Map();
   #durable: Map<string, DiskFile> = new Map();
@@ -22,7 +24,7 @@ export class Directory {
     this.#changes = [];
   }
 
-  /** With files of its own, all of it durable. */
+  /** A deep copy in which everything is durable. */
   copy(): Directory {
     const copy = new Directory();
     for (const [name, file] of this.names) copy.change({ kind: "link", name, file: file.copy() });
@@ -30,7 +32,7 @@ export class Directory {
     return copy;
   }
 
-  /** Entries are kept or lost like bytes: in order, or any of them. */
+  /** Keeps the durable entries, and the unsynced changes that `survival` selects. */
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
     const changes = this.#changes;
     const kept = survival === "prefix" ? prng.below(changes.length + 1) : changes.length;

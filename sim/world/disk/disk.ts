@@ -1,8 +1,8 @@
 /**
- * The disk of one host. It outlives the host's actors. Every operation is an event of its own, so that a crash can fall
- * between any two; operations on one file keep their order, those on different files do not. Names live in directories
- * and become durable apart from the bytes they name. What fails, and when, is decided by the fault schedule through
- * {@link Disk.fail} and {@link Disk.fill}; the disk draws only latencies.
+ * The disk of one host, which survives its actor's crashes. Every operation is an event, so a crash can fall between
+ * any two. Operations on one file keep their order; those on different files do not. As in POSIX, a file's name becomes
+ * durable separately from its content. The disk draws only latencies; faults come from {@link Disk.fail} and {@link
+ * Disk.fill}.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -46,7 +46,7 @@ export const FAST_DISK: DiskProfile = Object.freeze<DiskProfile>({
 export type DiskVerb =
   "append" | "reserve" | "sync" | "syncDirectory" | "readAt" | "list" | "rename" | "remove" | "truncate";
 
-/** One operation on its way; `op` is 0 for those that report nothing. */
+/** One operation. `op` is 0 for those that report no completion. */
 export interface DiskRequest {
   readonly verb: DiskVerb;
   readonly op: DiskOp;
@@ -64,9 +64,9 @@ export type DiskCopy = ReadonlyMap<string, Directory>;
 export interface DiskUser {
   /** It cannot receive completions now. */
   readonly paused: boolean;
-  /** Keep an event until it can. */
+  /** Holds an event until the process resumes. */
   defer(subject: Subject, kind: number, n: number, what: object): void;
-  /** An operation has taken effect, or not. The host may crash here. */
+  /** An operation has taken effect, or failed. The host may crash here. */
   diskDid(request: DiskRequest, outcome: DiskOutcome): void;
   diskDone(op: DiskOp, outcome: DiskOutcome): void;
 }
@@ -79,17 +79,17 @@ const SYNCED: DiskOutcome = { kind: "synced" };
 const EXECUTE = 0;
 const NOTIFY = 1;
 
-interface Asked {
+interface Pending {
   readonly request: DiskRequest;
-  /** Counts requests. */
+  /** The sequence number of the request. */
   readonly number: number;
-  /** From the moment it has taken effect. */
+  /** Set when the operation takes effect. */
   outcome: DiskOutcome;
-  /** Its failure is known once the outcome is. */
+  /** The file whose sync failed. The actor learns of the failure with the outcome. */
   failed: DiskFile | undefined;
 }
 
-/** What a name means, worked out once: every operation asks. */
+/** A parsed path. It is cached, because every operation needs it. */
 interface Place {
   readonly directory: string;
   /** Within the directory. */
@@ -97,7 +97,7 @@ interface Place {
   readonly parent: Place | undefined;
   /** When the last operation on it takes effect, so that the next one on it comes later. */
   busyUntil: Micros;
-  /** Of a directory: the same of everything that was asked for in it. */
+  /** For a directory: the latest `busyUntil` of the operations inside it. */
   busyWithin: Micros;
 }
 
@@ -113,12 +113,12 @@ export class Disk implements Subject {
   readonly #places: Map<string, Place> = new Map();
   #notifyUntil: Micros = 0;
   readonly #faults: DiskFaults = new DiskFaults();
-  /** What was reported as synced and was not: it will be, once the disk does what it says again. */
-  readonly #owed: Set<DiskFile | Directory> = new Set();
+  /** Syncs that a fault reported as done and skipped. They are made when the fault ends. */
+  readonly #skippedSyncs: Set<DiskFile | Directory> = new Set();
   #used = 0;
-  /** Operations of earlier runs are void. */
+  /** Counts crashes. Operations requested before the last one are dropped. */
   #run = 0;
-  #asked = 0;
+  #requests = 0;
   /** Its content has been replaced by a copy, or by nothing. */
   wasReplaced = false;
   /** Power was lost while a sync had only been pretended. */
@@ -138,20 +138,20 @@ export class Disk implements Subject {
     // Operations without a completion go to the page cache.
     const slowness = request.op === NO_OP ? 0 : this.#faults.slowness;
     const latency = drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
-    // Operations on one file complete in order; what concerns a directory waits for what was asked for in it before.
+    // Operations on one file complete in order. An operation on a directory waits for earlier ones inside it.
     const ofDirectory = isDirectoryVerb(request.verb);
     const earliest = ofDirectory ? place.busyWithin : Math.max(place.busyUntil, other.busyUntil);
     const at = Math.max(this.#agenda.now, earliest) + latency;
     place.busyUntil = at;
     other.busyUntil = at;
-    // These change names, and a later directory operation must see that.
+    // Any operation may create a name, which a later directory operation must see.
     const directory = ofDirectory ? place : place.parent!;
     directory.busyWithin = Math.max(directory.busyWithin, at);
-    const asked: Asked = { request, number: ++this.#asked, outcome: NOTHING, failed: undefined };
-    this.#agenda.schedule(at, this, EXECUTE, this.#run, asked);
+    const pending: Pending = { request, number: ++this.#requests, outcome: NOTHING, failed: undefined };
+    this.#agenda.schedule(at, this, EXECUTE, this.#run, pending);
   }
 
-  /** Until what is returned is called, or `times` have come to pass. */
+  /** Adds a fault for `fault.times` operations. Returns the function that ends it sooner. */
   fail(fault: DiskFault): () => void {
     return this.#faults.add(fault);
   }
@@ -159,14 +159,14 @@ export class Disk implements Subject {
   get misdirects(): boolean {
     return this.#faults.has("astray");
   }
-  /** Every operation takes this much longer, or less again. */
+  /** Adds `by`, which may be negative, to the latency of every operation. */
   slow(by: Micros): void {
     this.#faults.slowness += by;
   }
-  /** What it had only said was synced is, in the end. */
+  /** Makes the syncs that a fault has skipped. */
   settleUp(): void {
-    for (const owed of this.#owed) owed.sync();
-    this.#owed.clear();
+    for (const skipped of this.#skippedSyncs) skipped.sync();
+    this.#skippedSyncs.clear();
   }
   /** Makes everything durable that programs see now. */
   flush(): void {
@@ -175,34 +175,34 @@ export class Disk implements Subject {
       for (const file of directory.names.values()) file.sync();
     }
   }
-  /** Ends faults that would go on for ever. */
+  /** Ends all faults. */
   heal(): void {
     this.#faults.heal();
     this.settleUp();
   }
-  /** Only `room` more bytes fit on it, until what is returned is called. */
+  /** Leaves room for only `room` more bytes. Returns the function that ends the fault. */
   fill(room: number): () => void {
     return this.#faults.fill(this.#used + room);
   }
 
-  /** Everything on it as programs see it now; the configuration of the machine is kept elsewhere. */
+  /** A copy of the current content, without the `conf` directory. */
   copy(): DiskCopy {
     const copy: Map<string, Directory> = new Map();
     for (const [path, directory] of this.#directories) if (!isConfig(path)) copy.set(path, directory.copy());
     return copy;
   }
-  /** Another disk takes its place, with a copy or nothing on it. What runs on it must end at once, by a loss of power. */
+  /** Replaces everything but `conf`. The caller must crash the host at once, with a power loss. */
   replace(copy: DiskCopy): void {
     for (const path of this.#directories.keys()) if (!isConfig(path)) this.#directories.delete(path);
     for (const [path, directory] of copy) this.#directories.set(path, directory.copy());
-    this.#owed.clear();
+    this.#skippedSyncs.clear();
     this.wasReplaced = true;
   }
 
-  /** What is on its way is lost. `survival`: power is lost too. */
+  /** Drops the pending operations. With `survival`, power is lost too. */
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
-    this.lostSyncedData ||= survival !== undefined && this.#owed.size > 0;
+    this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
     for (const place of this.#places.values()) place.busyUntil = place.busyWithin = 0;
     this.#notifyUntil = 0;
     const files = new Set<DiskFile>();
@@ -256,36 +256,36 @@ export class Disk implements Subject {
 
   happen(kind: number, run: number, what: object | undefined): void {
     if (run !== this.#run) return;
-    const asked = what as Asked;
-    const { request } = asked;
+    const pending = what as Pending;
+    const { request } = pending;
     if (kind === NOTIFY) {
-      if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, asked);
-      if (asked.failed !== undefined) asked.failed.failureToldAt = this.#asked;
-      return this.#user.diskDone(request.op, asked.outcome);
+      if (this.#user.paused) return this.#user.defer(this, NOTIFY, run, pending);
+      if (pending.failed !== undefined) pending.failed.failureToldAt = this.#requests;
+      return this.#user.diskDone(request.op, pending.outcome);
     }
-    const outcome = this.#execute(request, asked.number);
+    const outcome = this.#execute(request, pending.number);
     if (request.op !== NO_OP) {
       const at = Math.max(this.#notifyUntil, this.#agenda.now + drawFrom(this.#prng, this.#profile.notify));
       this.#notifyUntil = at;
-      asked.outcome = outcome;
-      if (request.verb === "sync" && outcome.kind === "failed") asked.failed = this.file(request.name);
-      this.#agenda.schedule(at, this, NOTIFY, run, asked);
+      pending.outcome = outcome;
+      if (request.verb === "sync" && outcome.kind === "failed") pending.failed = this.file(request.name);
+      this.#agenda.schedule(at, this, NOTIFY, run, pending);
     }
     this.#user.diskDid(request, outcome);
   }
 
-  #execute(request: DiskRequest, asked: number): DiskOutcome {
+  #execute(request: DiskRequest, number: number): DiskOutcome {
     const fault = this.#faults.take(request);
-    if (fault?.error === "lost") return this.#pretend(request, asked);
+    if (fault?.error === "lost") return this.#skipSync(request, number);
     if (fault?.error === "astray") return this.#misdirect(request, fault.to!);
     const error = fault?.error;
     switch (request.verb) {
       case "append":
-        return this.#append(request, asked, error);
+        return this.#append(request, number, error);
       case "reserve":
         return this.#reserve(request, error);
       case "sync":
-        return this.#sync(request, asked, error);
+        return this.#sync(request, number, error);
       case "syncDirectory":
         if (error !== undefined) return failed(error, request);
         this.#directory(this.#pathOf(request.name)).sync();
@@ -299,11 +299,11 @@ export class Disk implements Subject {
     }
   }
 
-  /** A failure is kept for the next sync; until its outcome is known what follows is dropped, so that no gap opens. */
-  #append(request: DiskRequest, asked: number, error: DiskError | undefined): DiskOutcome {
+  /** A failure is reported by the next sync. Until then later appends are dropped, so that the file has no gap. */
+  #append(request: DiskRequest, number: number, error: DiskError | undefined): DiskOutcome {
     const bytes = request.bytes!;
     const file = this.#create(request.name);
-    const earlier = file.failureFor(asked);
+    const earlier = file.failureFor(number);
     if (earlier !== undefined) return failed(earlier, request);
     const before = file.filled;
     const room = Math.max(0, Math.min(this.#profile.capacity, this.#faults.capacity) - this.#used);
@@ -316,12 +316,12 @@ export class Disk implements Subject {
   }
 
   /** Failures are still reported; a false success shows only after a power loss. */
-  #pretend(request: DiskRequest, asked: number): DiskOutcome {
+  #skipSync(request: DiskRequest, number: number): DiskOutcome {
     const file = request.verb === "sync" ? this.file(request.name) : undefined;
     if (request.verb === "sync" && file === undefined) return failed("missing", request);
-    const failure = file?.failureFor(asked);
+    const failure = file?.failureFor(number);
     if (failure !== undefined) return failed(failure, request);
-    this.#owed.add(file ?? this.#directory(this.#pathOf(request.name)));
+    this.#skippedSyncs.add(file ?? this.#directory(this.#pathOf(request.name)));
     return SYNCED;
   }
 
@@ -340,10 +340,10 @@ export class Disk implements Subject {
     return NOTHING;
   }
 
-  #sync(request: DiskRequest, asked: number, error: DiskError | undefined): DiskOutcome {
+  #sync(request: DiskRequest, number: number, error: DiskError | undefined): DiskOutcome {
     const file = this.file(request.name);
     if (file === undefined) return failed("missing", request);
-    const failure = file.failureFor(asked);
+    const failure = file.failureFor(number);
     // A failed append is reported here without syncing; earlier writes wait for the next sync.
     if (failure !== undefined) return failed(failure, request);
     if (error === undefined) file.sync();
@@ -416,7 +416,7 @@ export class Disk implements Subject {
     let place = this.#places.get(name);
     if (place === undefined) {
       const path = this.#pathOf(name);
-      // What has two names on one volume is one place.
+      // On one volume, `log/…` and `data/…` share a place.
       place = path === name ? this.#newPlace(path) : this.#place(path);
       this.#places.set(name, place);
     }

@@ -1,4 +1,4 @@
-/** What is wrong with a disk: it is full, or operations fail, only seem to succeed, or take long. Belongs to disk.ts. */
+/** The active faults of a disk: it is full or slow, or operations fail, are lost or are misdirected. */
 import type { DiskError } from "../../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "./disk.ts";
 import type { Micros } from "../../base/time.ts";
@@ -7,28 +7,28 @@ export interface DiskFault {
   readonly verb: DiskVerb;
   /** Only names that contain this. */
   readonly name: string;
-  /** `lost`: it is reported as done, and is not. `astray`: an append lands at byte `to` of the same file instead. */
+  /** `lost`: a sync reports success and does nothing. `astray`: an append is written at offset `to` instead. */
   readonly error: DiskError | "lost" | "astray";
   readonly to?: number;
-  /** How many; Infinity for a broken disk. */
+  /** How many operations it affects; Infinity for a broken disk. */
   times: number;
 }
 
 export class DiskFaults {
   #faults: DiskFault[] = [];
-  /** On top of the latency of every operation that its actor waits for. */
+  /** Added to the latency of every operation that reports its completion. */
   slowness: Micros = 0;
-  /** Bytes that it has room for, by each fault that fills it. */
+  /** The capacity under each active `diskFull` fault. */
   #rooms: readonly { readonly capacity: number }[] = [];
   /** The least of them. */
   capacity: number = Infinity;
 
-  /** Ends with the call of what is returned, if not before. */
+  /** Returns the function that ends the fault. */
   add(fault: DiskFault): () => void {
     this.#faults.push(fault);
     return () => void (this.#faults = this.#faults.filter((one) => one !== fault));
   }
-  /** Ends like {@link add}. */
+  /** Returns the function that ends the fault. */
   fill(capacity: number): () => void {
     const room = { capacity };
     this.#setRooms([...this.#rooms, room]);

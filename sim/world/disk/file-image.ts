@@ -1,6 +1,6 @@
 /**
- * One file of a simulated disk: what programs see, what would survive a loss of power for certain, and the changes in
- * between, each of which may survive or not. Bytes become durable by a sync; a crash chooses among the rest.
+ * One file of a simulated disk: its current content, its durable content, and the unsynced changes between them. A sync
+ * makes the changes durable; a power loss keeps some of them.
  */
 import type { DiskError } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -26,7 +26,7 @@ type Change =
   | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly kind: "resize"; readonly size: number };
 
-/** Bytes, and behind them as many zeros as `size` says; a reserved tail costs nothing. */
+/** Bytes, followed by zeros up to `size`. Preallocated zeros take no memory. */
 class Content {
   bytes: Uint8Array = NO_BYTES;
   filled = 0;
@@ -47,7 +47,7 @@ class Content {
   resize(size: number): void {
     this.size = size;
     if (size >= this.filled) return;
-    // What is written behind a cut must find zeros there.
+    // A later write beyond the new end must find zeros there.
     this.bytes.fill(0, size, this.filled);
     this.filled = size;
   }
@@ -72,12 +72,12 @@ export class DiskFile {
   #synced: Change[] = [];
   #changes: Change[] = [];
   /** Changes whose sync failed: a kernel may have dropped them and yet call a later sync a success. */
-  #doubtful: Change[] = [];
+  #failedChanges: Change[] = [];
   /** Where the next append goes. */
   #position = 0;
-  /** An append failed: what follows is dropped too, so that no gap opens, until the actor knows. */
+  /** An append failed. Later ones are dropped until the actor is told, so that the file has no gap. */
   failure: DiskError | undefined;
-  /** Requests up to this number were made before it knew. */
+  /** The number of the last request that the actor made before it was told. */
   failureToldAt: number = Infinity;
 
   get size(): number {
@@ -92,12 +92,12 @@ export class DiskFile {
     if (bytes.length > 0) this.#change({ kind: "write", offset: this.#position, bytes });
     this.#position += bytes.length;
   }
-  /** Only a part was written, and the place where appends go has not moved. */
+  /** Only `written` was written, and the append position has not moved. */
   appendFailed(written: Uint8Array, error: DiskError): void {
     if (written.length > 0) this.#change({ kind: "write", offset: this.#position, bytes: written });
     this.failure ??= error;
   }
-  /** They land at byte `to` instead, over whatever is there; where they belong there are zeros. */
+  /** A misdirected append: it overwrites offset `to`, and leaves zeros where it belongs. */
   appendAstray(bytes: Uint8Array, to: number): void {
     this.#change({ kind: "write", offset: to % Math.max(1, this.#position), bytes });
     this.#position += bytes.length;
@@ -106,9 +106,9 @@ export class DiskFile {
   reserve(length: number): void {
     if (length > this.size) this.#change({ kind: "resize", size: length });
   }
-  /** Whether an operation asked for as number `asked` meets a failure that its actor could not know of. */
-  failureFor(asked: number): DiskError | undefined {
-    if (asked <= this.failureToldAt) return this.failure;
+  /** The failure that the request with this number meets, if the actor made it before it was told of the failure. */
+  failureFor(request: number): DiskError | undefined {
+    if (request <= this.failureToldAt) return this.failure;
     this.failure = undefined;
     this.failureToldAt = Infinity;
     return undefined;
@@ -127,11 +127,11 @@ export class DiskFile {
     this.#changes = [];
   }
   syncFailed(): void {
-    this.#doubtful.push(...this.#changes);
+    this.#failedChanges.push(...this.#changes);
     this.#changes = [];
   }
 
-  /** Flips bits of what is on the disk, as a medium does; `at` is counted round and round. False where there is nothing. */
+  /** Flips bits of the durable byte at `at`, modulo the length. False if the file is empty. */
   rot(at: number, mask: number): boolean {
     const durable = this.#settle();
     if (durable.filled === 0) return false;
@@ -141,7 +141,7 @@ export class DiskFile {
     return true;
   }
 
-  /** Another file with the same in it, all of it durable. */
+  /** A copy in which everything is durable. */
   copy(): DiskFile {
     const copy = new DiskFile();
     copy.append(this.read(0, this.filled));
@@ -150,15 +150,15 @@ export class DiskFile {
     return copy;
   }
 
-  /** Power is lost and comes back: what is here is what was durable and some of the rest. */
+  /** Keeps the durable content, and the unsynced changes that `survival` selects. */
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
-    const changes = [...this.#doubtful, ...this.#changes];
+    const changes = [...this.#failedChanges, ...this.#changes];
     const content = this.#settle();
     if (survival === "everything") for (const change of changes) content.apply(change);
     else if (survival === "prefix") applyPrefix(content, changes, prng);
     else if (survival === "suffix") applySuffix(content, changes, prng);
     else if (survival === "sectors") applySectors(content, changes, prng);
-    this.#rest();
+    this.#resetToDurable();
   }
 
   /** The process ended, the kernel did not: nothing that was written is lost. */
@@ -179,13 +179,13 @@ export class DiskFile {
     this.#changes.push(change);
   }
 
-  #rest(): void {
+  #resetToDurable(): void {
     const content = this.#durable;
     this.#current = new Content();
     this.#current.write(0, content.bytes, 0, content.filled);
     this.#current.resize(content.size);
     this.#changes = [];
-    this.#doubtful = [];
+    this.#failedChanges = [];
     this.failure = undefined;
     this.failureToldAt = Infinity;
     this.#position = content.size;

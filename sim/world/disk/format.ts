@@ -2,7 +2,7 @@
 import type { DiskOutcome } from "../../../core/actor.ts";
 import type { DiskRequest } from "./disk.ts";
 
-export function describeRequest(request: DiskRequest): string {
+export function formatDiskRequest(request: DiskRequest): string {
   const { verb, op, name, otherName, offset, length } = request;
   const number = op === 0 ? "" : ` op ${op}`;
   if (verb === "append") return `append ${name} ${length} bytes`;
@@ -11,7 +11,7 @@ export function describeRequest(request: DiskRequest): string {
   return verb === "reserve" || verb === "truncate" ? `${verb} ${name} ${length}${number}` : `${verb} ${name}${number}`;
 }
 
-export function describeOutcome(outcome: DiskOutcome): string {
+export function formatDiskOutcome(outcome: DiskOutcome): string {
   if (outcome.kind === "failed") return `failed: ${outcome.detail}`;
   if (outcome.kind === "read") return `read ${outcome.bytes.length} bytes`;
   return outcome.kind === "listed" ? `listed ${outcome.files.map((file) => file.name).join(" ")}` : outcome.kind;

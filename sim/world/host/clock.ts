@@ -1,6 +1,6 @@
 /**
- * What time it is for one process: a monotonic clock that may run a little fast or slow, and a wall clock that may be
- * wrong and may be stepped. Neither is the world's clock; an actor that mixes clocks of two processes up is found out.
+ * The clocks of one process: a monotonic clock that may drift, and a wall clock that may also be wrong or be stepped.
+ * Both differ from virtual time, which exposes an actor that compares the clocks of two processes.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Micros } from "../../base/time.ts";
@@ -10,9 +10,9 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 export interface ClockProfile {
   /** Parts per million that the process's clocks run fast (negative: slow). */
   readonly drift: number;
-  /** What the monotonic clock shows when the world begins: real ones count from some boot. */
+  /** The monotonic time at the start of the run. Real clocks count from boot. */
   readonly monotonicOrigin: Millis;
-  /** What the wall clock shows when the world begins. */
+  /** The wall time at the start of the run. */
   readonly wallOrigin: Millis;
   /** A timer fires this much late at most. */
   readonly timerSlack: Micros;
@@ -37,9 +37,9 @@ export class Clock {
   readonly #profile: ClockProfile;
   #wallSteps: Millis = 0;
   #drift: number;
-  /** What faults have made of the profile's. */
+  /** The drift that faults have added to the profile's. */
   driftAdded = 0;
-  /** When the drift last changed, by the world's clock and by this one. */
+  /** When the drift last changed, in virtual time and by this clock. */
   #since: Micros = 0;
   #elapsedSince: Micros = 0;
 
@@ -61,7 +61,7 @@ export class Clock {
     this.#wallSteps += by;
   }
 
-  /** From `now` on it runs so many millionths faster than before, or slower. */
+  /** Adds `by` parts per million to the rate, from `now` on. */
   drift(now: Micros, by: number): void {
     this.#elapsedSince = this.#local(now);
     this.#since = now;
@@ -69,14 +69,14 @@ export class Clock {
     this.#drift = Math.max(SLOWEST, this.#profile.drift + this.driftAdded);
   }
 
-  /** The first instant of the world at which the monotonic clock shows `deadline` or more. */
+  /** The first virtual time at which the monotonic clock shows `deadline` or more. */
   whenMonotonic(deadline: Millis): Micros {
     if (deadline === Infinity) return Infinity;
     const elapsed = (deadline - this.#profile.monotonicOrigin) * MICROS_PER_MILLI - this.#elapsedSince;
     if (elapsed <= 0) return this.#since;
     if (this.#drift === 0) return this.#since + elapsed;
     let at = this.#since + Math.floor((elapsed / (PER_MILLION + this.#drift)) * PER_MILLION);
-    // The division rounds; what counts is that a deadline never comes early by this very clock.
+    // The division rounds down, and a deadline must never fire early.
     while (this.monotonic(at) < deadline) at++;
     return at;
   }

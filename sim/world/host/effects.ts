@@ -1,9 +1,9 @@
-/** What a simulated host does with its actor's effects, in the order they were asked for. Belongs to host.ts. */
+/** Applies an actor's effects to the simulated network and disk, in the order in which the actor requested them. */
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
 import type { Disk, DiskRequest, DiskVerb } from "../disk/disk.ts";
-import { describeRequest } from "../disk/format.ts";
+import { formatDiskRequest } from "../disk/format.ts";
 import type { Network } from "../network/network.ts";
 import type { NetworkUser, Side } from "../network/endpoint.ts";
 import type { Trace } from "../kernel/trace.ts";
@@ -21,7 +21,7 @@ export class Effects implements EffectSink {
   readonly #trace: Trace;
   readonly #halted: (halt: Halt) => void;
   readonly #sides: Map<ConnId, Side> = new Map();
-  /** Sides sent on in this event, to be pumped once: the first `#touchedCount`; what is behind them is old. */
+  /** The first `#touchedCount` entries are the sides that this event sent on. Each is pumped once. */
   readonly #touched: Side[] = [];
   #touchedCount = 0;
   readonly #written: ByteArena = new ByteArena();
@@ -37,7 +37,7 @@ export class Effects implements EffectSink {
   adopt(side: Side): void {
     this.#sides.set(side.conn, side);
   }
-  /** False when it belongs to an earlier run. */
+  /** False if the connection belongs to an earlier run of the actor. */
   release(side: Side): boolean {
     return this.#sides.get(side.conn) === side && this.#sides.delete(side.conn);
   }
@@ -48,7 +48,7 @@ export class Effects implements EffectSink {
   queued(conn: ConnId): number {
     return this.#sides.get(conn)?.queued ?? 0;
   }
-  /** What one event sent leaves as one flight. */
+  /** Hands everything that one event sent to the network at once. */
   flush(): void {
     for (let i = 0; i < this.#touchedCount; i++) this.#touched[i]!.pump();
     this.#touchedCount = 0;
@@ -123,7 +123,7 @@ export class Effects implements EffectSink {
 
   #submit(verb: DiskVerb, op: number, name: string, otherName = "", offset = 0, length = 0, bytes?: Uint8Array): void {
     const request: DiskRequest = { verb, op: op as DiskOp, name, otherName, offset, length, bytes };
-    if (this.#trace.wordy) this.#trace.effect(describeRequest(request));
+    if (this.#trace.wordy) this.#trace.effect(formatDiskRequest(request));
     this.#disk.submit(request);
   }
 }

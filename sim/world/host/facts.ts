@@ -1,4 +1,4 @@
-/** Passes each host's protocol events (facts) to the checkers and the fault triggers. */
+/** Passes each host's protocol events, called facts, to the listeners. */
 import type { DiskOutcome, Facts, Millis, RoleName, SyncMode } from "../../../core/actor.ts";
 import type { DiskRequest } from "../disk/disk.ts";
 import type { Exit } from "./types.ts";
@@ -24,9 +24,9 @@ export const FACT_NAMES = [
 /** The name of a protocol event: a method of `Facts`. */
 export type FactName = (typeof FACT_NAMES)[number];
 
-/** What `role` facts carry: the states of the election's wire, and one for a server that only reads. */
+/** The values of `role` facts: the election's states, and one for a read-only server. */
 export const ROLE_CODES = { looking: 0, following: 1, leading: 2, observing: 3, readonly: 4 } as const;
-/** What `synced` facts carry: the packet types. */
+/** The values of `synced` facts: the packet types. */
 export const SYNC_CODES = { diff: 13, trunc: 14, snap: 15 } as const;
 
 /** Observes protocol events as they happen. It runs inside an actor's handler, so it must only read. */
@@ -80,55 +80,55 @@ export class HostFacts implements Facts {
   }
   logged(zxid: number): void {
     this.txnsLogged++;
-    this.#tell("logged", zxid, 0);
+    this.#emit("logged", zxid, 0);
   }
   durable(zxid: number): void {
-    this.#tell("durable", zxid, 0);
+    this.#emit("durable", zxid, 0);
   }
   applied(zxid: number, digest: number): void {
-    this.#tell("applied", zxid, digest);
+    this.#emit("applied", zxid, digest);
   }
   sessionOpened(session: bigint, timeout: Millis): void {
-    this.#tell("sessionOpened", session, timeout);
+    this.#emit("sessionOpened", session, timeout);
   }
   sessionClosed(session: bigint): void {
-    this.#tell("sessionClosed", session, 0);
+    this.#emit("sessionClosed", session, 0);
   }
   recovered(zxid: number, digest: number): void {
-    this.#tell("recovered", zxid, digest);
+    this.#emit("recovered", zxid, digest);
   }
   role(role: RoleName, epoch: number): void {
-    this.#tell("role", ROLE_CODES[role], epoch);
+    this.#emit("role", ROLE_CODES[role], epoch);
   }
   elected(leader: number, epoch: number): void {
-    this.#tell("elected", leader, epoch);
+    this.#emit("elected", leader, epoch);
   }
   promised(epoch: number): void {
-    this.#tell("promised", epoch, 0);
+    this.#emit("promised", epoch, 0);
   }
   adopted(epoch: number): void {
-    this.#tell("adopted", epoch, 0);
+    this.#emit("adopted", epoch, 0);
   }
   established(epoch: number, zxid: number): void {
-    this.#tell("established", epoch, zxid);
+    this.#emit("established", epoch, zxid);
   }
   synced(how: SyncMode, zxid: number): void {
-    this.#tell("synced", SYNC_CODES[how], zxid);
+    this.#emit("synced", SYNC_CODES[how], zxid);
   }
   proposed(zxid: number): void {
-    this.#tell("proposed", zxid, 0);
+    this.#emit("proposed", zxid, 0);
   }
   acknowledged(zxid: number): void {
-    this.#tell("acknowledged", zxid, 0);
+    this.#emit("acknowledged", zxid, 0);
   }
   committed(zxid: number): void {
-    this.#tell("committed", zxid, 0);
+    this.#emit("committed", zxid, 0);
   }
   activated(version: number): void {
-    this.#tell("activated", version, 0);
+    this.#emit("activated", version, 0);
   }
 
-  #tell(name: FactName, a: number | bigint, b: number): void {
+  #emit(name: FactName, a: number | bigint, b: number): void {
     for (const listener of this.#listeners.ofFact[name]) listener.fact(this.#host, name, a, b);
   }
 }

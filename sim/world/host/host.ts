@@ -4,7 +4,7 @@ import { invariant } from "../../../core/invariant.ts";
 import { Outbox } from "../../../core/outbox.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk, DiskRequest, DiskUser } from "../disk/disk.ts";
-import { describeOutcome, describeRequest } from "../disk/format.ts";
+import { formatDiskOutcome, formatDiskRequest } from "../disk/format.ts";
 import type { Survival } from "../disk/file-image.ts";
 import { Effects } from "./effects.ts";
 import type { Micros } from "../../base/time.ts";
@@ -47,9 +47,9 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   /** The myid of its next runs, if overridden. */
   #alias: number | undefined;
   #exit: Exit | undefined;
-  /** When it is to be started again, unless that has happened; Infinity: not by itself. */
+  /** The time of the scheduled restart; Infinity if there is none. */
   #restartAt: Micros = Infinity;
-  /** When the one deadline event on the agenda will happen; Infinity when there is none. */
+  /** The time of the one valid deadline event in the queue; Infinity if there is none. */
   #wakeAt: Micros = Infinity;
   #lastCall: Micros = 0;
   readonly #effects: Effects;
@@ -75,7 +75,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     return this.#actor !== undefined;
   }
   get paused(): boolean {
-    return this.#pauseQueue.still;
+    return this.#pauseQueue.isQueueing;
   }
   /** Paused by a fault, and not just busy with a slow event. */
   get stopped(): boolean {
@@ -102,7 +102,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     return this.#actor;
   }
 
-  // What the world does to a host.
+  // Control of the process, for faults and tests.
 
   /** Boots the actor on the existing disk. Throws if it is already running. */
   start(): void {
@@ -311,7 +311,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     trace.begin(this.#world.agenda.now, this.name, this.#parts.number, "disk did", request.op, request.length);
     trace.text(request.name);
     if (request.bytes !== undefined) trace.bytes(request.bytes, 0, request.bytes.length);
-    if (trace.wordy) trace.detail(describeRequest(request));
+    if (trace.wordy) trace.detail(formatDiskRequest(request));
     trace.end();
     this.#world.afterEvent(this, "disk did", request, outcome);
   }
@@ -322,7 +322,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     const actor = this.#begin("disk done", "onDiskDone", op, outcome.kind.length);
     const { trace } = this.#world;
     if (outcome.kind === "read") trace.bytes(outcome.bytes, 0, outcome.bytes.length);
-    if (trace.wordy) trace.detail(`op ${op} ${describeOutcome(outcome)}`);
+    if (trace.wordy) trace.detail(`op ${op} ${formatDiskOutcome(outcome)}`);
     try {
       actor.onDiskDone(this.#outbox, op, outcome);
     } catch (error) {
@@ -331,7 +331,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#end("disk done");
   }
 
-  /** The rarer events; the three that are most of a run spare themselves the closure. */
+  /** For the rarer events. The three most frequent ones inline this, to avoid a closure. */
   #deliver(
     event: Traced,
     handler: string,
@@ -362,17 +362,17 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     leaveHandler();
     const tripped = takeTripped();
     if (tripped !== undefined) throw tripped;
-    const struck = this.#world.crashesInEvent(this);
-    if (struck) this.#outbox.discard();
+    const crashes = this.#world.crashesInEvent(this);
+    if (crashes) this.#outbox.discard();
     else this.#outbox.drain(this.#effects);
     this.#effects.flush();
     this.#world.trace.end();
-    if (this.#actor !== undefined && !struck) this.#wake();
+    if (this.#actor !== undefined && !crashes) this.#wake();
     this.#world.afterEvent(this, event);
     if (this.#actor !== undefined) this.#pauseQueue.passed();
   }
 
-  /** A handler threw: the event never was, and the process is gone. */
+  /** A handler threw: its effects are dropped, and the process ends. */
   #threw(error: unknown): void {
     leaveHandler();
     const tripped = takeTripped();
@@ -401,7 +401,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#world.exited(this, exit);
   }
 
-  /** Sees to it that an event happens at the actor's deadline; an event that turns out to be early comes back here. */
+  /** Schedules an event for the actor's deadline. An event that turns out to be early calls this again. */
   #wake(): void {
     const deadline = this.#actor!.deadline();
     if (deadline === Infinity) return;
@@ -427,7 +427,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     return this.#world.trace.wordy;
   }
 
-  /** A line of its own for something that is not an event of the actor. */
+  /** Traces something that is not an event of the actor. */
   #note(event: Traced, text: string): void {
     const { trace } = this.#world;
     trace.begin(this.#world.agenda.now, this.name, this.#parts.number, event, 0, 0);

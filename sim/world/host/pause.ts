@@ -2,9 +2,9 @@
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 
-const Kind = { proceed: 0, free: 1, late: 2 } as const;
+const Kind = { resume: 0, free: 1, queued: 2 } as const;
 
-interface Late {
+interface Queued {
   readonly subject: Subject;
   readonly kind: number;
   readonly n: number;
@@ -14,14 +14,14 @@ interface Late {
 export class PauseQueue implements Subject {
   readonly #agenda: Agenda;
   readonly #resumed: () => void;
-  #waiting: Late[] = [];
+  #waiting: Queued[] = [];
   #stopped = false;
-  /** An event is taking its time. */
+  /** A slow process is still handling an event. */
   #busy = false;
-  #toil: Micros = 0;
-  /** When it last went on after it was stopped. */
+  #perEvent: Micros = 0;
+  /** When the last pause ended. */
   resumedAt: Micros = -Infinity;
-  /** Of the process; events of earlier ones are void. */
+  /** Counts restarts. Events of an earlier run of the process are dropped. */
   #run = 0;
 
   /** `resumed` is called when a pause ends. */
@@ -30,8 +30,8 @@ export class PauseQueue implements Subject {
     this.#resumed = resumed;
   }
 
-  /** Whatever comes now has to wait. */
-  get still(): boolean {
+  /** Events must be queued now. */
+  get isQueueing(): boolean {
     return this.#stopped || this.#busy;
   }
   get stopped(): boolean {
@@ -40,69 +40,69 @@ export class PauseQueue implements Subject {
 
   stop(lasts: Micros): void {
     this.#stopped = true;
-    this.#schedule(lasts, Kind.proceed);
+    this.#schedule(lasts, Kind.resume);
   }
-  proceed(): void {
+  resume(): void {
     if (!this.#stopped) return;
     this.#stopped = false;
     this.resumedAt = this.#agenda.now;
-    if (this.#toil === 0) this.#release();
+    if (this.#perEvent === 0) this.#release();
     this.#resumed();
     if (!this.#busy) this.#catchUp();
   }
 
-  /** From now on each event takes this much longer, or again less. */
+  /** Adds `by`, which may be negative, to the time that each event takes. */
   slow(by: Micros): void {
-    this.#toil += by;
+    this.#perEvent += by;
   }
-  /** An event is over, or would be if it were quicker. */
+  /** Call it after each event: a slow process is then busy for a while. */
   passed(): void {
-    if (this.#toil <= 0) return;
+    if (this.#perEvent <= 0) return;
     this.#busy = true;
-    this.#schedule(this.#toil, Kind.free);
+    this.#schedule(this.#perEvent, Kind.free);
   }
 
   wait(subject: Subject, kind: number, n: number, what?: object): void {
     this.#waiting.push({ subject, kind, n, what });
   }
-  /** The process is gone, and what waited with it. */
+  /** The process has ended; its queued events are dropped. */
   end(): void {
     this.#run++;
     this.#waiting = [];
     this.#stopped = this.#busy = false;
   }
-  /** Nothing is slow or stopped any more. */
+  /** Ends the pause and the slowness. */
   heal(): void {
-    this.#toil = 0;
-    this.proceed();
+    this.#perEvent = 0;
+    this.resume();
   }
 
   happen(kind: number, run: number, what: object | undefined): void {
     if (run !== this.#run) return;
-    if (kind === Kind.proceed) return this.proceed();
+    if (kind === Kind.resume) return this.resume();
     if (kind === Kind.free) {
       this.#busy = false;
       return this.#stopped ? undefined : this.#catchUp();
     }
-    const late = what as Late;
-    if (this.still) this.#waiting.push(late);
-    else late.subject.happen(late.kind, late.n, late.what);
+    const queued = what as Queued;
+    if (this.isQueueing) this.#waiting.push(queued);
+    else queued.subject.happen(queued.kind, queued.n, queued.what);
   }
 
-  /** One after the other as long as each takes its time: nothing may overtake what waits. */
+  /** A slow process handles its queue one event at a time, before any new event. */
   #catchUp(): void {
     const run = this.#run;
-    while (this.#toil > 0 && this.#waiting.length > 0) {
-      const late = this.#waiting.shift()!;
-      late.subject.happen(late.kind, late.n, late.what);
-      if (this.still || run !== this.#run) return;
+    while (this.#perEvent > 0 && this.#waiting.length > 0) {
+      const queued = this.#waiting.shift()!;
+      queued.subject.happen(queued.kind, queued.n, queued.what);
+      if (this.isQueueing || run !== this.#run) return;
     }
     this.#release();
   }
   #release(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const late of waiting) this.#schedule(0, Kind.late, late);
+    for (const queued of waiting) this.#schedule(0, Kind.queued, queued);
   }
 
   #schedule(after: Micros, kind: number, what?: object): void {

@@ -1,4 +1,4 @@
-/** Types shared by host.ts and simulator.ts. */
+/** Types that a host and its world share. */
 import type { Actor, Address, DiskOutcome, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Clock } from "./clock.ts";
@@ -25,7 +25,7 @@ export interface Listening {
   readonly port: Port;
 }
 
-/** What a host wants from its world. */
+/** The parts of the world that a host uses. */
 export interface HostWorld {
   readonly agenda: Agenda;
   readonly network: Network;
@@ -42,13 +42,13 @@ export interface HostParts {
   readonly number: number;
   readonly clock: Clock;
   readonly timerSlack: Micros;
-  /** Between two events of the actor's own making (a deadline that has passed, a call): a handler takes time. */
+  /** The time that a handler takes: the delay before a call or an overdue deadline runs. */
   readonly turn: Range;
   readonly listens: readonly Listening[];
-  /** A new run of the actor. `run` counts from 1. `alias`: the id of the server that it takes itself for. */
+  /** Creates the actor. `run` counts from 1. `alias`: a wrong server id to start with. */
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
   readonly listeners: Listeners;
-  /** Host and disk know each other. */
+  /** Creates the disk, which reports to the host. */
   readonly disk: (user: DiskUser) => Disk;
   readonly prng: Prng;
 }

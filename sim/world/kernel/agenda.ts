@@ -1,14 +1,13 @@
 /**
- * The world's agenda: a priority queue ordered by instant, then by the order of scheduling, so that a run never depends
- * on how a heap happens to break ties. Events are recycled: the simulator makes millions of them per second, and a
- * campaign should not spend its time in the garbage collector.
+ * The event queue: a priority queue ordered by time, then by the order of scheduling, so that a run never depends on
+ * how a heap breaks ties. Event objects are reused, because a run makes millions of them per second.
  */
 import { invariant } from "../../../core/invariant.ts";
 import type { Micros } from "../../base/time.ts";
 
-/** Whoever events happen to: a host, one side of a connection, a disk, the fault schedule. */
+/** The receiver of an event: a host, one side of a connection, a disk, or the simulator. */
 export interface Subject {
-  /** `kind` and the rest mean what the subject wanted them to mean when it scheduled the event. */
+  /** The subject chose the meaning of the arguments when it scheduled the event. */
   happen(kind: number, n: number, what: object | undefined): void;
 }
 
@@ -21,12 +20,12 @@ interface Event {
   what: object | undefined;
 }
 
-const NOBODY: Subject = {
+const NO_SUBJECT: Subject = {
   happen() {
     invariant(false, "a recycled event has no subject");
   },
 };
-/** How many spent events are kept for reuse. */
+/** The most event objects that are kept for reuse. */
 const SPARE_EVENTS_MAX = 4096;
 
 export class Agenda {
@@ -36,7 +35,7 @@ export class Agenda {
   #scheduled = 0;
   #happened = 0;
 
-  /** The instant of the event that is happening, or that happened last. */
+  /** The time of the current event, or of the last one. */
   get now(): Micros {
     return this.#now;
   }
@@ -48,14 +47,14 @@ export class Agenda {
   get happened(): number {
     return this.#happened;
   }
-  /** The instant of the next event; Infinity when there is none. */
+  /** The time of the next event; Infinity if there is none. */
   get next(): Micros {
     return this.#heap.length === 0 ? Infinity : this.#heap[0]!.at;
   }
 
-  /** An instant that has passed means now: after everything already scheduled for now. */
+  /** A time in the past means now, after everything that is already scheduled for now. */
   schedule(at: Micros, subject: Subject, kind: number, n = 0, what?: object): void {
-    const event = this.#spare.pop() ?? { at: 0, sequence: 0, subject: NOBODY, kind: 0, n: 0, what: undefined };
+    const event = this.#spare.pop() ?? { at: 0, sequence: 0, subject: NO_SUBJECT, kind: 0, n: 0, what: undefined };
     event.at = at > this.#now ? at : this.#now;
     event.sequence = this.#scheduled++;
     event.subject = subject;
@@ -65,7 +64,7 @@ export class Agenda {
     this.#siftUp(event);
   }
 
-  /** Lets the next event happen. False when there is none. */
+  /** Runs the next event. False if there is none. */
   step(): boolean {
     const heap = this.#heap;
     if (heap.length === 0) return false;
@@ -75,14 +74,14 @@ export class Agenda {
     this.#now = event.at;
     this.#happened++;
     const { subject, kind, n, what } = event;
-    event.subject = NOBODY;
+    event.subject = NO_SUBJECT;
     event.what = undefined;
     if (this.#spare.length < SPARE_EVENTS_MAX) this.#spare.push(event);
     subject.happen(kind, n, what);
     return true;
   }
 
-  /** Moves time forward with nothing happening; never past the next event. */
+  /** Advances time without an event, never past the next one. */
   idleUntil(at: Micros): void {
     invariant(at <= this.next, "time does not pass over an event");
     if (at > this.#now) this.#now = at;

@@ -1,6 +1,6 @@
 /**
- * What happened, as a hash and as lines. The hash runs over every event and every effect of every run, so that two runs
- * can be compared; the lines are made only for those who asked, because text costs more than the simulation.
+ * A hash of every event and effect, so that two runs can be compared, and an optional transcript. The transcript is off
+ * by default, because formatting costs more than the simulation.
  *
  * A line has fixed columns (docs/simulator.md explains them):
  *

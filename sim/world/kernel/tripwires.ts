@@ -1,7 +1,7 @@
 /**
- * While a handler runs, the ambient clock, chance and timers of the platform throw an error that names the culprit:
- * code that reads them would pass here once and never replay. The traps are put in place for a run and ask a flag, so
- * they cost one store per event, and they are taken away when the run returns, so nobody else ever meets them.
+ * While an actor's handler runs, the platform's clock, randomness and timers throw an error that names the handler:
+ * code that uses them would not replay. The traps are installed for the length of a run, and test one variable, so they
+ * cost one store per event.
  */
 import { invariant } from "../../../core/invariant.ts";
 
@@ -10,7 +10,7 @@ export class TripwireError extends Error {
   override readonly name = "TripwireError";
 }
 
-type Anything = Record<string, unknown>;
+type Properties = Record<string, unknown>;
 type Callable = (...args: unknown[]) => unknown;
 
 const FUNCTIONS: readonly (readonly [owner: string, name: string, instead: string])[] = [
@@ -25,14 +25,14 @@ const FUNCTIONS: readonly (readonly [owner: string, name: string, instead: strin
   ["crypto", "randomUUID", "draw from a Prng given to the constructor"],
 ];
 
-/** Which handler is running, and whose; empty when none is. Two strings, because joining them costs at every event. */
+/** The running handler and its host; empty between handlers. Two strings, to avoid a concatenation per event. */
 let running = "";
 let runningOn = "";
 let tripped: TripwireError | undefined;
 let depth = 0;
 let restore: (() => void)[] = [];
 
-/** Between these two calls a handler runs; nothing else of the simulator does. */
+/** Call it just before a handler, and `leaveHandler` just after. */
 export function enterHandler(handler: string, host: string): void {
   running = handler;
   runningOn = host;
@@ -52,7 +52,7 @@ export function outsideHandler<T>(body: () => T): T {
   }
 }
 
-/** What was tripped since the last call, also when the handler swallowed the error. */
+/** The first error since the last call, even if the handler caught it. */
 export function takeTripped(): TripwireError | undefined {
   const error = tripped;
   tripped = undefined;
@@ -69,7 +69,7 @@ export function withTripwires<T>(body: () => T): T {
   }
 }
 
-/** Leaves the traps in place between runs, for whoever begins thousands of short ones. Returns what takes them away. */
+/** Keeps the traps installed across many short runs. Returns the function that removes them. */
 export function keepTripwires(): () => void {
   if (depth++ === 0) install();
   return () => {
@@ -86,9 +86,9 @@ function trip(name: string, instead: string): void {
 
 function install(): void {
   invariant(restore.length === 0, "traps are laid once");
-  const world = globalThis as unknown as Anything;
+  const world = globalThis as unknown as Properties;
   for (const [ownerName, name, instead] of FUNCTIONS) {
-    const owner = (ownerName === "" ? world : world[ownerName]) as Anything | undefined;
+    const owner = (ownerName === "" ? world : world[ownerName]) as Properties | undefined;
     const original = owner?.[name];
     if (owner === undefined || typeof original !== "function") continue;
     const full = ownerName === "" ? name : `${ownerName}.${name}`;
@@ -96,16 +96,16 @@ function install(): void {
       trip(full, instead);
       return (original as Callable).apply(this === undefined ? owner : this, args);
     };
-    // Timers carry what Node's util.promisify makes of them.
+    // Copies the symbol by which Node's util.promisify recognizes timers.
     replace(owner, name, Object.assign(trap, original));
   }
   const date = dateTrap(world["Date"] as DateConstructor);
   replace(world, "Date", date);
-  // What compares two dates may begin with `date.constructor === Date`.
-  replace(date.prototype as unknown as Anything, "constructor", date);
+  // Deep-equality checks may begin with `date.constructor === Date`.
+  replace(date.prototype as unknown as Properties, "constructor", date);
 }
 
-/** Asking for the present is forbidden; computing with given instants is not. */
+/** Reading the current time is forbidden; computing with a given time is not. */
 function dateTrap(Real: DateConstructor): DateConstructor {
   return new Proxy(Real, {
     construct(target, args: unknown[], newTarget) {
@@ -123,7 +123,7 @@ function dateTrap(Real: DateConstructor): DateConstructor {
   });
 }
 
-function replace(owner: Anything, name: string, value: unknown): void {
+function replace(owner: Properties, name: string, value: unknown): void {
   const own = Object.getOwnPropertyDescriptor(owner, name);
   try {
     Object.defineProperty(owner, name, {
@@ -133,7 +133,7 @@ function replace(owner: Anything, name: string, value: unknown): void {
       enumerable: own?.enumerable ?? false,
     });
   } catch {
-    // A platform that nails one of these down keeps it; the others are still trapped.
+    // The property is not configurable on this platform. The others are still trapped.
     return;
   }
   restore.push(() => {

@@ -1,7 +1,6 @@
 /**
- * One side of a connection, and the direction of bytes that starts at it: what its actor sent, what is under way, what
- * waits to be read, and all the ways in which it can end: FIN, RST, and the half-open connection whose one side never
- * learns.
+ * One side of a TCP connection, with the bytes that it sends. It models each way in which a connection ends: FIN, RST,
+ * and half-open, where one side is never told.
  */
 import type { Address, CloseCause, ConnId, Millis, Port } from "../../../core/actor.ts";
 import { invariant } from "../../../core/invariant.ts";
@@ -33,7 +32,7 @@ export interface NetworkUser {
   closed(side: Side, cause: CloseCause): void;
 }
 
-/** What happens to one side of a connection. */
+/** The events of one side of a connection. */
 export const Kind = {
   segment: 0,
   deliver: 1,
@@ -49,8 +48,8 @@ export const Kind = {
   abort: 11,
 } as const;
 export const CAUSES: readonly CloseCause[] = ["peer", "refused", "unreachable", "reset", "local"];
-/** What read bytes are overwritten with: an actor that kept its view of lent bytes reads this. */
-const SCRIBBLE = 0xa5;
+/** Overwrites delivered bytes, which exposes an actor that keeps a view of them after its handler. */
+const POISON = 0xa5;
 /** Unacknowledged data is retransmitted with exponential backoff until the connection times out. */
 const RETRANSMIT_FIRST: Micros = 200_000;
 const RETRANSMIT_TRIES = 12;
@@ -61,13 +60,13 @@ export class Side implements Subject {
   readonly #out: Pipe = new Pipe();
   /** Names this side for its actor. */
   conn: ConnId;
-  /** The other side; undefined before the connection stands, and when the other side's kernel has forgotten it. */
+  /** The other side; undefined until the connection is established, and once the other kernel has dropped it. */
   peer: Side | undefined;
   #in: Pipe | undefined;
   #state: "connecting" | "open" | "closed" = "connecting";
   #paused = false;
   #deliveryDue = false;
-  #owesDrained = false;
+  #needsDrained = false;
   /** The host that `peer` was or is on. */
   #other: NetworkUser | undefined;
   #retransmitting = false;
@@ -96,23 +95,23 @@ export class Side implements Subject {
     this.#out.push(bytes, start, end);
   }
 
-  /** Gives the network what its window and its blocks allow. */
+  /** Hands queued bytes to the network, as far as the window and partitions allow. */
   pump(): void {
     const out = this.#out;
     if (this.#in === undefined || out.finSent) return;
     const peer = this.peer;
-    if (peer === undefined) return this.#sendToGhost();
+    if (peer === undefined) return this.#sendHalfOpen();
     if (this.#network.blocked(this.host, peer.host)) return this.#noteBacklog();
     const window = this.#network.windowOf(this, peer);
     const room = window - (out.handed - out.head);
     const waiting = out.tail - out.handed;
-    // A little room is no use: segments would only get smaller and smaller (the silly window syndrome).
+    // Waits for half a window, or segments would get smaller and smaller (the silly window syndrome).
     if (waiting > 0 && (waiting <= room || room >= window >> 1)) {
       this.#network.segment(this, peer, Math.min(waiting, room));
     }
     if (out.handed < out.tail) return this.#noteBacklog();
-    if (this.#owesDrained) {
-      this.#owesDrained = false;
+    if (this.#needsDrained) {
+      this.#needsDrained = false;
       this.#schedule(Kind.drained);
     }
     if (out.finishing) {
@@ -137,7 +136,7 @@ export class Side implements Subject {
     }
   }
 
-  /** The time of a close is up. What is under way still arrives, and then a reset, unless the way is blocked. */
+  /** A close has timed out. Bytes in flight still arrive, followed by a reset unless the link is blocked. */
   #onAbort(): void {
     const { peer } = this;
     if (this.#out.finSent) return;
@@ -167,17 +166,17 @@ export class Side implements Subject {
     if (peer === undefined) return;
     if (power || this.#network.blocked(this.host, peer.host)) {
       peer.peer = undefined;
-      // What was under way is not acknowledged any more.
+      // The peer's bytes in flight will never be acknowledged.
       peer.pump();
       return;
     }
-    // A kernel that closes for a dead process sends what it was handed and then FIN, or RST if input was left unread.
+    // The kernel sends the dead process's last bytes and then FIN, or RST if input was left unread.
     const unread = this.#in !== undefined && this.#in.arrived > this.#in.head;
     peer.peer = undefined;
     if (wasOpen || !this.#out.finSent) this.#network.after(this, peer, unread ? Kind.reset : Kind.fin);
   }
 
-  /** One side's kernel forgets the connection and tells its actor; the other side learns when it next sends, if at all. */
+  /** Makes the connection half-open: this side is reset, and the other learns of it when it next sends, if at all. */
   sever(): void {
     const { peer } = this;
     this.peer = undefined;
@@ -187,7 +186,7 @@ export class Side implements Subject {
     peer.pump();
   }
 
-  /** Both sides learn, each after its own latency. */
+  /** Resets both sides. */
   reset(): void {
     const peer = this.peer;
     this.#schedule(Kind.reset);
@@ -225,7 +224,7 @@ export class Side implements Subject {
     }
   }
 
-  /** The listener's side of `this` comes into being. */
+  /** Establishes the connection, with `listener` as its accepted side. */
   meet(listener: Side): void {
     this.peer = listener;
     this.#other = listener.host;
@@ -235,7 +234,7 @@ export class Side implements Subject {
     listener.#in = this.#out;
     listener.#state = "open";
     listener.#schedule(Kind.accepted);
-    // Nothing from the listener overtakes the news that it accepted.
+    // No data from the listener overtakes the `connected` event.
     this.#network.after(listener, this, Kind.connected);
   }
 
@@ -268,7 +267,7 @@ export class Side implements Subject {
     else this.#discardInput();
   }
 
-  /** Gives the actor what has arrived, if it is willing. */
+  /** Delivers the bytes that have arrived, unless the connection or the process is paused. */
   #onDeliver(): void {
     this.#deliveryDue = false;
     const input = this.#in;
@@ -279,12 +278,12 @@ export class Side implements Subject {
       const bytes = input.view(head, arrived);
       this.#network.onDelivery?.(input, bytes);
       this.host.received(this, bytes);
-      bytes.fill(SCRIBBLE);
+      bytes.fill(POISON);
       input.head = arrived;
       if (input.head === input.tail) input.head = input.arrived = input.handed = input.tail = 0;
       this.peer?.pump();
     }
-    // A resume within that handler changes nothing, a pause keeps the FIN back.
+    // If the handler paused the connection, the FIN waits too.
     if (input.finArrived && this.open && !this.#paused && input.arrived === input.head) this.#end("peer");
   }
 
@@ -328,8 +327,8 @@ export class Side implements Subject {
     this.peer?.pump();
   }
 
-  /** To a kernel that has forgotten this connection: it answers RST, or is not there to answer. */
-  #sendToGhost(): void {
+  /** The other kernel has dropped the connection. It answers with RST, or retransmission times out. */
+  #sendHalfOpen(): void {
     this.#noteBacklog();
     if (this.#out.arrived === this.#out.tail || this.#retransmitting || !this.open) return;
     this.#retransmitting = true;
@@ -345,7 +344,7 @@ export class Side implements Subject {
   }
 
   #noteBacklog(): void {
-    if (this.queued > (this.#network.profile.highWater ?? QUEUED_HIGH_WATER)) this.#owesDrained = true;
+    if (this.queued > (this.#network.profile.highWater ?? QUEUED_HIGH_WATER)) this.#needsDrained = true;
   }
 
   #deliverSoon(): void {
@@ -361,7 +360,7 @@ export class Side implements Subject {
   #schedule(kind: number, n = 0): void {
     this.#network.agenda.schedule(this.#network.agenda.now, this, kind, n);
   }
-  /** For the network, which knows latencies. */
+  /** The bytes that this side sends. */
   get outgoing(): Pipe {
     return this.#out;
   }

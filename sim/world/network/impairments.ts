@@ -1,52 +1,52 @@
 /**
- * What is wrong with the ways between hosts: they take longer, let less through, refuse new connections, or change what
- * they carry. Faults add and end these; network.ts asks here, and only while there are any. Blocked ways are its own.
+ * The active faults of links: added latency, limited bandwidth, refused connections and corrupted bytes. Blocked links
+ * are in network.ts.
  */
 import type { Millis, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 
-/** In addition to what is wrong with the same way otherwise. */
+/** Several impairments of one link add up. */
 export interface Impairment {
   /** Every segment takes this much longer. */
   readonly by?: Micros;
-  /** And up to this much more: most a little, a few a lot. */
+  /** Jitter: up to this much more, skewed towards small values. */
   readonly tail?: Micros;
-  /** No more than so many bytes pass; the rest waits with the sender. */
+  /** The bandwidth. The rest is queued at the sender. */
   readonly bytesPerMilli?: number;
 }
 
-/** New connections to a host fail; those that stand go on. */
+/** New connections to a host fail. Open ones are not affected. */
 export interface Refusal {
   readonly host: string;
-  /** Undefined: whatever it listens on. */
+  /** Undefined: all of its ports. */
   readonly port: Port | undefined;
   readonly how: "refused" | "unreachable";
 }
 
 interface Impaired extends Impairment {
-  /** When the last byte sent will have passed, where only so many do. */
+  /** With limited bandwidth: when the last byte sent will have passed. */
   passedAt: Micros;
 }
 
-/** Ends what began with the call that returned it. */
+/** Ends a fault. */
 export type End = () => void;
 
 const NONE: readonly Impaired[] = [];
-/** What is under way on a narrow way has passed after so long, whatever is healed meanwhile. */
-const UNDER_WAY: Millis = 50;
+/** A link of limited bandwidth holds this much time's worth of bytes in flight. Healing does not speed them up. */
+const IN_FLIGHT: Millis = 50;
 /** How finely {@link Impairment.tail} is drawn. */
 const TAIL_STEPS = 1024;
 
 export class Impairments {
   readonly #prng: Prng;
-  /** By `from>to`, as below. */
+  /** By link, as `from>to`. */
   readonly #impaired: Map<string, readonly Impaired[]> = new Map();
-  /** Which byte of the next segment is not what was sent. */
+  /** By link: the offset of the byte to corrupt in the next segment. */
   readonly #garbled: Map<string, number> = new Map();
   #refusals: readonly Refusal[] = [];
-  /** Whether any segment is to be asked about here. */
+  /** Whether any link is impaired. The network skips this class otherwise. */
   any = false;
 
   constructor(prng: Prng) {
@@ -69,7 +69,7 @@ export class Impairments {
     this.#refusals = [...this.#refusals, refusal];
     return () => void (this.#refusals = this.#refusals.filter((other) => other !== refusal));
   }
-  /** Bits of one byte of the next segment flip, and no checksum notices. */
+  /** Corrupts one byte of the next segment. */
   garble(from: string, to: string, at: number): void {
     this.#garbled.set(`${from}>${to}`, at);
     this.any = true;
@@ -81,11 +81,11 @@ export class Impairments {
     this.any = false;
   }
 
-  /** What becomes of an attempt to connect. */
+  /** How an attempt to connect fails, if it does. */
   refusalOf(host: string, port: Port): Refusal["how"] | undefined {
     return this.#refusals.find((one) => one.host === host && (one.port === undefined || one.port === port))?.how;
   }
-  /** How much longer so many bytes take that are sent now. */
+  /** The extra latency of `length` bytes that are sent now. */
   delay(from: string, to: string, length: number, now: Micros): Micros {
     let delay = 0;
     for (const one of this.#impaired.get(`${from}>${to}`) ?? NONE) {
@@ -100,15 +100,15 @@ export class Impairments {
     }
     return delay;
   }
-  /** Bytes that may be under way. */
+  /** The bytes that may be in flight. */
   window(from: string, to: string, usual: number): number {
     let window = usual;
     for (const { bytesPerMilli = Infinity } of this.#impaired.get(`${from}>${to}`) ?? NONE) {
-      window = Math.min(window, bytesPerMilli * UNDER_WAY);
+      window = Math.min(window, bytesPerMilli * IN_FLIGHT);
     }
     return window;
   }
-  /** Changes `bytes[start..start + length)` if they are to be changed. */
+  /** Corrupts one byte of `bytes[start..start + length)`, if a fault is waiting for this link. */
   carry(from: string, to: string, bytes: Uint8Array, start: number, length: number): void {
     const at = this.#garbled.get(`${from}>${to}`);
     if (at === undefined) return;

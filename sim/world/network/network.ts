@@ -17,14 +17,14 @@ import type { NetworkUser } from "./endpoint.ts";
 
 /** The behaviour of a healthy network. Times are in microseconds. */
 export interface NetworkProfile {
-  /** One way, per segment. Order within a direction is kept whatever is drawn. */
+  /** One way, per segment. Segments of one direction never overtake each other. */
   readonly latency: Range;
   /**
    * `whole`: one segment per event. `some`: sometimes two, often split inside the length prefix. `bytes`: a few bytes
    * at a time.
    */
   readonly segmentation: "whole" | "some" | "bytes";
-  /** Bytes that may be under way or unread in one direction; what exceeds them waits with the sender. */
+  /** The bytes that may be in flight or unread in one direction. The rest is queued at the sender. */
   readonly window: number;
   /** Queued bytes above which the sender gets `onDrained`. Absent: as on a real host. */
   readonly highWater?: number;
@@ -60,7 +60,7 @@ export class Network {
   readonly #listeners: Map<Address, Listener> = new Map();
   /** Open endpoints, in order of creation. */
   readonly #sides: Set<Side> = new Set();
-  /** `from>to` of host names whose bytes do not pass, with how many faults say so. */
+  /** The blocked links as `from>to`, with the number of faults that block each. */
   readonly #blocks: Map<string, number> = new Map();
   readonly #impairments: Impairments;
 
@@ -73,14 +73,14 @@ export class Network {
 
   /** Adds a tap until {@link End} is called. A tap must not change the simulation. */
   overhear(tap: Tap): End {
-    this.#letHear([...this.#taps, tap]);
-    return () => this.#letHear(this.#taps.filter((one) => one !== tap));
+    this.#setTaps([...this.#taps, tap]);
+    return () => this.#setTaps(this.#taps.filter((one) => one !== tap));
   }
-  #letHear(taps: readonly Tap[]): void {
+  #setTaps(taps: readonly Tap[]): void {
     this.#taps = taps;
     this.tap = taps.length < 2 ? taps[0] : (...heard) => taps.forEach((tap) => tap(...heard));
   }
-  /** Sides of connections that stand now, or are being made. */
+  /** The sides of all connections that are open or connecting. */
   standing(): Iterable<Side> {
     return this.#sides;
   }
@@ -111,7 +111,7 @@ export class Network {
     else this.#blocks.delete(key);
     for (const side of this.#sides) side.pump();
   }
-  /** Something is wrong with the way from one host to another until {@link End} is called. */
+  /** Slows the link from one host to another until {@link End} is called. */
   impair(from: string, to: string, impairment: Impairment): End {
     const end = this.#impairments.impair(from, to, impairment);
     return () => {
@@ -123,11 +123,11 @@ export class Network {
   refuse(refusal: Refusal): End {
     return this.#impairments.refuse(refusal);
   }
-  /** Bits of byte `at` of the next segment flip, and no checksum notices. */
+  /** Corrupts byte `at` of the next segment, undetected by TCP's checksum. */
   garble(from: string, to: string, at: number): void {
     this.#impairments.garble(from, to, at);
   }
-  /** Ends everything that lasts. */
+  /** Ends all network faults. */
   heal(): void {
     this.#blocks.clear();
     this.#impairments.heal();
@@ -137,7 +137,7 @@ export class Network {
     return this.#blocks.size > 0 && this.#blocks.has(`${from.name}>${to.name}`);
   }
 
-  /** Ends every connection between two hosts. `half`: only the first one's kernel forgets, the other side is not told. */
+  /** Resets every connection between two hosts. `half`: only at the first host; the other is not told. */
   cut(one: string, other: string, how: "reset" | "half"): number {
     let count = 0;
     for (const side of this.#sides) {
@@ -149,7 +149,7 @@ export class Network {
     return count;
   }
 
-  /** Every connection of a host whose process is gone. */
+  /** Ends every connection of a host whose process has exited. */
   abandon(host: NetworkUser, power: boolean): void {
     for (const side of this.#sides) if (side.host === host) side.abandon(power);
   }
@@ -192,7 +192,7 @@ export class Network {
     this.agenda.schedule(this.#arrival(from, to), to, kind);
   }
 
-  /** Cuts the next `length` bytes of `from` into segments and sends them on their way. */
+  /** Sends the next `length` bytes of `from` as segments. */
   segment(from: Side, to: Side, length: number): void {
     const out = from.outgoing;
     const impairments = this.#impairments;
@@ -206,13 +206,13 @@ export class Network {
     }
   }
 
-  /** Bytes that may be under way or unread from one side to the other. */
+  /** The bytes that may be in flight or unread from one side to the other. */
   windowOf(from: Side, to: Side): number {
     const { window } = this.profile;
     return this.#impairments.any ? this.#impairments.window(from.host.name, to.host.name, window) : window;
   }
 
-  /** Something comes back from the other host, which is there to send it. */
+  /** Schedules `kind` at `side` after one round trip. */
   roundTrip(side: Side, kind: number): void {
     this.agenda.schedule(this.agenda.now + this.#latency() + this.#latency(), side, kind);
   }
@@ -224,7 +224,7 @@ export class Network {
   /** Whether the listener at `to` can read from `from` and reply now. */
   answers(from: NetworkUser, to: Address): boolean {
     const host = this.#listeners.get(to)?.host;
-    // Of a process that is gone the kernel answers.
+    // If the process has exited, its kernel answers with RST.
     return host === undefined || (!host.paused && this.reaches(from, host) && this.reaches(host, from));
   }
 

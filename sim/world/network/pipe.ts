@@ -1,4 +1,3 @@
-/** One direction of a connection: a buffer that both ends read and write without copying twice. Belongs to endpoint.ts. */
 import { allocateBytes, copyBytes } from "../../../core/base/bytes.ts";
 import type { Micros } from "../../base/time.ts";
 
@@ -6,7 +5,7 @@ const BUFFER_INITIAL = 256;
 const VIEWS_LENGTH_MAX = 128;
 const NO_BYTES = new Uint8Array(0);
 
-/** One direction of a connection: what one side sent and the other has not read. Offsets count from the buffer's start. */
+/** One direction of a connection: the bytes that were sent and not yet read. Offsets count from the buffer's start. */
 export class Pipe {
   bytes: Uint8Array = NO_BYTES;
   /** `head <= arrived <= handed <= tail`: read by the receiver; at its host; given to the network; sent by the actor. */
@@ -20,7 +19,7 @@ export class Pipe {
   finishing = false;
   finSent = false;
   finArrived = false;
-  /** By length, of what begins where the buffer does: most of what is sent is short and finds the buffer empty. */
+  /** Cached views from offset 0, by length. Most messages are short and find the buffer empty. */
   #views: Uint8Array[] = [];
 
   /** Valid until the bytes are consumed. */

@@ -26,7 +26,7 @@ export async function strike({ members, proxy }: Ensemble, ...faults: readonly F
     arm: unsupported,
     disarm() {},
   };
-  for (const fault of faults) (kindOf(fault) as RealFaultKind<Fault>).strike(world, fault);
+  for (const fault of faults) (kindOf(fault) as RealFaultKind<Fault>).inject(world, fault);
   await Promise.all(exits);
 }
 

@@ -20,7 +20,7 @@ function givenUp(...faults: readonly Fault[]): string[] {
 const powerLoss = (host: string): Fault => ({ kind: "crash", host, power: "nothing", seed: 1, down: 10 });
 
 test("crashes, partitions, clocks and slowness cost nothing, however many there are", () => {
-  const harmless = FAULT_KINDS.filter((kind) => kind.costs === undefined).map((kind) => kind.example as Fault);
+  const harmless = FAULT_KINDS.filter((kind) => kind.waives === undefined).map((kind) => kind.example as Fault);
   expect(harmless.map(({ kind }) => kind)).toEqual(expect.arrayContaining(["crash", "partition", "twin", "drift"]));
   expect(givenUp(...harmless)).toEqual([]);
 });
