@@ -8,7 +8,7 @@ import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Address, Millis } from "../core/actor.ts";
 import { Prng } from "../core/base/prng.ts";
-import { expiryOf, patienceOf } from "../sim/scenario/bounds.ts";
+import { expiryLimitOf, recoveryLimitOf } from "../sim/scenario/bounds.ts";
 import type { ReportViolation } from "../sim/base/report-violation.ts";
 import type { Micros } from "../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
@@ -192,7 +192,7 @@ class Play {
   async #comeRound(): Promise<void> {
     this.#world.strike({ kind: "heal" });
     for (const server of this.#world.servers) server.start();
-    const patience = patienceOf(this.#scenario) + SLOWNESS;
+    const patience = recoveryLimitOf(this.#scenario) + SLOWNESS;
     await this.#expect("L1", "no leader that all servers follow", patience, () => this.#events.isUnited);
     const { clients } = this.#world;
     const served = (): boolean => clients.every(({ client }) => client.settled);
@@ -210,7 +210,7 @@ class Play {
     const expired = clients.map(({ client }) => client.expired);
     this.#world.strike({ kind: "crash", host: dying.name, seed: 0, down: Infinity });
     const otherwise = `session ${formatSession(session)} of a dead client does not expire`;
-    const within = expiryOf(this.#scenario, 0) + SLOWNESS;
+    const within = expiryLimitOf(this.#scenario, 0) + SLOWNESS;
     await this.#expect("E2", otherwise, within, () => this.#events.allClosed(session));
     // A session lives two ticks at least; on a machine that is so late nobody can say that he kept his alive.
     if (this.#lateness >= this.#scenario.config.tickTime!) return;
@@ -225,7 +225,7 @@ class Play {
       this.#client(`reader${i + 1}`, new Map([[this.#ensemble.names[i]!, clientPort]]), new Walk(), READER),
     );
     for (const reader of readers) reader.start();
-    await this.#expect("L1", "the servers' trees cannot be read", patienceOf(this.#scenario) + SLOWNESS, () =>
+    await this.#expect("L1", "the servers' trees cannot be read", recoveryLimitOf(this.#scenario) + SLOWNESS, () =>
       readers.every(({ client }) => client.settled),
     );
     for (const client of [...readers, ...this.#world.clients]) client.crash();

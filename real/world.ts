@@ -9,11 +9,11 @@ import { STEADY_CLOCK } from "../sim/world/host/clock.ts";
 import type { Waivers } from "../sim/faults/waivers.ts";
 import { isWaived } from "../sim/faults/waivers.ts";
 import type { AnyHost, AnyWorld, FaultRecord, RealFaultKind } from "../sim/faults/fault-kind.ts";
-import { SaidPoints } from "../sim/faults/packet-triggers.ts";
+import { PacketTriggers } from "../sim/faults/packet-triggers.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault, kindOf, traitsOf } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
-import { WritePoints } from "../sim/faults/write-triggers.ts";
+import { WriteTriggers } from "../sim/faults/write-triggers.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { FEATURES } from "../sim/scenario/scenario.ts";
 import type { LocalServer } from "./servers/layout.ts";
@@ -99,8 +99,8 @@ export class RealWorld implements AnyWorld {
   /** Points that servers do not know of: they go on when they have told the fact. */
   #heard: { readonly point: Pick<Point, "when" | "left">; readonly act: Action }[] = [];
   /** Points that are read off what is said on the network. */
-  readonly #said: SaidPoints<Action>;
-  readonly #writes: WritePoints<Action>;
+  readonly #said: PacketTriggers<Action>;
+  readonly #writes: WriteTriggers<Action>;
   readonly #instants: Timers = new Set();
   readonly #ends: Timers = new Set();
 
@@ -110,8 +110,8 @@ export class RealWorld implements AnyWorld {
     this.#events = events;
     const faults = scenario.faults.filter((one) => whyNotReal(one) === undefined);
     this.budget = waiversFor({ ...scenario, faults });
-    this.#said = new SaidPoints<Action>(network, (act) => act());
-    this.#writes = new WritePoints<Action>(network, (act) => act());
+    this.#said = new PacketTriggers<Action>(network, (act) => act());
+    this.#writes = new WriteTriggers<Action>(network, (act) => act());
     for (const one of faults) if ("says" in one.when || "client" in one.when) this.arm(one);
     this.#points = scenario.faults.flatMap((fault, i) =>
       whyNotReal(fault) === undefined ? (pointOf(fault, i) ?? []) : [],

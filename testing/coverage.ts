@@ -2,7 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
-import type { Audible } from "../sim/wire/packet-log.ts";
+import type { Tappable } from "../sim/wire/tap.ts";
 import type { Coverage as PointCoverage } from "../sim/search/coverage.ts";
 import type { RunPlan } from "./run.ts";
 
@@ -102,7 +102,7 @@ export class RunCoverage {
     return fault;
   }
 
-  struck(fault: Fault, network: Audible): void {
+  struck(fault: Fault, network: Tappable): void {
     if (this.#uncounted.has(fault)) return;
     const isHit =
       fault.kind !== "cut" ||

@@ -2,7 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import type { Prng } from "../core/base/prng.ts";
 import { pick } from "../sim/base/random.ts";
-import { NOTICED } from "../sim/faults/patterns.ts";
+import { CLIENT_VISIBLE } from "../sim/faults/patterns.ts";
 import { drawFaults } from "../sim/faults/schedule.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAULT_KINDS } from "../sim/faults/table.ts";
@@ -104,7 +104,7 @@ export function drawClientFaults(prng: Prng, { servers, clients, from, to, only 
   const moments = Array.from({ length: 1 + prng.below(3) }, () => from + prng.below(Math.max(1, to - from)));
   const moment = (draw: Prng): Millis =>
     Math.min(to - 1, moments[draw.below(moments.length)]! + draw.below(draw.chance(1, 2) ? 50 : 500));
-  const faults = drawFaults(prng, { servers, voters: servers, clients, moment }, kinds, NOTICED);
+  const faults = drawFaults(prng, { servers, voters: servers, clients, moment }, kinds, CLIENT_VISIBLE);
   const drawn = faults.map(({ when, fault }) => ({ when, fault: bearable(fault) }));
   if (clients.length === 0) return drawn;
   const lasts = LONGEST - prng.below(LONGEST / 2);

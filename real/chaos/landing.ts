@@ -1,5 +1,5 @@
 /** Finds the recorded step at which a fault really struck. A retry earlier in the run moves a trigger that counts lines. */
-import type { SaidPoint } from "../../sim/faults/when.ts";
+import type { PacketPoint } from "../../sim/faults/when.ts";
 import type { Recording } from "./points.ts";
 import { kindOf } from "./points.ts";
 import type { Step } from "./steps.ts";
@@ -28,7 +28,7 @@ export class Landings {
   }
 
   /** Undefined if the trigger that was meant for `aim` met a step that the baseline does not have. */
-  of(aim: Step, when: SaidPoint): Landing | undefined {
+  of(aim: Step, when: PacketPoint): Landing | undefined {
     const { client } = aim;
     const met = counted(this.#run, when)[when.nth - 1];
     if (met === undefined) return undefined;
@@ -41,12 +41,12 @@ export class Landings {
 }
 
 /** The steps that a trigger counts. */
-export function counted({ steps }: Recording, when: SaidPoint): Step[] {
+export function counted({ steps }: Recording, when: PacketPoint): Step[] {
   return steps.filter(({ client, says }) => client === when.to && says.startsWith(when.says));
 }
 
 /** The step at a trigger, if the same request follows soon. */
-export function retriedStep(run: Recording, when: SaidPoint): Step | undefined {
+export function retriedStep(run: Recording, when: PacketPoint): Step | undefined {
   const met = counted(run, when)[when.nth - 1];
   return met !== undefined && repetitionsOf(met, run).length > 0 ? met : undefined;
 }

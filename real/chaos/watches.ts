@@ -1,8 +1,7 @@
 /** The watches that wait on each client connection, read from the traffic. The servers' `wchc` omits watches on children. */
-import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
-import { EventType, readReplyHeader, readRequestHeader, readWatcherEvent, Xids } from "../../core/protocol/headers.ts";
+import { EventType } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import {
   readAddWatchRequest,
@@ -12,8 +11,11 @@ import {
   readWatchTypeRequest,
   WatcherType,
 } from "../../core/protocol/requests.ts";
-import type { Audible, TappedEnd } from "../../sim/wire/packet-log.ts";
-import { PORTS } from "../../sim/ensemble/ensemble.ts";
+import type { Tappable, TappedEnd } from "../../sim/wire/tap.ts";
+import { ClientDecoder } from "../../sim/wire/client-decoder.ts";
+import type { ClientPackets } from "../../sim/wire/client-decoder.ts";
+import type { ReplyHeader, RequestHeader, WatcherEvent } from "../../core/protocol/headers.ts";
+import { isInitiator, serverAt } from "../../sim/wire/tap.ts";
 
 const KINDS = ["data", "children", "persistent"] as const;
 export interface Watch {
@@ -21,20 +23,20 @@ export interface Watch {
   readonly path: string;
 }
 
-const FRAME_MAX = 16 * 1024 * 1024;
-
 export class Watches {
-  readonly #network: Audible;
+  readonly #network: Tappable;
   /** By the client's end. */
   readonly #connections = new WeakMap<TappedEnd, ConnectionWatches>();
 
-  constructor(network: Audible) {
+  constructor(network: Tappable) {
     this.#network = network;
     network.overhear((side, _to, bytes, start, end) => {
-      if (!side.to.endsWith(`:${PORTS.client}`)) return;
-      const near = side.to.startsWith(`${side.host.name}:`) ? side.peer! : side;
+      if (serverAt(side.to, "client") === undefined) return;
+      const near = isInitiator(side) ? side : side.peer!;
       if (!this.#connections.has(near)) this.#connections.set(near, new ConnectionWatches());
-      this.#connections.get(near)!.accept(near === side, bytes.subarray(start, end));
+      const { decoder } = this.#connections.get(near)!;
+      if (near === side) decoder.sent(bytes.subarray(start, end));
+      else decoder.received(bytes.subarray(start, end));
     });
   }
 
@@ -44,10 +46,9 @@ export class Watches {
   }
 }
 
-class ConnectionWatches {
+class ConnectionWatches implements ClientPackets {
+  readonly decoder = new ClientDecoder(this);
   readonly #paths = { data: new Set<string>(), children: new Set<string>(), persistent: new Set<string>() };
-  readonly #sent = { frames: new FrameBuffer(FRAME_MAX), count: 0 };
-  readonly #received = { frames: new FrameBuffer(FRAME_MAX), count: 0 };
   /** By xid. */
   readonly #onReply = new Map<number, (err: number) => void>();
 
@@ -55,22 +56,7 @@ class ConnectionWatches {
     return KINDS.flatMap((kind) => [...this.#paths[kind]].map((path) => ({ kind, path })));
   }
 
-  accept(isSent: boolean, bytes: Uint8Array): void {
-    const direction = isSent ? this.#sent : this.#received;
-    const { frames } = direction;
-    frames.accept(bytes);
-    while (frames.next() === "frame") {
-      // The first frame is the handshake.
-      if (direction.count++ === 0) continue;
-      const r = new Reader(frames.bytes, frames.start, frames.end);
-      if (isSent) this.#request(r);
-      else this.#reply(r);
-    }
-    frames.keep();
-  }
-
-  #request(r: Reader): void {
-    const { xid, type } = readRequestHeader(r);
+  request({ xid, type }: RequestHeader, r: Reader): void {
     const expect = (kind: Watch["kind"], path: string | null): void =>
       void this.#onReply.set(xid, (err) => {
         if (err === Code.OK || (err === Code.NONODE && type === OpCode.exists)) this.#add(kind, [path]);
@@ -105,12 +91,12 @@ class ConnectionWatches {
     }
   }
 
-  #reply(r: Reader): void {
-    const { xid, err } = readReplyHeader(r);
+  reply({ xid, err }: ReplyHeader): void {
     this.#onReply.get(xid)?.(err);
     this.#onReply.delete(xid);
-    if (xid !== Xids.notification) return;
-    const { type, path } = readWatcherEvent(r);
+  }
+
+  notification({ type, path }: WatcherEvent): void {
     if (type !== EventType.nodeChildrenChanged) this.#paths.data.delete(path ?? "");
     if (type === EventType.nodeChildrenChanged || type === EventType.nodeDeleted)
       this.#paths.children.delete(path ?? "");

@@ -6,8 +6,8 @@ import type { Millis } from "../../core/actor.ts";
 import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readConnectRequest, readConnectResponse } from "../../core/protocol/headers.ts";
-import { PORTS } from "../../sim/ensemble/ensemble.ts";
-import type { TappedEnd } from "../../sim/wire/packet-log.ts";
+import { PORTS } from "../../sim/wire/tap.ts";
+import type { TappedEnd } from "../../sim/wire/tap.ts";
 import type { RealEnsemble } from "../ensemble.ts";
 
 export interface Session {

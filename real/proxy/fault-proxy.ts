@@ -7,8 +7,8 @@ import type { Server } from "node:net";
 import { createServer } from "node:net";
 import type { Address } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
-import type { Audible, TappedEnd } from "../../sim/wire/packet-log.ts";
-import { PORTS } from "../../sim/ensemble/ensemble.ts";
+import type { Tappable, TappedEnd } from "../../sim/wire/tap.ts";
+import { PORTS } from "../../sim/wire/tap.ts";
 import type { AnyWorld } from "../../sim/faults/fault-kind.ts";
 import type { End, Impairment, Refusal } from "../../sim/world/network/impairments.ts";
 import { Impairments } from "../../sim/world/network/impairments.ts";
@@ -47,9 +47,9 @@ interface Sides {
   readonly near: TappedEnd;
   readonly far: TappedEnd;
 }
-type Tap = Parameters<Audible["overhear"]>[0];
+type Tap = Parameters<Tappable["overhear"]>[0];
 
-export class CutProxy implements Network, Audible {
+export class CutProxy implements Network, Tappable {
   readonly #routes: Listening[] = [];
   readonly #connections: Map<Connection, Sides> = new Map();
   readonly #taps: Set<Tap> = new Set();

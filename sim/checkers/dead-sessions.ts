@@ -14,7 +14,7 @@ import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
-import { heldBackBy, tickOf } from "../scenario/bounds.ts";
+import { addedLatencyOf, tickOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { ClientHistory, InSession } from "../workload/history.ts";
@@ -82,7 +82,7 @@ export class DeadSessions implements FactListener {
     const { slows } = traitsOf(fault);
     if (slows === "process" || slows === "latency") {
       this.#delaying.push({ when: { at: 0 }, fault });
-      this.#delayedUntil = Math.max(this.#delayedUntil, until + heldBackBy(this.#delaying) * MICROS_PER_MILLI);
+      this.#delayedUntil = Math.max(this.#delayedUntil, until + addedLatencyOf(this.#delaying) * MICROS_PER_MILLI);
     }
     const receiver = kindOf(fault).hostsOf(fault).at(-1)!;
     if (slows === "bandwidth" && this.#servers.includes(receiver))

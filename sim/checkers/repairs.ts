@@ -7,7 +7,7 @@ import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/ser
 import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
 import type { FactName } from "../world/host/facts.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
-import type { Audible } from "../wire/packet-log.ts";
+import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
@@ -21,7 +21,7 @@ export class Repairs implements Checker {
   /** Running servers that wait for a repair. */
   readonly waiting: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
-  network: Audible | undefined;
+  network: Tappable | undefined;
   /** A server has run with another's id. */
   hasTwin = false;
   readonly #report: ReportViolation;

@@ -1,6 +1,6 @@
 /**
- * What a server that is started finds of its ensemble on its disk, as net reads it: the members that the static file leads
- * to, and those that were proposed last. Only reconfigurations change them.
+ * Reads the membership from a simulated disk at a server's start, as net/ does: the dynamic file that zoo.cfg names,
+ * and the last proposed configuration. Only a reconfig changes these files.
  */
 import type { EnsembleConfig } from "../../core/config.ts";
 import { decodeUtf8, encodeUtf8 } from "../../core/jute/utf8.ts";
@@ -11,7 +11,7 @@ import type { Disk } from "../world/disk/disk.ts";
 const STATIC_FILE = "zoo.cfg";
 const DYNAMIC_FILE = /^dynamicConfigFile=(.*\.dynamic\.([0-9a-f]+))$/m;
 
-/** `first`: what an administrator wrote there, and what there is without any file. */
+/** `first`: the initial configuration, which applies until a reconfig has written a dynamic file. */
 export function configOnDisk(disk: Disk, id: number, first: EnsembleConfig): EnsembleConfig {
   if (disk.file(pathOf(STATIC_FILE)) === undefined) disk.put(pathOf(STATIC_FILE), encodeUtf8("# members\n"));
   const found = DYNAMIC_FILE.exec(read(disk, STATIC_FILE) ?? "");
@@ -21,7 +21,7 @@ export function configOnDisk(disk: Disk, id: number, first: EnsembleConfig): Ens
   const more = { configFile: STATIC_FILE, ...(proposedMembers !== undefined && { proposedMembers }) };
   if (members === undefined) return { ...first, ...more };
   const config = QuorumConfig.parse(members);
-  // Nobody starts with a list that it is not in: an operator brings such a server back with the one it had first.
+  // A removed server cannot start with this file, so its operator restores the initial configuration.
   if ("error" in config || !config.has(id)) return { ...first, ...more, proposedMembers: proposedMembers ?? members };
   return { ...first, ...more, members, peerType: config.members.get(id)!.role };
 }

@@ -14,6 +14,7 @@ import type { SimHost } from "../world/host/host.ts";
 import { address } from "../world/world.ts";
 import { Simulator } from "../faults/simulator.ts";
 import { nameOf } from "../base/names.ts";
+import { PORTS } from "../wire/tap.ts";
 
 /** Options of an {@link Ensemble}. */
 export interface EnsembleOptions extends SimulatorOptions {
@@ -38,8 +39,8 @@ export interface EnsembleOptions extends SimulatorOptions {
 }
 
 /**
- * Ticks are short enough that a fail-over takes well under a second of virtual time, and long enough for the slow disks of
- * plans. Logs are made longer by little: zeros that are reserved are read again after every crash.
+ * A tick is short enough that a failover takes well under a second of virtual time, and long enough for the slowest
+ * disk profiles. Logs are preallocated in small steps, because recovery reads the zeros after every crash.
  */
 export const FAST_ENSEMBLE: Readonly<
   Pick<ServerConfig, "tickTime" | "minSessionTimeout" | "maxSessionTimeout" | "preAllocSize">
@@ -58,9 +59,6 @@ export const FAST_ELECTION: Partial<EnsembleConfig> = Object.freeze({
   leaderConnectRetryDelay: 30,
 });
 
-/** Where every server listens, on a host of its own. */
-export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
-
 /** Configured servers on hosts of a {@link Simulator}, without clients or checkers. Call `start`, then `settle`. */
 export class Ensemble {
   /** The simulator that the servers run in. */
@@ -73,7 +71,7 @@ export class Ensemble {
   readonly roles: Roles = new Roles();
   /** The initial configuration. */
   readonly members: string;
-  /** What all servers have in common. */
+  /** The settings that all servers share. */
   #config!: ServerConfig;
   #ensemble!: EnsembleConfig;
   /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
@@ -234,7 +232,7 @@ export interface RoleSeen {
 
 const LOOKING: RoleSeen = { code: ROLE_CODES.looking, epoch: 0 };
 
-/** What each server said last that it is. */
+/** The role that each server reported last. */
 export class Roles implements FactListener {
   readonly hears: readonly FactName[] = ["role"];
   readonly #roles: Map<string, RoleSeen> = new Map();
@@ -243,7 +241,7 @@ export class Roles implements FactListener {
     return this.#roles.get(host) ?? LOOKING;
   }
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    // A role has its epoch from the moment it serves; until then the server is nobody's leader or follower yet.
+    // The epoch is 0 until the server serves clients, and until then it counts as looking.
     if (name === "role") this.#roles.set(host, b > 0 ? { code: Number(a), epoch: b } : LOOKING);
   }
   ended(host: string): void {
@@ -261,7 +259,7 @@ function weightLines(voters: readonly number[], weights: readonly number[] | und
   return [`group.1=${voters.join(":")}`, ...voters.map((id) => `weight.${id}=${weights[id - 1] ?? 1}`)];
 }
 
-/** As a configuration has it: `server.1=server1:2888:3888:participant;server1:2181`. */
+/** A line of the dynamic configuration: `server.1=server1:2888:3888:participant;server1:2181`. */
 export function memberLine(id: number, votes: boolean): string {
   const name = nameOf(id);
   const role = votes ? "participant" : "observer";

@@ -35,7 +35,7 @@ export interface Triggered {
 /** How many faults may follow the one that a derived run is made for. */
 const FOLLOWING = [0, 2, 4, 6, 8];
 
-/** Invariants whose checks use `lateBy` or `staleFor`, or a phase that waits for them. */
+/** Invariants whose checks use `aftereffectsOf` or `staleReadLimitOf`, or a phase that waits for them. */
 const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
 
 export class SeedSearch {

@@ -1,31 +1,31 @@
-/** Points that are reached when somebody has said something, in the words of a transcript. Reads along only while one waits. */
-import type { Audible } from "../wire/packet-log.ts";
+/** Triggers that fire when a packet is sent (`says`). The network is tapped only while a trigger waits. */
+import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { Fault } from "./table.ts";
-import type { SaidPoint } from "./when.ts";
+import type { PacketPoint } from "./when.ts";
 
 interface Waiting<F> {
-  readonly when: SaidPoint;
+  readonly when: PacketPoint;
   readonly fault: F;
   left: number;
 }
 
-export class SaidPoints<F = Fault> {
-  readonly #network: Audible;
-  readonly #strike: (fault: F) => void;
+export class PacketTriggers<F = Fault> {
+  readonly #network: Tappable;
+  readonly #fire: (fault: F) => void;
   #waiting: Waiting<F>[] = [];
-  #conversation: PacketLog | undefined;
+  #packetLog: PacketLog | undefined;
   #keepsListening = false;
 
-  constructor(network: Audible, strike: (fault: F) => void) {
+  constructor(network: Tappable, fire: (fault: F) => void) {
     this.#network = network;
-    this.#strike = strike;
+    this.#fire = fire;
   }
 
   get waiting(): number {
     return this.#waiting.length;
   }
-  arm(when: SaidPoint, fault: F): void {
+  arm(when: PacketPoint, fault: F): void {
     this.#waiting.push({ when, fault, left: when.nth });
     this.#listen();
   }
@@ -35,22 +35,22 @@ export class SaidPoints<F = Fault> {
     this.#listen();
   }
   #listen(): void {
-    this.#conversation ??= new PacketLog(["election", "quorum", "client"], (from, to, says) =>
-      this.#heard(from, to, says),
+    this.#packetLog ??= new PacketLog(["election", "quorum", "client"], (from, to, line) =>
+      this.#onPacket(from, to, line),
     ).listen(this.#network);
   }
   disarm(): void {
     this.#waiting = [];
     if (this.#keepsListening) return;
-    this.#conversation?.stop();
-    this.#conversation = undefined;
+    this.#packetLog?.stop();
+    this.#packetLog = undefined;
   }
 
-  #heard(from: string, to: string, says: string): void {
+  #onPacket(from: string, to: string, line: string): void {
     for (const waiting of this.#waiting) {
       const { when } = waiting;
-      if (!says.startsWith(when.says) || (when.from ?? from) !== from || (when.to ?? to) !== to) continue;
-      if (--waiting.left === 0) this.#strike(waiting.fault);
+      if (!line.startsWith(when.says) || (when.from ?? from) !== from || (when.to ?? to) !== to) continue;
+      if (--waiting.left === 0) this.#fire(waiting.fault);
     }
     this.#waiting = this.#waiting.filter(({ left }) => left > 0);
     if (this.#waiting.length === 0) this.disarm();

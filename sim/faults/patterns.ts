@@ -1,4 +1,4 @@
-/** Faults that make a story of their own: each alone does little, and by chance they seldom meet. */
+/** Composite faults for random schedules: sequences that find bugs together, and would rarely be drawn one by one. */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { DiskVerb } from "../world/disk/disk.ts";
@@ -6,73 +6,73 @@ import { drawCrash } from "./kinds/crash.ts";
 import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
 import { pickClient, pickOther } from "./fault-kind.ts";
-import { drawPoint } from "./moments.ts";
+import { drawPoint } from "./draw-point.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
 
 export type Source = (prng: Prng, stage: Stage) => readonly ScheduledFault[];
 
 export interface Pattern {
-  /** Kinds without which it is not drawn. */
+  /** It is drawn only if all these kinds are allowed. */
   readonly needs: readonly Fault["kind"][];
   readonly draw: Source;
 }
 
-/** Clients notice these. */
-export const NOTICED: readonly Pattern[] = [
-  { needs: ["partition", "crash"], draw: strand },
+/** The patterns that clients can observe. The testing kit draws only these. */
+export const CLIENT_VISIBLE: readonly Pattern[] = [
+  { needs: ["partition", "crash"], draw: isolateProposingLeader },
   { needs: ["crash"], draw: crashAtPoint },
   { needs: ["crash"], draw: restartAll },
-  { needs: ["crash"], draw: comeLate },
-  { needs: ["crash"], draw: chaseLeaders },
+  { needs: ["crash"], draw: joinLate },
+  { needs: ["crash"], draw: crashEachLeader },
   { needs: ["stop"], draw: rollingRestart },
-  { needs: ["slow", "refuse", "cut"], draw: visitThePast },
+  { needs: ["slow", "refuse", "cut"], draw: clientAtLaggingServer },
 ];
 export const PATTERNS: readonly Pattern[] = [
-  ...NOTICED,
-  { needs: ["partition", "diskError"], draw: failToGiveUp },
-  { needs: ["crash"], draw: promiseInVain },
-  { needs: ["crash", "partition", "cut"], draw: succeed },
+  ...CLIENT_VISIBLE,
+  { needs: ["partition", "diskError"], draw: failTruncation },
+  { needs: ["crash"], draw: crashAfterNewEpoch },
+  { needs: ["crash", "partition", "cut"], draw: leadAfterCatchUp },
   { needs: ["crash", "cut"], draw: interruptSync },
-  { needs: ["crash", "diskError"], draw: forgetTree },
-  { needs: ["slowDisk", "cut", "crash"], draw: hurryBack },
+  { needs: ["crash", "diskError"], draw: unreadableSnapshot },
+  { needs: ["slowDisk", "cut", "crash"], draw: rejoinBeforeLeaderSyncs },
   { needs: ["rot", "crash"], draw: rotThenRestart },
-  { needs: ["slow", "cut"], draw: hearSay },
+  { needs: ["slow", "cut"], draw: staleMembership },
 ];
 
-/** Cut off from the others as it proposes something: what it logs alone has to go again, or not, by what follows. */
-function strand(prng: Prng, { servers }: Stage): ScheduledFault[] {
+/** The leader is partitioned as it proposes a txn, so its log may have to be truncated when it returns. */
+function isolateProposingLeader(prng: Prng, { servers }: Stage): ScheduledFault[] {
   const host = pick(prng, servers);
   const when = { host, fact: "proposed", nth: 1 + prng.below(60) } as const;
-  const fault = apart(prng, host, servers);
-  // What it has to give up when it is back takes several steps.
+  const fault = isolate(prng, host, servers);
+  // A truncation takes several disk operations, and a crash interrupts them.
   if (prng.chance(1, 4)) {
-    const giving: When = { host, disk: "rename", name: REWRITE_NOTE, nth: 1 };
+    const truncating: When = { host, disk: "rename", name: REWRITE_NOTE, nth: 1 };
     return [
       { when, fault },
-      { when: giving, fault: drawCrash(prng, host) },
+      { when: truncating, fault: drawCrash(prng, host) },
     ];
   }
   if (prng.chance(1, 2)) return [{ when, fault }];
-  // Whoever restarts has what it logged in its memory, and in a snapshot.
+  // After a restart, the uncommitted txns are in its tree, and in its next snapshot.
   return [
     { when, fault },
     { when: { ...when, nth: when.nth + prng.below(6) }, fault: drawCrash(prng, host) },
   ];
 }
 
-/** The same, and its disk refuses one of the steps by which it would give that up. */
-function failToGiveUp(prng: Prng, { servers }: Stage): ScheduledFault[] {
+/** The leader is partitioned as it proposes a txn, and one disk operation of its later truncation fails. */
+function failTruncation(prng: Prng, { servers }: Stage): ScheduledFault[] {
   const host = pick(prng, servers);
   const when: When = { host, fact: "proposed", nth: 1 + prng.below(60) };
-  const [verb, name] = pick(prng, GIVING_UP);
+  const [verb, name] = pick(prng, TRUNCATION_STEPS);
   const error = prng.chance(1, 2) ? "io" : "full";
   return [
-    { when, fault: apart(prng, host, servers) },
+    { when, fault: isolate(prng, host, servers) },
     { when, fault: { kind: "diskError", host, verb, name, error, times: 1 } },
   ];
 }
-const GIVING_UP: readonly (readonly [DiskVerb, string])[] = [
+const TRUNCATION_STEPS: readonly (readonly [DiskVerb, string])[] = [
   ["append", REWRITE_NOTE],
   ["sync", REWRITE_NOTE],
   ["rename", REWRITE_NOTE],
@@ -85,14 +85,13 @@ function crashAtPoint(prng: Prng, stage: Stage): ScheduledFault[] {
   return [{ when: drawPoint(prng, stage, host), fault: drawCrash(prng, host) }];
 }
 
-/** The lights go out. */
 function restartAll(prng: Prng, stage: Stage): ScheduledFault[] {
   const when = { at: stage.moment(prng) };
   return stage.servers.map((host) => ({ when, fault: drawCrash(prng, host) }));
 }
 
-/** It was away from the beginning, and has to be brought up to date. */
-function comeLate(prng: Prng, stage: Stage): ScheduledFault[] {
+/** A server is down from the start, and has to catch up. */
+function joinLate(prng: Prng, stage: Stage): ScheduledFault[] {
   const down = stage.moment(prng);
   return [
     {
@@ -102,15 +101,17 @@ function comeLate(prng: Prng, stage: Stage): ScheduledFault[] {
   ];
 }
 
-/** Whoever begins to lead dies, soon after or at once. */
-function chaseLeaders(prng: Prng, { voters }: Stage): ScheduledFault[] {
+/** Each voter crashes as an election ends, or soon after it starts to lead. */
+function crashEachLeader(prng: Prng, { voters }: Stage): ScheduledFault[] {
   const nth = 1 + prng.below(2);
   const fact = pick(prng, ["elected", "established", "proposed"] as const);
   return voters.map((host) => ({ when: { host, fact, nth }, fault: drawCrash(prng, host) }));
 }
 
-/** Twice it is elected, writes its epoch down, and dies before anybody else has heard of it; others go on without it. */
-function promiseInVain(prng: Prng, stage: Stage): ScheduledFault[] {
+/**
+ * A server is elected twice, and each time crashes after storing the new epoch, before any follower has accepted it.
+ */
+function crashAfterNewEpoch(prng: Prng, stage: Stage): ScheduledFault[] {
   const { voters } = stage;
   const host = voters.at(-1)!;
   const away = pickOther(prng, voters, host);
@@ -125,8 +126,8 @@ function promiseInVain(prng: Prng, stage: Stage): ScheduledFault[] {
   ];
 }
 
-/** A server lags behind its leader, and a client that has seen more has nowhere else to go. */
-function visitThePast(prng: Prng, stage: Stage): ScheduledFault[] {
+/** A server lags behind the leader, and a client that has seen newer txns can connect only to that server. */
+function clientAtLaggingServer(prng: Prng, stage: Stage): ScheduledFault[] {
   const { servers } = stage;
   const host = pick(prng, servers);
   const others = servers.filter((name) => name !== host);
@@ -140,29 +141,28 @@ function visitThePast(prng: Prng, stage: Stage): ScheduledFault[] {
   ]);
 }
 
-/** One after the other, by an operator who waits for the next to be back, or does not. */
+/** Each server is stopped in turn, not always after the previous one is back. */
 function rollingRestart(prng: Prng, stage: Stage): ScheduledFault[] {
   const instants = stage.servers.map(() => stage.moment(prng)).sort((a, b) => a - b);
   return stage.servers.map((host, i) => ({ when: { at: instants[i]! }, fault: { kind: "stop", host } }));
 }
 
 /**
- * Knowledge is handed on: one that was sent all there is leads those who were away meanwhile, and may be left alone with
- * the first that it proposes.
+ * A server that has just caught up becomes the leader of servers that are behind it. It may then be partitioned or
+ * crash at its first proposal.
  */
-function succeed(prng: Prng, stage: Stage): ScheduledFault[] {
+function leadAfterCatchUp(prng: Prng, stage: Stage): ScheduledFault[] {
   const { servers, voters } = stage;
-  // Of equals the one with the highest id leads.
-  const heir = prng.chance(3, 4) ? voters.at(-1)! : pick(prng, voters);
-  const others = servers.filter((name) => name !== heir);
-  const away = pickOther(prng, servers, heir);
-  // Before much happens, or in the middle of it.
+  // With equal histories, the highest id wins the election.
+  const successor = prng.chance(3, 4) ? voters.at(-1)! : pick(prng, voters);
+  const others = servers.filter((name) => name !== successor);
+  const away = pickOther(prng, servers, successor);
   const from = Math.max(100, stage.moment(prng) - prng.below(1500));
-  const comes = from + prng.below(400);
-  const leads = comes + 100 + prng.below(600);
-  const faults = [killed(prng, heir, prng.below(5), comes)];
+  const returns = from + prng.below(400);
+  const leads = returns + 100 + prng.below(600);
+  const faults = [killed(prng, successor, prng.below(5), returns)];
   if (prng.chance(1, 2)) faults.push(killed(prng, away, from, leads - from + prng.below(1000)));
-  const soon = { when: { says: "UPTODATE", to: heir, nth: 1 } } as const;
+  const soon = { when: { says: "UPTODATE", to: successor, nth: 1 } } as const;
   const later = prng.chance(1, 2) ? undefined : soon;
   for (const host of others) {
     if (host !== away || later !== undefined)
@@ -171,21 +171,24 @@ function succeed(prng: Prng, stage: Stage): ScheduledFault[] {
   if (prng.chance(1, 3)) {
     const fact = pick(prng, ["established", "proposed"] as const);
     const lasts = 1000 + prng.below(6000);
-    const alone: Fault = { kind: "partition", groups: [[heir], others], oneWay: false, lasts };
-    faults.push({ when: { host: heir, fact, nth: 1 }, fault: alone });
+    const isolated: Fault = { kind: "partition", groups: [[successor], others], oneWay: false, lasts };
+    faults.push({ when: { host: successor, fact, nth: 1 }, fault: isolated });
   } else if (prng.chance(1, 2)) {
-    // Nobody hears of the first thing that it proposes, and it is back before the next leader has proposed anything.
+    // Its first proposal reaches no follower, and it is back before the next leader has proposed anything.
     for (const to of others) {
-      const when: When = { says: "PROPOSAL", from: heir, to, nth: 1 };
-      faults.push({ when, fault: { kind: "cut", from: heir, to, how: "reset" } });
+      const when: When = { says: "PROPOSAL", from: successor, to, nth: 1 };
+      faults.push({ when, fault: { kind: "cut", from: successor, to, how: "reset" } });
     }
-    const logged: When = { host: heir, disk: "sync", name: "/log.", nth: 1 };
-    faults.push({ when: logged, fault: { kind: "crash", host: heir, seed: prng.next(), down: 1 + prng.below(100) } });
+    const logged: When = { host: successor, disk: "sync", name: "/log.", nth: 1 };
+    faults.push({
+      when: logged,
+      fault: { kind: "crash", host: successor, seed: prng.next(), down: 1 + prng.below(100) },
+    });
   }
   return faults;
 }
 
-/** One that is being brought up to date loses whoever does it, and dies before long. */
+/** A learner loses its connection to the leader during synchronization, and crashes soon after. */
 function interruptSync(prng: Prng, stage: Stage): ScheduledFault[] {
   const { servers } = stage;
   const host = pick(prng, servers);
@@ -203,8 +206,8 @@ function interruptSync(prng: Prng, stage: Stage): ScheduledFault[] {
   ];
 }
 
-/** All that one has is a tree that it was sent, and as it starts again its disk does not give that back. */
-function forgetTree(prng: Prng, stage: Stage): ScheduledFault[] {
+/** A learner restarts just after a SNAP, and fails to read that snapshot, its only copy of the history. */
+function unreadableSnapshot(prng: Prng, stage: Stage): ScheduledFault[] {
   const host = pick(prng, stage.servers);
   const when: When = { says: "UPTODATE", to: host, nth: 1 };
   return [
@@ -215,14 +218,15 @@ function forgetTree(prng: Prng, stage: Stage): ScheduledFault[] {
 }
 
 /**
- * A leader's disk takes so long that a follower acknowledges something, loses it, and is back before the leader has it:
- * whatever it is told by then, it has to be asked again. Other disks take longer still.
+ * A follower acknowledges a txn, disconnects and rejoins before the leader's slow disk has synced it. The follower may
+ * be told to truncate the txn, so its earlier acknowledgement must not count. The other followers' disks are slower
+ * still.
  */
-function hurryBack(prng: Prng, stage: Stage): ScheduledFault[] {
+function rejoinBeforeLeaderSyncs(prng: Prng, stage: Stage): ScheduledFault[] {
   const { voters } = stage;
   const leader = prng.chance(3, 4) ? voters.at(-1)! : pick(prng, voters);
   const host = pickOther(prng, voters, leader);
-  // With what it has from the beginning, or with a tree that it was sent just now.
+  // `isNew`: the follower has just received a snapshot.
   const isNew = prng.chance(1, 2);
   const nth = isNew ? 1 : 1 + prng.below(30);
   const began: When = isNew ? { host, fact: "acknowledged", nth } : { host: leader, fact: "proposed", nth };
@@ -235,7 +239,7 @@ function hurryBack(prng: Prng, stage: Stage): ScheduledFault[] {
       other === host ? [] : [{ when: began, fault: slow(other, other === leader ? by : 5 * by) }],
     ),
     { when: acknowledged, fault: { kind: "cut", from: host, to: leader, how: "reset" } },
-    // By many small steps a history is changed.
+    // Its truncation takes many disk operations, so each gets only a part of the delay.
     { when: acknowledged, fault: slow(host, Math.ceil(by / (5 + prng.below(30)))) },
   ];
 }
@@ -265,19 +269,19 @@ export function corruptAndRestart(prng: Prng, stage: Stage, host: string): Sched
   ];
 }
 
-/** One knows already who belongs to the ensemble now and looks for a leader; another has not been told yet. */
-function hearSay(prng: Prng, stage: Stage): ScheduledFault[] {
+/** One server starts an election with the new membership of a reconfig, while another still has the old one. */
+function staleMembership(prng: Prng, stage: Stage): ScheduledFault[] {
   const { servers } = stage;
-  const knows = pick(prng, servers);
-  const lags = pickOther(prng, servers, knows);
-  const others = servers.filter((name) => name !== knows && name !== lags);
-  // From one change of who belongs to it to the next.
+  const current = pick(prng, servers);
+  const stale = pickOther(prng, servers, current);
+  const others = servers.filter((name) => name !== current && name !== stale);
+  // From one reconfig to the next.
   const nth = 1 + prng.below(4);
-  const [since, when] = [nth, nth + 1].map((time): When => ({ host: knows, fact: "activated", nth: time }));
+  const [since, when] = [nth, nth + 1].map((time): When => ({ host: current, fact: "activated", nth: time }));
   const by = 50 + prng.below(400);
   return others.flatMap((name): ScheduledFault[] => [
-    { when: since!, fault: { kind: "slow", from: name, to: lags, by, lasts: 10_000 } },
-    { when: when!, fault: { kind: "cut", from: knows, to: name, how: "reset" } },
+    { when: since!, fault: { kind: "slow", from: name, to: stale, by, lasts: 10_000 } },
+    { when: when!, fault: { kind: "cut", from: current, to: name, how: "reset" } },
   ]);
 }
 
@@ -285,7 +289,7 @@ function killed(prng: Prng, host: string, at: number, down: number): ScheduledFa
   return { when: { at }, fault: { kind: "crash", host, seed: prng.next(), down } };
 }
 
-function apart(prng: Prng, host: string, servers: readonly string[]): Fault {
+function isolate(prng: Prng, host: string, servers: readonly string[]): Fault {
   const others = servers.filter((name) => name !== host);
   const groups = prng.chance(3, 4) ? [others, [host]] : [[host], others];
   return { kind: "partition", groups, oneWay: prng.chance(1, 3), lasts: 300 + prng.below(3000) };

@@ -1,22 +1,22 @@
 /**
- * Schedules of faults, drawn. Swarm: most kinds are off in most schedules, so that those that are on meet more often and a
- * failure has few suspects. What belongs together is drawn together.
+ * Draws random fault schedules by swarm testing: each schedule uses only a few kinds, so that those overlap more often
+ * and a failure has few possible causes.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { waiversOf, isWaived } from "./waivers.ts";
 import type { Drawn, FaultRecord, Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
-import { drawPoint } from "./moments.ts";
+import { drawPoint } from "./draw-point.ts";
 import type { Pattern, Source } from "./patterns.ts";
 import { PATTERNS } from "./patterns.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import { FAULT_KINDS } from "./table.ts";
 import type { When } from "./when.ts";
 
-/** One schedule of so many may go beyond what an ensemble can survive. */
-const RECKLESS = 40;
+/** One schedule in this many may lose committed writes. */
+const UNSAFE_ONE_IN = 40;
 
-/** `only`: kinds to draw from. `patterns`: what is drawn together. */
+/** `only`: the kinds to draw from. */
 export function drawFaults(
   prng: Prng,
   stage: Stage,
@@ -26,21 +26,21 @@ export function drawFaults(
   const isAllowed = (kind: string): boolean => only === undefined || only.includes(kind);
   const kinds = FAULT_KINDS.filter((kind) => kind.draw !== undefined && isAllowed(kind.kind));
   if (kinds.length === 0) return [];
-  const alone = kinds.map(
+  const singles = kinds.map(
     (kind): Source =>
-      (from, on) =>
-        kind.draw!(from, on).map((one) => place(from, on, one)),
+      (source, hosts) =>
+        kind.draw!(source, hosts).map((one) => place(source, hosts, one)),
   );
-  const together = patterns.filter(({ needs }) => needs.every(isAllowed)).map(({ draw }): Source => draw);
-  const on = [...alone.filter(() => prng.chance(1, 6)), ...together.filter(() => prng.chance(1, 3))];
-  if (on.length === 0) on.push(pick(prng, alone));
+  const composites = patterns.filter(({ needs }) => needs.every(isAllowed)).map(({ draw }): Source => draw);
+  const enabled = [...singles.filter(() => prng.chance(1, 6)), ...composites.filter(() => prng.chance(1, 3))];
+  if (enabled.length === 0) enabled.push(pick(prng, singles));
   const faults: ScheduledFault[] = [];
   const count = 1 + prng.below(12);
-  while (faults.length < count) faults.push(...pick(prng, on)(prng, stage));
-  return only !== undefined || prng.chance(1, RECKLESS) ? faults : withoutDurabilityLoss(faults, stage.voters);
+  while (faults.length < count) faults.push(...pick(prng, enabled)(prng, stage));
+  return only !== undefined || prng.chance(1, UNSAFE_ONE_IN) ? faults : withoutDurabilityLoss(faults, stage.voters);
 }
 
-/** Without what would cost the ensemble its durability, given what came before it. */
+/** Drops each fault that, with the earlier ones, would need the durability waiver. */
 function withoutDurabilityLoss(faults: readonly ScheduledFault[], voters: readonly string[]): ScheduledFault[] {
   const kept: ScheduledFault[] = [];
   for (const fault of faults) {
@@ -50,7 +50,7 @@ function withoutDurabilityLoss(faults: readonly ScheduledFault[], voters: readon
   return kept;
 }
 
-/** The other members notice such a loss, so it costs no durability. */
+/** The other members detect such a loss, so committed writes survive it. */
 function onlyWipesMinority(faults: readonly ScheduledFault[], voters: readonly string[]): boolean {
   const wiped = new Set(faults.flatMap(({ fault }) => (fault.kind === "loseDisk" ? [fault.host] : [])));
   const rest = faults.filter(({ fault }) => fault.kind !== "loseDisk");
@@ -58,10 +58,10 @@ function onlyWipesMinority(faults: readonly ScheduledFault[], voters: readonly s
   return wiped.size > 0 && 2 * wiped.size < voters.length && givesUp.every(({ what }) => what === "uptime");
 }
 
-/** Most at a moment near others, some at a point of the protocol, of the host that it strikes or of another. */
+/** Picks a trigger: usually a time, otherwise a protocol point, mostly at the fault's own host. */
 function place(prng: Prng, stage: Stage, { fault, when }: Drawn<FaultRecord>): ScheduledFault {
-  const struck = "host" in fault ? String(fault.host) : "";
-  const host = stage.servers.includes(struck) && prng.chance(3, 4) ? struck : pick(prng, stage.servers);
+  const target = "host" in fault ? String(fault.host) : "";
+  const host = stage.servers.includes(target) && prng.chance(3, 4) ? target : pick(prng, stage.servers);
   const moment: When = prng.chance(1, 3) ? drawPoint(prng, stage, host) : { at: stage.moment(prng) };
   return { when: when ?? moment, fault: fault as Fault };
 }

@@ -91,10 +91,10 @@ export class Simulator extends World implements FaultWorld {
   /** Injects a fault now. One that names a vacant role waits for it, until all faults are healed. */
   strike(fault: Fault): void {
     const names = kindOf(fault).hostsOf(fault);
-    if (!names.some((name) => this.#isRole(name))) return this.#strikeHosts(fault, fault);
+    if (!names.some((name) => this.#isRole(name))) return this.#inject(fault, fault);
     const resolved = resolveRoles(fault, this.#resolve);
     if (resolved.length === 0) this.after(ROLE_RETRY, () => this.strike(fault));
-    for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#strikeHosts(one, fault);
+    for (const one of resolved) if (!("from" in one) || one.from !== one.to) this.#inject(one, fault);
   }
 
   /** A host may have the name of a role. */
@@ -103,7 +103,7 @@ export class Simulator extends World implements FaultWorld {
   }
   readonly #resolve: ResolveName = (name) => (this.#isRole(name) ? this.#hostsInRole!(name) : [name]);
 
-  #strikeHosts(fault: Fault, scheduled: Fault): void {
+  #inject(fault: Fault, scheduled: Fault): void {
     const kind = kindOf(fault);
     this.trace.begin(this.now, kind.hostsOf(fault)[0] ?? "network", 0xff, "fault", 0, 0);
     this.trace.text(fault.kind);
@@ -117,6 +117,6 @@ export class Simulator extends World implements FaultWorld {
     return this.#triggers.crashes(host.name, this.#resolve);
   }
   protected override afterEvent(host: SimHost, event: Traced, request?: DiskRequest): void {
-    for (const fault of this.#triggers.passed(host.name, event, request)) this.strike(fault);
+    for (const fault of this.#triggers.afterEvent(host.name, event, request)) this.strike(fault);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Faults that wait for a point of the protocol. Facts are decided within an event: what waits for one strikes when that
- * event ends, and a crash then drops its effects. What waits for an event or a disk strikes after it, and so does what
- * waits for something that is said: it is on its way by then.
+ * The faults that wait for a protocol point. A fact is reported inside an event: its fault is injected when the event
+ * ends, and a crash then drops the event's effects. A fault that waits for an event, a disk operation or a packet is
+ * injected after that has taken effect.
  */
 import type { FactListener } from "./simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -10,9 +10,9 @@ import type { Network } from "../world/network/network.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
-import { SaidPoints } from "./packet-triggers.ts";
+import { PacketTriggers } from "./packet-triggers.ts";
 import type { HostPoint, ProtocolPoint } from "./when.ts";
-import { WritePoints } from "./write-triggers.ts";
+import { WriteTriggers } from "./write-triggers.ts";
 
 interface Trigger {
   readonly when: HostPoint;
@@ -23,47 +23,47 @@ interface Trigger {
 const NONE: readonly Fault[] = [];
 
 export class Triggers implements FactListener {
-  /** Per host; most runs of most hosts have none. */
+  /** By host. */
   readonly #waiting: Map<string, Trigger[]> = new Map();
-  /** Those whose point has come within the event that is happening. */
-  #struck: Fault[] = [];
-  readonly #said: SaidPoints;
-  readonly #writes: WritePoints;
+  /** The faults that were triggered during the current event. */
+  #triggered: Fault[] = [];
+  readonly #packets: PacketTriggers;
+  readonly #writes: WriteTriggers;
 
   constructor(network: Network) {
-    const strike = (fault: Fault): void => void this.#struck.push(fault);
-    this.#said = new SaidPoints(network, strike);
-    this.#writes = new WritePoints(network, strike);
+    const fire = (fault: Fault): void => void this.#triggered.push(fault);
+    this.#packets = new PacketTriggers(network, fire);
+    this.#writes = new WriteTriggers(network, fire);
   }
 
   arm({ when, fault }: ScheduledFault & { readonly when: ProtocolPoint }): void {
-    if ("says" in when) return this.#said.arm(when, fault);
+    if ("says" in when) return this.#packets.arm(when, fault);
     if ("client" in when) return this.#writes.arm(when, fault);
     const triggers = this.#waiting.get(when.host) ?? [];
     triggers.push({ when, fault, left: when.nth });
     this.#waiting.set(when.host, triggers);
   }
-  /** As if its point had come in the event that is happening. */
+  /** Injects a fault after the current event. */
   fire(fault: Fault): void {
-    this.#struck.push(fault);
+    this.#triggered.push(fault);
   }
   disarm(): void {
     this.#waiting.clear();
-    this.#said.disarm();
+    this.#packets.disarm();
     this.#writes.disarm();
   }
 
-  /** Faults whose point has not come yet. */
+  /** The number of faults that wait. */
   get waiting(): number {
-    let waiting = this.#said.waiting + this.#writes.waiting;
+    let waiting = this.#packets.waiting + this.#writes.waiting;
     for (const triggers of this.#waiting.values()) waiting += triggers.length;
     return waiting;
   }
-  /** The event that is happening at `host` will end with its process, its effects dropped. */
+  /** Whether a crash of `host` was triggered during the current event. */
   crashes(host: string, resolve: ResolveName): boolean {
     return (
-      this.#struck.length > 0 &&
-      this.#struck.some((fault) => fault.kind === "crash" && resolve(fault.host).includes(host))
+      this.#triggered.length > 0 &&
+      this.#triggered.some((fault) => fault.kind === "crash" && resolve(fault.host).includes(host))
     );
   }
 
@@ -75,19 +75,19 @@ export class Triggers implements FactListener {
       const { when } = trigger;
       if (!("fact" in when) || when.fact !== name) continue;
       if (when.value !== undefined && BigInt(when.value) !== BigInt(a)) continue;
-      if (--trigger.left === 0) this.#struck.push(trigger.fault);
+      if (--trigger.left === 0) this.#triggered.push(trigger.fault);
     }
   }
 
-  /** An event of a host or of its disk is over. Returns what strikes now. */
-  passed(host: string, event: Traced, request: DiskRequest | undefined): readonly Fault[] {
+  /** Call it after each event or disk operation of a host. Returns the faults to inject now. */
+  afterEvent(host: string, event: Traced, request: DiskRequest | undefined): readonly Fault[] {
     if (request !== undefined && this.#writes.waiting > 0) this.#writes.did(request);
     const triggers = this.#waiting.get(host);
     if (triggers !== undefined) this.#count(host, triggers, event, request);
-    if (this.#struck.length === 0) return NONE;
-    const struck = this.#struck;
-    this.#struck = [];
-    return struck;
+    if (this.#triggered.length === 0) return NONE;
+    const triggered = this.#triggered;
+    this.#triggered = [];
+    return triggered;
   }
 
   #count(host: string, triggers: readonly Trigger[], event: Traced, request: DiskRequest | undefined): void {
@@ -95,7 +95,7 @@ export class Triggers implements FactListener {
     for (const trigger of triggers) {
       if (!("fact" in trigger.when)) {
         if (!isPoint(trigger.when, event, request)) continue;
-        if (--trigger.left === 0) this.#struck.push(trigger.fault);
+        if (--trigger.left === 0) this.#triggered.push(trigger.fault);
       }
       spent ||= trigger.left <= 0;
     }

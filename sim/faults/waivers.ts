@@ -1,7 +1,6 @@
 /**
- * What a correct ensemble still owes under a schedule of faults, and what it gives up and why. Zab is made for servers that
- * stop, come back with their disks and cannot always reach each other: all of that costs nothing. It is not made for
- * servers that forget. The rules are plain, and give up rather too much than too little.
+ * Computes the waivers that a fault schedule needs. Zab tolerates crashes and partitions, which need none. It does not
+ * tolerate a server that loses durable data. When in doubt, the rules waive too much rather than raise a false alarm.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";
@@ -9,13 +8,13 @@ import type { ScheduledFault } from "./table.ts";
 import { kindOf } from "./table.ts";
 
 export interface Waiver {
-  /** Also `durability`: what was committed may be gone, and with it everything that rests on that. */
+  /** `durability`: committed txns may be lost, which breaks nearly every invariant. */
   readonly what: Waivable | "durability";
-  /** A clause about this schedule. */
+  /** The reason, as a clause. */
   readonly because: string;
-  /** Whom it strikes. */
+  /** The hosts that the fault affects. */
   readonly hosts: readonly string[];
-  /** The first violation of each invariant that it covers, as far as the run had any. */
+  /** The first violation of each invariant that the waiver has covered in this run. */
   readonly excused?: readonly WaivedViolation[];
 }
 
@@ -28,7 +27,7 @@ export interface Waivers {
   readonly givesUp: readonly Waiver[];
 }
 
-/** With ticks of a tenth of a second. */
+/** With a tick of 100 ms. */
 const AGREED_WITHIN: Millis = 2000;
 
 const BECAUSE: Readonly<Record<Waivable, string>> = {
@@ -39,8 +38,8 @@ const BECAUSE: Readonly<Record<Waivable, string>> = {
 };
 
 /**
- * `voters`: whose disks count. Observers may forget what they like. `agreedWithin`: how long the others may take to agree on
- * what there is when one is gone, which is a matter of their configuration.
+ * Only data loss on `voters` endangers committed txns. `agreedWithin`: how long the other voters may need to agree on a
+ * history without one of them.
  */
 export function waiversOf(
   schedule: readonly ScheduledFault[],
@@ -51,15 +50,15 @@ export function waiversOf(
   const givesUp: Waiver[] = [];
   for (const one of schedule.filter(tookEffect)) {
     const kind = kindOf(one.fault);
-    const told = kind.format(one.fault);
-    const hosts = struckBy(one);
-    for (const cost of kind.waives?.(one.fault, schedule) ?? []) {
-      givesUp.push({ what: cost, because: `${BECAUSE[cost]}: ${told}`, hosts });
-      if (cost !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
+    const text = kind.format(one.fault);
+    const hosts = targetsOf(one);
+    for (const what of kind.waives?.(one.fault, schedule) ?? []) {
+      givesUp.push({ what, because: `${BECAUSE[what]}: ${text}`, hosts });
+      if (what !== "memory" || !hosts.some((host) => voters.includes(host))) continue;
       if (!isSafeDataLoss(one, schedule, agreedWithin)) {
         givesUp.push({
           what: "durability",
-          because: `a quorum may have depended on a server that loses data: ${told}`,
+          because: `a quorum may have depended on a server that loses data: ${text}`,
           hosts,
         });
       }
@@ -68,31 +67,30 @@ export function waiversOf(
   return { givesUp };
 }
 
-/** Without the host that its trigger waits for. */
-function struckBy({ fault }: ScheduledFault): readonly string[] {
+/** The hosts that the fault names, without those of its trigger. */
+function targetsOf({ fault }: ScheduledFault): readonly string[] {
   return kindOf(fault).hostsOf(fault);
 }
 
-/** `of`: by that host; absent: by any. */
-export function isWaived(budget: Waivers, what: Waiver["what"], of?: string): boolean {
-  return budget.givesUp.some((one) => one.what === what && (of === undefined || one.hosts.includes(of)));
+/** `of`: for that host; absent: for any. */
+export function isWaived(waivers: Waivers, what: Waiver["what"], of?: string): boolean {
+  return waivers.givesUp.some((one) => one.what === what && (of === undefined || one.hosts.includes(of)));
 }
 
-/** Whether a server may lose by it what it has promised. */
 export function losesDurableData({ fault }: ScheduledFault, schedule: readonly ScheduledFault[]): boolean {
   return kindOf(fault).waives?.(fault, schedule).includes("memory") ?? false;
 }
 
 /**
- * The others are left alone, all of them, and have agreed on what there is before it comes back to vote. It forgets once: it
- * may have been told again by one of them only.
+ * A loss is safe if it is the only one, no fault affects another server, and the server stays down until the others
+ * have agreed on a history without it.
  */
-function isSafeDataLoss(forgets: ScheduledFault, schedule: readonly ScheduledFault[], agreedWithin: Millis): boolean {
-  const { fault } = forgets;
+function isSafeDataLoss(loss: ScheduledFault, schedule: readonly ScheduledFault[], agreedWithin: Millis): boolean {
+  const { fault } = loss;
   if (!("down" in fault) || fault.down < agreedWithin) return false;
-  const [host] = struckBy(forgets);
+  const [host] = targetsOf(loss);
   return schedule.every((other) => {
-    if (other === forgets) return true;
-    return !losesDurableData(other, schedule) && struckBy(other).every((name) => name === host);
+    if (other === loss) return true;
+    return !losesDurableData(other, schedule) && targetsOf(other).every((name) => name === host);
   });
 }

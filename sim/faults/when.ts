@@ -12,33 +12,36 @@ import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/
 
 /** A fault's trigger: a time, or a protocol point. `nth` counts from when it is armed, across restarts. */
 export type When =
-  /** Milliseconds after the world began. */
+  /** At a virtual time, in milliseconds. */
   | { readonly at: Millis }
   /** After the nth event of a host: its actor's, or an operation of its disk. `event` narrows it to one kind. */
   | { readonly host: string; readonly nth: number; readonly event?: Traced }
   /** After the nth operation of a kind has taken effect on the disk, and before the actor learns of it. */
   | { readonly host: string; readonly nth: number; readonly disk: DiskVerb; readonly name?: string }
-  /** When the nth fact of a name is decided (with this zxid or session, if given): a crash drops that event's effects. */
+  /**
+   * When the host reports its nth fact of this name, with this zxid or session if given. A crash drops that event's
+   * effects.
+   */
   | { readonly host: string; readonly nth: number; readonly fact: FactName; readonly value?: number }
-  | SaidPoint
+  | PacketPoint
   | WritePoint
   | LogPoint
   | CallPoint;
 
 /**
- * When the nth line of a transcript that begins like this is on its way: "PROPOSAL", "LOOKING votes", "create /a". A cut
- * connection loses it.
+ * When the nth packet is sent whose line in a `PacketLog` begins with `says`: "PROPOSAL", "LOOKING votes", "create /a".
+ * A `cut` loses the packet.
  */
-export interface SaidPoint {
+export interface PacketPoint {
   readonly says: string;
   readonly nth: number;
-  /** Absent: whoever says it, to whomever. */
+  /** Absent: any sender, or any receiver. */
   readonly from?: string;
   readonly to?: string;
 }
 /**
- * When a client's nth write is `committed`, `applied` by the server that it asked (a crash of which drops the reply), or
- * `answered`: the reply is on its way.
+ * When a client's nth write is `committed`, `applied` by the client's server (whose crash then drops the reply), or
+ * `answered`: the reply is in flight.
  */
 export interface WritePoint {
   readonly client: string;
@@ -49,8 +52,8 @@ export interface WritePoint {
 }
 
 /**
- * When a process under test writes its nth line that begins like this into the story: "enters", which `exclusive` does, or
- * whatever its code logs. Only the testing kit has such processes.
+ * When a process under test logs its nth line that begins with `logs`, such as "enters" from `exclusive`. Only the
+ * testing kit has such processes.
  */
 export interface LogPoint {
   readonly process: string;
@@ -69,10 +72,10 @@ export interface CallPoint {
 }
 
 export type ProtocolPoint = Exclude<When, { readonly at: Millis } | LogPoint | CallPoint>;
-/** How the line begins that a process logs when it enters a critical section. */
+/** The first word that a process logs when it enters a critical section. */
 export const ENTERS = "enters";
 
-/** What only the events of one host lead to. */
+/** A trigger that depends only on the events of one host. */
 export type HostPoint = Extract<When, { readonly host: string }>;
 
 export const DISK_VERBS: readonly DiskVerb[] = [
@@ -105,14 +108,14 @@ const AT_FACT: Schema<When> = exactly({
   fact: oneOf(FACT_NAMES),
   value: v.exactOptional(whole),
 });
-/** What lines of a transcript begin with. */
+/** The first words of packet lines, besides packet types and op codes. */
 const OTHER_WORDS = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING", "greeting", "connect", "session", "event"];
 export const FIRST_WORDS: ReadonlySet<string> = new Set([
   ...OTHER_WORDS,
   ...Object.values(PacketType).map(packetName),
   ...Object.values(OpCode).map(opName),
 ]);
-const AT_SAYING: Schema<When> = exactly({
+const AT_PACKET: Schema<When> = exactly({
   says: v.pipe(
     text,
     v.check(
@@ -132,19 +135,19 @@ const AT_EVENT: Schema<When> = exactly({
   event: v.exactOptional(oneOf(EVENTS)),
 });
 
-const FORMS = [AT_INSTANT, AT_EVENT, AT_DISK, AT_FACT, AT_SAYING, AT_WRITE];
-/** The form is chosen by what is there, so that a mistake is named and not "none of four". */
+const FORMS = [AT_INSTANT, AT_EVENT, AT_DISK, AT_FACT, AT_PACKET, AT_WRITE];
+/** The keys of the input choose the form, so that an error names the mistake instead of listing all forms. */
 export const whenSchema: Schema<When> = chosenFrom(FORMS, (input) => {
   const has = (key: string): boolean => typeof input === "object" && input !== null && key in input;
   if (has("disk")) return AT_DISK;
   if (has("fact")) return AT_FACT;
-  if (has("says")) return AT_SAYING;
+  if (has("says")) return AT_PACKET;
   if (has("client")) return AT_WRITE;
   if (has("logs")) return AT_LOGGING;
   return has("host") ? AT_EVENT : AT_INSTANT;
 });
 
-/** For people: "at 1200 ms", "after the 3rd sync of log. on server2's disk". */
+/** "at 1200 ms", "after the 3rd sync of log on server2's disk". */
 export function formatWhen(when: When): string {
   if ("at" in when) return `at ${when.at} ms`;
   const nth = ordinal(when.nth);
@@ -156,7 +159,7 @@ export function formatWhen(when: When): string {
   if ("logs" in when) return `as ${when.process} logs "${when.logs}" for the ${nth} time`;
   if ("passes" in when) return `as ${when.process} passes "${when.passes}" for the ${nth} time`;
   if ("disk" in when) {
-    return `after the ${nth} ${tellWork(when.disk, when.name)} on ${when.host}'s disk`;
+    return `after the ${nth} ${formatDiskOperation(when.disk, when.name)} on ${when.host}'s disk`;
   }
   if ("fact" in when) {
     const value = when.value === undefined ? "" : ` ${when.value}`;
@@ -166,15 +169,15 @@ export function formatWhen(when: When): string {
 }
 
 /** "sync of log", for files whose names contain "/log.". */
-export function tellWork(verb: DiskVerb, name: string = ""): string {
+export function formatDiskOperation(verb: DiskVerb, name: string = ""): string {
   const work = verb === "readAt" ? "read" : verb;
-  return name === "" ? work : `${work} of ${tellFile(name)}`;
+  return name === "" ? work : `${work} of ${formatFileName(name)}`;
 }
-export function tellFile(name: string): string {
+export function formatFileName(name: string): string {
   return name.replace(/^\/|\.$/g, "");
 }
 
-/** Hosts that a moment names. */
+/** The hosts that a trigger names. */
 export function hostsOfWhen(when: When): readonly string[] {
   if ("at" in when) return [];
   if ("client" in when) return [when.client];

@@ -1,6 +1,6 @@
 /** The process that owns the probes' connections. */
 import type { Actor, ConnId, Millis } from "../../core/actor.ts";
-import { PORTS } from "../ensemble/ensemble.ts";
+import { PORTS } from "../wire/tap.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { SimHost } from "../world/host/host.ts";
 import type { Simulator } from "../faults/simulator.ts";

@@ -21,7 +21,7 @@ import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
-import { lateBy, patienceOf } from "../scenario/bounds.ts";
+import { aftereffectsOf, recoveryLimitOf } from "../scenario/bounds.ts";
 import { featureSettings, withQuorumAuth } from "../scenario/features.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_PHASES, serversOf } from "../scenario/scenario.ts";
@@ -79,7 +79,7 @@ export class EnsembleRun {
     this.scenario = scenario;
     const { mutants, brief = false } = options;
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
-    this.patience = patienceOf(scenario);
+    this.patience = recoveryLimitOf(scenario);
     const names = serversOf(scenario);
     this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
     const voters = (this.voters = new Voters(
@@ -102,7 +102,7 @@ export class EnsembleRun {
     this.snapshots = new SnapshotPace(scenario.config, report);
     this.files = new Files(scenario.config, () => this.ensemble.world, truth, report);
     this.states = new WholeState(this.checkers, (host) => this.databaseOf(host), report);
-    this.health = new Health(() => this.ensemble.world.now, lateBy(scenario));
+    this.health = new Health(() => this.ensemble.world.now, aftereffectsOf(scenario));
     this.#deadSessions = new DeadSessions(scenario, () => this.ensemble.world, report);
     this.ensemble = new Ensemble({
       ...scenario,

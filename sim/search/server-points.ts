@@ -3,7 +3,7 @@ import type { Millis } from "../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
 import type { ProtocolPoint } from "../faults/when.ts";
-import { tellWork } from "../faults/when.ts";
+import { formatDiskOperation } from "../faults/when.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -111,7 +111,7 @@ export class ServerPoints implements FactListener {
   did(host: string, { verb, name }: DiskRequest): void {
     if (!this.#isOn) return;
     const file = FILES.find((part) => name.includes(part)) ?? "";
-    this.#pass({ host, disk: verb, name }, host, tellWork(verb, file), undefined, { verb, name: file });
+    this.#pass({ host, disk: verb, name }, host, formatDiskOperation(verb, file), undefined, { verb, name: file });
   }
 
   struck(fault: Fault, scheduled: Fault = fault): void {

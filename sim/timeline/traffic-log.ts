@@ -1,15 +1,7 @@
 /** Decodes the ZooKeeper traffic of simulated processes for the timeline, so that it works with any client library. */
 import type { ConnId } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
-import {
-  readConnectResponse,
-  readReplyHeader,
-  readRequestHeader,
-  readWatcherEvent,
-  Xids,
-} from "../../core/protocol/headers.ts";
 import type { MultiOp } from "../../core/protocol/multi.ts";
 import { readMultiRequest } from "../../core/protocol/multi.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -25,10 +17,10 @@ import {
 import type { Call, ClientHistory, Connection } from "../workload/history.ts";
 import type { MultiStep, Request, StepData } from "../workload/steps.ts";
 import { CREATE_MODES } from "../workload/steps.ts";
+import { ClientDecoder } from "../wire/client-decoder.ts";
+import { serverAt } from "../wire/tap.ts";
 
-const BYTES_MAX = 16 * 1024 * 1024;
 const SHOWN_MAX = 60;
-const CLIENT_PORT = /^(.*):2181$/;
 
 /** Receives the bytes on the connections of processes. */
 export interface TrafficListener {
@@ -38,84 +30,57 @@ export interface TrafficListener {
   received(process: string, conn: ConnId, bytes: Uint8Array): void;
 }
 
-/** One connection to a server. */
-interface LoggedConnection {
-  readonly server: string;
-  readonly out: FrameBuffer;
-  readonly in: FrameBuffer;
-  greeted: boolean;
-  connection: Connection | undefined;
-  readonly asked: Map<number, Call>;
-}
-
 export class TrafficLog implements TrafficListener {
   /** The highest zxid that any client has seen. */
   newest: Zxid = 0 as Zxid;
   readonly #history: ClientHistory;
-  readonly #lines: Map<string, Map<ConnId, LoggedConnection>> = new Map();
+  readonly #decoders: Map<string, Map<ConnId, ClientDecoder>> = new Map();
 
   constructor(history: ClientHistory) {
     this.#history = history;
   }
 
   started(process: string): void {
-    this.#lines.set(process, new Map());
+    this.#decoders.set(process, new Map());
   }
 
   sent(process: string, conn: ConnId, to: string, bytes: Uint8Array): void {
-    const lines = this.#lines.get(process)!;
-    let line = lines.get(conn);
-    if (line === undefined) {
-      const server = CLIENT_PORT.exec(to)?.[1];
-      if (server === undefined) return;
-      const frames = (): FrameBuffer => new FrameBuffer(BYTES_MAX);
-      line = { server, out: frames(), in: frames(), greeted: false, connection: undefined, asked: new Map() };
-      lines.set(conn, line);
-    }
-    line.out.accept(bytes);
-    while (line.out.next() === "frame") this.#onRequest(line, new Reader(line.out.bytes, line.out.start, line.out.end));
-    line.out.keep();
+    const decoders = this.#decoders.get(process)!;
+    const server = serverAt(to, "client");
+    if (server !== undefined && !decoders.has(conn)) decoders.set(conn, this.#newDecoder(process, server));
+    decoders.get(conn)?.sent(bytes);
   }
 
   received(process: string, conn: ConnId, bytes: Uint8Array): void {
-    const line = this.#lines.get(process)?.get(conn);
-    if (line === undefined) return;
-    line.in.accept(bytes);
-    while (line.in.next() === "frame") {
-      this.#onReply(process, line, new Reader(line.in.bytes, line.in.start, line.in.end));
-    }
-    line.in.keep();
+    this.#decoders.get(process)?.get(conn)?.received(bytes);
   }
 
-  /** The first frame is the handshake. Requests pipelined behind it are rare, and are skipped. */
-  #onRequest(line: LoggedConnection, r: Reader): void {
-    if (!line.greeted) return void (line.greeted = true);
-    const { xid, type } = readRequestHeader(r);
-    const request = readRequest(type, r);
-    if (request === undefined || line.connection === undefined) return;
-    line.asked.set(xid, this.#history.ask(line.connection, xid, type, request, []));
-  }
-
-  #onReply(process: string, line: LoggedConnection, r: Reader): void {
-    if (line.connection === undefined) {
-      const { timeOut, sessionId } = readConnectResponse(r);
-      if (timeOut > 0) line.connection = this.#history.connected(process, sessionId, line.server);
-      return;
-    }
-    const { xid, zxid, err } = readReplyHeader(r);
-    const { heard } = line.connection;
-    if (zxid > this.newest) this.newest = zxid;
-    const at = this.#history.now;
-    if (xid === Xids.notification) {
-      const { type, path } = readWatcherEvent(r);
-      heard.push({ kind: "event", at, zxid, type, path: path ?? "" });
-      return;
-    }
-    const call = line.asked.get(xid);
-    if (call === undefined) return;
-    line.asked.delete(xid);
-    this.#history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));
-    heard.push({ kind: "reply", at, zxid, call });
+  #newDecoder(process: string, server: string): ClientDecoder {
+    const history = this.#history;
+    const outstanding = new Map<number, Call>();
+    let connection: Connection | undefined;
+    return new ClientDecoder({
+      connectResponse({ timeOut, sessionId }) {
+        if (timeOut > 0) connection = history.connected(process, sessionId, server);
+      },
+      // Requests that are pipelined behind the handshake are rare, and are skipped.
+      request({ xid, type }, body) {
+        const request = readRequest(type, body);
+        if (request && connection) outstanding.set(xid, history.ask(connection, xid, type, request, []));
+      },
+      notification: ({ type, path }, { zxid }) => {
+        if (zxid > this.newest) this.newest = zxid;
+        connection?.heard.push({ kind: "event", at: history.now, zxid, type, path: path ?? "" });
+      },
+      reply: ({ xid, zxid, err }, body) => {
+        if (zxid > this.newest) this.newest = zxid;
+        const call = outstanding.get(xid);
+        if (call === undefined) return;
+        outstanding.delete(xid);
+        history.answer(call, zxid, err, body.bytes.slice(body.offset, body.end));
+        connection!.heard.push({ kind: "reply", at: history.now, zxid, call });
+      },
+    });
   }
 }
 

@@ -1,5 +1,5 @@
 /** The full transcript of a run: every event with its effects, every packet, or both. */
-import type { Audible } from "../wire/packet-log.ts";
+import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { Micros } from "../base/time.ts";
 import type { Trace } from "../world/kernel/trace.ts";
@@ -25,7 +25,7 @@ export interface Wanted {
 /** Where it happens: a simulator, or real processes, which have no events that one could see. */
 export interface Stage {
   readonly now: Micros;
-  readonly network: Audible;
+  readonly network: Tappable;
   readonly trace?: Trace;
 }
 

@@ -4,81 +4,58 @@
  * the beginnings of these lines (`says`), so only append to them.
  */
 import { FrameBuffer } from "../../core/jute/frames.ts";
-import { Reader } from "../../core/jute/reader.ts";
 import { codeName } from "../../core/protocol/codes.ts";
 import { PeerState, readGreeting, readNotification } from "../../core/protocol/election-messages.ts";
 import type { Notification } from "../../core/protocol/election-messages.ts";
-import {
-  readConnectRequest,
-  readConnectResponse,
-  readReplyHeader,
-  readRequestHeader,
-  readWatcherEvent,
-  Xids,
-} from "../../core/protocol/headers.ts";
+import { Xids } from "../../core/protocol/headers.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
 import { PacketStream } from "../../core/protocol/quorum-packets.ts";
 import { formatSession, formatZxid } from "../base/names.ts";
 import { SnapshotSkip, formatPacket } from "./quorum-packet-format.ts";
-import type { End } from "../world/network/impairments.ts";
 import { afterAuthPackets } from "../../core/server/quorum-auth/handshake.ts";
+import { ClientDecoder } from "./client-decoder.ts";
+import type { Tappable, TappedEnd } from "./tap.ts";
+import { isInitiator, serverAt } from "./tap.ts";
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const PING = "PING";
-const ELECTION_PORT = ":3888";
-const QUORUM_PORT = ":2888";
-const CLIENT_PORT = ":2181";
 const STATES = new Map<number, string>(Object.entries(PeerState).map(([name, state]) => [state, name.toUpperCase()]));
-/** XIDs' requests on one client connection, for the replies' lines. */
-type Asked = Map<number, string>;
+/** The text of each outstanding request on one client connection, by xid. */
+type Outstanding = Map<number, string>;
+type Emit = (line: string) => void;
 
-/** Reads one direction of one connection. */
-interface Listener {
-  accept(bytes: Uint8Array, say: (line: string) => void): void;
-}
-
-/** One end of a connection, as a tap sees it. */
-export interface TappedEnd {
-  readonly host: { readonly name: string };
-  /** The listener's address, on both ends. */
-  readonly to: string;
-  readonly peer: TappedEnd | undefined;
-}
-/** A network that can be tapped. */
-export interface Audible {
-  /** `to`: the name of the host that is spoken to. */
-  overhear(tap: (from: TappedEnd, to: string, bytes: Uint8Array, start: number, end: number) => void): End;
-  /** Sides of connections that stand now, or are being made. */
-  standing(): Iterable<TappedEnd>;
+/** Decodes one direction of one connection. */
+interface Decoder {
+  accept(bytes: Uint8Array, emit: Emit): void;
 }
 
 /** The protocols that a {@link PacketLog} can decode. */
 export type Port = "election" | "quorum" | "client";
 /** Called for every packet with its sender, receiver and description. */
-export type Hear = (from: string, to: string, says: string) => void;
+export type OnPacket = (from: string, to: string, line: string) => void;
 
 /** Decodes the packets on a simulated network: `new PacketLog(["quorum"]).listen(world.network)`. */
 export class PacketLog {
   /** One line per packet, such as `server3 -> server1  PROPOSAL 2:1 create /a`. */
   readonly lines: string[] = [];
   readonly #ports: ReadonlySet<Port>;
-  readonly #listeners: WeakMap<TappedEnd, Listener> = new WeakMap();
-  /** What was asked on a client connection, found by either of its sides. */
-  readonly #asked: WeakMap<TappedEnd, Asked> = new WeakMap();
-  readonly #hear: Hear;
+  readonly #decoders: WeakMap<TappedEnd, Decoder> = new WeakMap();
+  /** Both sides of a client connection share one entry. */
+  readonly #outstanding: WeakMap<TappedEnd, Outstanding> = new WeakMap();
+  readonly #onPacket: OnPacket;
   readonly #pings: boolean;
   #end: (() => void) | undefined;
 
-  /** With `hear`, packets go there instead of to {@link lines}. Pings are omitted unless `pings` is set. */
-  constructor(ports: readonly Port[], hear?: Hear, { pings = false }: { readonly pings?: boolean } = {}) {
+  /** With `onPacket`, packets go there instead of to {@link lines}. Pings are omitted unless `pings` is set. */
+  constructor(ports: readonly Port[], onPacket?: OnPacket, { pings = false }: { readonly pings?: boolean } = {}) {
     this.#pings = pings;
     this.#ports = new Set(ports);
-    this.#hear = hear ?? ((from, to, says) => void this.lines.push(`${from} -> ${to}  ${says}`));
+    this.#onPacket = onPacket ?? ((from, to, line) => void this.lines.push(`${from} -> ${to}  ${line}`));
   }
 
   /** Starts to decode. Connections that are already open are ignored. */
-  listen(network: Audible): this {
-    for (const side of network.standing()) this.#listeners.set(side, DEAF);
+  listen(network: Tappable): this {
+    for (const side of network.standing()) this.#decoders.set(side, IGNORED);
     this.#end = network.overhear((side, to, bytes, start, end) => this.decode(side, to, bytes.subarray(start, end)));
     return this;
   }
@@ -94,61 +71,59 @@ export class PacketLog {
 
   /** Decodes the next bytes that `side` sent. */
   decode(side: TappedEnd, to: string, bytes: Uint8Array): void {
-    let listener = this.#listeners.get(side);
-    if (listener === undefined) {
-      listener = this.#listenerFor(side);
-      this.#listeners.set(side, listener);
+    let decoder = this.#decoders.get(side);
+    if (decoder === undefined) {
+      decoder = this.#decoderFor(side);
+      this.#decoders.set(side, decoder);
     }
-    listener.accept(bytes, (says) => {
-      if (this.#pings || says !== PING) this.#hear(side.host.name, to, says);
+    decoder.accept(bytes, (line) => {
+      if (this.#pings || line !== PING) this.#onPacket(side.host.name, to, line);
     });
   }
 
-  #listenerFor(side: TappedEnd): Listener {
-    const { to, host } = side;
-    const isCaller = !to.startsWith(`${host.name}:`);
-    if (to.endsWith(ELECTION_PORT)) return this.#ports.has("election") ? new Votes(isCaller) : DEAF;
-    if (to.endsWith(QUORUM_PORT)) return this.#ports.has("quorum") ? new Packets() : DEAF;
-    if (!to.endsWith(CLIENT_PORT) || !this.#ports.has("client")) return DEAF;
-    const asked = this.#askedOn(side);
-    return isCaller ? new Requests(asked) : new Answers(asked);
+  #decoderFor(side: TappedEnd): Decoder {
+    const port = [...this.#ports].find((one) => serverAt(side.to, one) !== undefined);
+    if (port === undefined) return IGNORED;
+    if (port === "election") return new ElectionDecoder(isInitiator(side));
+    return port === "quorum" ? new QuorumDecoder() : clientDecoder(isInitiator(side), this.#outstandingOn(side));
   }
 
-  #askedOn(side: TappedEnd): Asked {
-    const shared = this.#asked.get(side) ?? (side.peer === undefined ? undefined : this.#asked.get(side.peer));
-    const asked: Asked = shared ?? new Map<number, string>();
-    this.#asked.set(side, asked);
-    return asked;
+  #outstandingOn(side: TappedEnd): Outstanding {
+    const shared =
+      this.#outstanding.get(side) ?? (side.peer === undefined ? undefined : this.#outstanding.get(side.peer));
+    const outstanding: Outstanding = shared ?? new Map<number, string>();
+    this.#outstanding.set(side, outstanding);
+    return outstanding;
   }
 }
 
-const DEAF: Listener = { accept() {} };
+const IGNORED: Decoder = { accept() {} };
 
-class Votes implements Listener {
+class ElectionDecoder implements Decoder {
   readonly #frames: FrameBuffer = new FrameBuffer(BYTES_MAX);
-  #greets: boolean;
+  #awaitsGreeting: boolean;
   #partial: readonly number[] = [];
 
-  constructor(greets: boolean) {
-    this.#greets = greets;
+  constructor(awaitsGreeting: boolean) {
+    this.#awaitsGreeting = awaitsGreeting;
   }
 
-  accept(bytes: Uint8Array, say: (line: string) => void): void {
+  accept(bytes: Uint8Array, emit: Emit): void {
     let rest = bytes;
-    if (this.#greets) {
+    if (this.#awaitsGreeting) {
       rest = Uint8Array.from([...this.#partial, ...bytes]);
       const greeting = readGreeting(rest);
       if (greeting === "partial") return void (this.#partial = [...rest]);
-      this.#greets = false;
-      if (typeof greeting === "string") return say(`a greeting that is ${greeting}`);
-      say(`greeting of ${greeting.id}`);
+      this.#awaitsGreeting = false;
+      if (typeof greeting === "string") return emit(`a greeting that is ${greeting}`);
+      emit(`greeting of ${greeting.id}`);
       rest = rest.subarray(greeting.length);
     }
     this.#frames.accept(afterAuthPackets(rest));
     while (this.#frames.next() === "frame") {
       const { start, end } = this.#frames;
       const notification = readNotification(this.#frames.bytes, start, end);
-      say(notification === undefined ? "a notification that cannot be read" : formatNotification(notification));
+      emit(notification === undefined ? "a notification that cannot be read" : formatNotification(notification));
     }
     this.#frames.keep();
   }
@@ -159,110 +134,65 @@ function formatNotification({ state, leader, zxid, round, peerEpoch }: Notificat
   return `${STATES.get(state)} votes in round ${round} for ${vote}`;
 }
 
-class Packets implements Listener {
+class QuorumDecoder implements Decoder {
   readonly #stream: PacketStream = new PacketStream(BYTES_MAX);
   #skip: SnapshotSkip | undefined;
 
-  accept(bytes: Uint8Array, say: (line: string) => void): void {
+  accept(bytes: Uint8Array, emit: Emit): void {
     if (this.#skip === undefined) this.#stream.accept(afterAuthPackets(bytes));
-    else if (!this.#skipped(bytes, say)) return;
+    else if (!this.#skipped(bytes, emit)) return;
     while (this.#skip === undefined) {
       const status = this.#stream.next();
-      if (status === "malformed") return say("what is no packet");
+      if (status === "malformed") return emit("a malformed packet");
       if (status === "partial") break;
       const { type, zxid, data } = this.#stream;
       const packet = formatPacket(type, zxid, data);
-      say(packet.line ?? PING);
+      emit(packet.line ?? PING);
       if (!packet.beginsSnapshot) continue;
       this.#skip = new SnapshotSkip();
-      this.#skipped(this.#stream.takeRest().slice(), say);
+      this.#skipped(this.#stream.takeRest().slice(), emit);
     }
     this.#stream.keep();
   }
 
   /** True once the snapshot is over; the packets behind it have been accepted. */
-  #skipped(bytes: Uint8Array, say: (line: string) => void): boolean {
+  #skipped(bytes: Uint8Array, emit: Emit): boolean {
     const rest = this.#skip!.accept(bytes);
     if (rest === undefined) return false;
-    say(`(a tree, ${this.#skip!.summary})`);
+    emit(`(a tree, ${this.#skip!.summary})`);
     this.#skip = undefined;
     this.#stream.accept(rest);
     return true;
   }
 }
 
-class Requests implements Listener {
-  readonly #frames: FrameBuffer = new FrameBuffer(BYTES_MAX);
-  readonly #asked: Asked;
-  #connects = true;
-
-  constructor(asked: Asked) {
-    this.#asked = asked;
-  }
-
-  accept(bytes: Uint8Array, say: (line: string) => void): void {
-    this.#frames.accept(bytes);
-    while (this.#frames.next() === "frame") {
-      const r = new Reader(this.#frames.bytes, this.#frames.start, this.#frames.end);
-      if (this.#connects) {
-        this.#connects = false;
-        const { sessionId, lastZxidSeen } = readConnectRequest(r);
-        say(
-          sessionId === 0n
-            ? "connect"
-            : `connect, session ${formatSession(sessionId)}, has seen ${formatZxid(lastZxidSeen)}`,
-        );
-        continue;
-      }
-      const { xid, type } = readRequestHeader(r);
-      if (type === OpCode.ping) {
-        say(PING);
-        continue;
-      }
-      const path = HAS_PATH.has(type) ? ` ${r.string() ?? "null"}` : "";
-      const what = `${opName(type)}${path}`;
-      this.#asked.set(xid, what);
-      say(what);
-    }
-    this.#frames.keep();
-  }
-}
-
-class Answers implements Listener {
-  readonly #frames: FrameBuffer = new FrameBuffer(BYTES_MAX);
-  readonly #asked: Asked;
-  #connects = true;
-
-  constructor(asked: Asked) {
-    this.#asked = asked;
-  }
-
-  accept(bytes: Uint8Array, say: (line: string) => void): void {
-    this.#frames.accept(bytes);
-    while (this.#frames.next() === "frame") {
-      const r = new Reader(this.#frames.bytes, this.#frames.start, this.#frames.end);
-      if (this.#connects) {
-        this.#connects = false;
-        const { timeOut, sessionId } = readConnectResponse(r);
-        say(timeOut <= 0 ? "session refused" : `session ${formatSession(sessionId)} for ${timeOut} ms`);
-        continue;
-      }
-      const { xid, zxid, err } = readReplyHeader(r);
-      if (xid === Xids.ping) {
-        say(PING);
-        continue;
-      }
-      if (xid === Xids.notification) {
-        const { type, path } = readWatcherEvent(r);
-        say(`event ${type} at ${path}`);
-        continue;
-      }
-      const outcome = err === 0 ? "done" : codeName(err);
-      say(`${this.#asked.get(xid) ?? `xid ${xid}`}: ${outcome}, zxid ${formatZxid(zxid)}`);
-      this.#asked.delete(xid);
-    }
-    this.#frames.keep();
-  }
+function clientDecoder(isClient: boolean, outstanding: Outstanding): Decoder {
+  let emit: Emit;
+  const decoder = new ClientDecoder({
+    connectRequest: ({ sessionId: id, lastZxidSeen: seen }) =>
+      emit(id === 0n ? "connect" : `connect, session ${formatSession(id)}, has seen ${formatZxid(seen)}`),
+    connectResponse: ({ timeOut, sessionId }) =>
+      emit(timeOut <= 0 ? "session refused" : `session ${formatSession(sessionId)} for ${timeOut} ms`),
+    request({ xid, type }, body) {
+      if (type === OpCode.ping) return emit(PING);
+      const line = `${opName(type)}${HAS_PATH.has(type) ? ` ${body.string() ?? "null"}` : ""}`;
+      outstanding.set(xid, line);
+      emit(line);
+    },
+    reply({ xid, zxid, err }) {
+      if (xid === Xids.ping) return emit(PING);
+      emit(`${outstanding.get(xid) ?? `xid ${xid}`}: ${err === 0 ? "done" : codeName(err)}, zxid ${formatZxid(zxid)}`);
+      outstanding.delete(xid);
+    },
+    notification: ({ type, path }) => emit(`event ${type} at ${path}`),
+  });
+  return {
+    accept(bytes, to) {
+      emit = to;
+      if (isClient) decoder.sent(bytes);
+      else decoder.received(bytes);
+    },
+  };
 }
 
 const HAS_PATH: ReadonlySet<number> = new Set([

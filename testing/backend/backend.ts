@@ -1,7 +1,7 @@
 /** What a run executes on: servers, hosts for processes, a network and a clock. Either simulated.ts or real.ts. */
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
-import type { Audible } from "../../sim/wire/packet-log.ts";
+import type { Tappable } from "../../sim/wire/tap.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -62,7 +62,7 @@ export interface Backend {
   /** Called after each change of the tree. Real servers are polled instead. */
   onChange: () => void;
   /** For packet listeners. */
-  readonly network: Audible;
+  readonly network: Tappable;
   /** Names of servers, in order of id. */
   readonly servers: readonly string[];
   /** Time since the world began. */

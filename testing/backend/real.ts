@@ -12,7 +12,7 @@ import { slowed, withDefaults } from "../../real/pace.ts";
 import { monotonicMicros } from "../../real/servers/messages.ts";
 import { TreeView } from "../../real/observe/tree-view.ts";
 import { whyNotReal } from "../../real/world.ts";
-import type { Audible } from "../../sim/wire/packet-log.ts";
+import type { Tappable } from "../../sim/wire/tap.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Fault } from "../../sim/faults/table.ts";
@@ -142,7 +142,7 @@ export class RealBackend implements Backend {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  get network(): Audible {
+  get network(): Tappable {
     return this.ensemble.network;
   }
   get servers(): readonly string[] {

@@ -4,7 +4,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
-import type { Audible } from "../../sim/wire/packet-log.ts";
+import type { Tappable } from "../../sim/wire/tap.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
@@ -84,7 +84,7 @@ export class SimulatedBackend implements Backend {
   get simulator(): Simulator {
     return this.#ensemble.world;
   }
-  get network(): Audible {
+  get network(): Tappable {
     return this.simulator.network;
   }
   get servers(): readonly string[] {

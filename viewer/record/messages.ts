@@ -1,6 +1,6 @@
 /** Records every packet of a simulation with the times at which it was sent and read. */
 import type { Side } from "../../sim/world/network/endpoint.ts";
-import type { Hear } from "../../sim/wire/packet-log.ts";
+import type { OnPacket } from "../../sim/wire/packet-log.ts";
 import { PacketLog } from "../../sim/wire/packet-log.ts";
 import type { Pipe } from "../../sim/world/network/pipe.ts";
 import type { Simulator } from "../../sim/faults/simulator.ts";
@@ -17,7 +17,7 @@ interface Stream {
 export function recordMessages(world: Simulator, items: Item[]): void {
   const streams = new Map<Pipe, Stream>();
   let stream: Stream;
-  const decoder = (hear: Hear): PacketLog => new PacketLog(["election", "quorum", "client"], hear, { pings: true });
+  const decoder = (hear: OnPacket): PacketLog => new PacketLog(["election", "quorum", "client"], hear, { pings: true });
   const sending = decoder((lane, to, says) => {
     const label = says.replace(/^event (\d) at/, (_, type) => eventName(Number(type))).replace(": done, ", ": OK, ");
     const zxid = /^(?:PROPOSAL|ACK|COMMIT|INFORM)\w* (\w+:\w+)/.exec(says)?.[1];

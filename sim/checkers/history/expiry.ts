@@ -14,7 +14,7 @@ import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { FactName } from "../../world/host/facts.ts";
-import { paceOf, touchReportOf } from "../../scenario/bounds.ts";
+import { clockRateOf, touchDelayOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
@@ -45,8 +45,8 @@ export function checkExpiry(
   report: ReportViolation,
 ): number {
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
-  const pace = paceOf(scenario);
-  const touchReportTakes = touchReportOf(scenario) * MICROS_PER_MILLI;
+  const pace = clockRateOf(scenario);
+  const touchReportTakes = touchDelayOf(scenario) * MICROS_PER_MILLI;
   // As in Java, an auth packet does not keep a session alive.
   const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
   // A learner resumes a global session only after the leader has renewed it.

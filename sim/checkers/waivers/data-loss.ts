@@ -1,6 +1,6 @@
 /**
- * Follows voters that have lost durable data. Such a voter is harmless if it next joins the established leader of the newest
- * epoch, which gives it everything back. It endangers committed writes only if it takes part in any other epoch first.
+ * Tracks voters that have lost durable data. Such a voter is harmless if it next joins the established leader of the
+ * newest epoch, which restores its history. It endangers committed writes only if it takes part in another epoch first.
  */
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";

@@ -3,13 +3,13 @@ import { INVARIANTS } from "../invariants.ts";
 import type { Waiver, Waivers } from "../../faults/waivers.ts";
 
 /**
- * Who has seen what is gone is not even served any more: nobody may go back in time. But no server breaks down, or takes
- * damage for the end of its log.
+ * After committed txns are lost, servers refuse the clients that saw them, so even liveness is waived. Still no server
+ * may fail with an exception (L2), or take corruption for the end of its log (D9).
  */
 const NEARLY_ALL: readonly string[] = INVARIANTS.map(({ id }) => id).filter((id) => id !== "L2" && id !== "D9");
-/** Ids of invariants.ts that need not hold. */
-const COSTS: Readonly<Record<Waiver["what"], readonly string[]>> = {
-  // A server that halts with a reason keeps L2 as far as it can be kept; one that breaks down does not.
+/** The ids of the invariants that each waiver suspends. */
+const SUSPENDED: Readonly<Record<Waiver["what"], readonly string[]>> = {
+  // L2 already allows an exit after a disk error, and still forbids an exception.
   uptime: [],
   memory: ["D1", "D2", "D3", "D4", "Q1", "Q2"],
   agreement: ["D6", "D9", "E1", "I6", "L4"],
@@ -20,6 +20,6 @@ const COSTS: Readonly<Record<Waiver["what"], readonly string[]>> = {
 export const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 
 /** Whether an invariant of invariants.ts must hold. */
-export function mustHold(budget: Waivers, invariant: string): boolean {
-  return !budget.givesUp.some(({ what }) => COSTS[what].includes(invariant));
+export function mustHold(waivers: Waivers, invariant: string): boolean {
+  return !waivers.givesUp.some(({ what }) => SUSPENDED[what].includes(invariant));
 }

@@ -1,7 +1,7 @@
 /**
- * The part of a schedule's budget that a run has used so far. A fault waives nothing until its damage can matter: a
- * corrupt file is read or is there at an exit, a pretended sync meets a power loss, a disk is replaced. Durability is
- * waived later still: when a quorum has counted such a server, and the history has really forked or lost a commit.
+ * Tracks which of a schedule's waivers are in force. A fault waives nothing until its damage can matter: a corrupt file
+ * is read or is there at an exit, a skipped sync meets a power loss, or a disk is replaced. Durability is waived later
+ * still: when a quorum has counted such a server, and the history has really forked or lost a commit.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { waiversFor } from "../../scenario/bounds.ts";
@@ -56,7 +56,7 @@ export class WaiverTracker implements Waivers, FactListener {
   readonly #excused = new Map<string, WaivedViolation>();
   #isHistoryLost = false;
 
-  /** `fixed`: a caller's budget, which applies from the start instead. */
+  /** `fixed`: the caller's own waivers, which apply from the start instead. */
   constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Waivers | undefined) {
     this.#isStrict = scenario.strict === true;
     this.#written = scenario.faults;
@@ -95,7 +95,7 @@ export class WaiverTracker implements Waivers, FactListener {
     return givesUp.filter(({ what }) => what !== "durability");
   }
 
-  /** Nothing has been lost but whole disks of voters that the others know. */
+  /** The only data loss is that of whole disks, of voters that the others know as members. */
   get #onlyDetectableWipes(): boolean {
     const { voters, config, faults } = this.#scenario;
     if (voters === 1 || config.reconfigEnabled === true || this.#wipes.isUndetectable) return false;

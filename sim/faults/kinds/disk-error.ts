@@ -4,7 +4,7 @@ import type { DiskVerb } from "../../world/disk/disk.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { count, exactly, oneOf, text } from "../../base/schema.ts";
-import { DISK_VERBS, tellWork } from "../when.ts";
+import { DISK_VERBS, formatDiskOperation } from "../when.ts";
 
 /** The next `times` operations of a kind, on files whose names contain `name`, fail. */
 export interface DiskError {
@@ -51,7 +51,7 @@ export const diskError: FaultKind<DiskError> = {
   hostsOf: ({ host }) => [host],
   inject: (world, { host, verb, name, error, times }) => world.host(host).disk.fail({ verb, name, error, times }),
   format: ({ host, verb, name, error, times }) => {
-    const what = tellWork(verb, name);
+    const what = formatDiskOperation(verb, name);
     return `${host}'s disk fails (${error}) at the next ${times === 1 ? what : `${times} of ${what}`}`;
   },
   draw: (prng, { servers }) => {

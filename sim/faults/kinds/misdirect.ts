@@ -2,7 +2,7 @@ import * as v from "valibot";
 import { exactly, text, whole } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
-import { tellFile } from "../when.ts";
+import { formatFileName } from "../when.ts";
 
 /** The next append to a file whose name contains `name` overwrites older bytes, and leaves zeros where it belongs. */
 export interface Misdirect {
@@ -29,7 +29,8 @@ export const misdirect: FaultKind<Misdirect> = {
   hostsOf: ({ host }) => [host],
   inject: (world, { host, name, to }) =>
     void world.host(host).disk.fail({ verb: "append", name, error: "astray", to, times: 1 }),
-  format: ({ host, name, to }) => `${host}'s disk misdirects the next append to ${tellFile(name)} to offset ${to}`,
+  format: ({ host, name, to }) =>
+    `${host}'s disk misdirects the next append to ${formatFileName(name)} to offset ${to}`,
   draw: (prng, { servers }) => {
     const name = pick(prng, ["/log.", "/log.", "/snapshot."]);
     return [{ fault: { kind: "misdirect", host: pick(prng, servers), name, to: prng.below(1 << 20) } }];

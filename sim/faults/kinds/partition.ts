@@ -70,9 +70,9 @@ function drawGroups(prng: Prng, { servers, clients }: Stage): string[][] {
   const shape = prng.below(10);
   if (shape === 0 && servers.length > 3) return servers.map((name, i) => [name, servers[(i + 1) % servers.length]!]);
   if (shape === 1) return [[...clients], [...servers]];
-  const alone = pick(prng, servers);
-  const others = servers.filter((name) => name !== alone);
-  const groups: [string[], string[]] = [[alone], others];
+  const isolated = pick(prng, servers);
+  const others = servers.filter((name) => name !== isolated);
+  const groups: [string[], string[]] = [[isolated], others];
   if (shape < 5) for (const name of others.splice(0)) groups[prng.below(2)]!.push(name);
   else if (shape < 7 && others.length > 1) others.splice(prng.below(others.length), 1);
   if (others.length === 0) others.push(groups[0].pop()!);

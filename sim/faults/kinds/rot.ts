@@ -2,7 +2,7 @@ import * as v from "valibot";
 import { exactly, text, whole } from "../../base/schema.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
-import { tellFile } from "../when.ts";
+import { formatFileName } from "../when.ts";
 
 /** Bits of one durable byte flip, in the newest file whose name contains `name`. */
 export interface Rot {
@@ -32,7 +32,8 @@ export const rot: FaultKind<Rot> = {
   waives: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
   hostsOf: ({ host }) => [host],
   inject: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),
-  format: ({ host, name, offset }) => `byte ${offset} of the newest ${tellFile(name)} on ${host}'s disk is corrupted`,
+  format: ({ host, name, offset }) =>
+    `byte ${offset} of the newest ${formatFileName(name)} on ${host}'s disk is corrupted`,
   draw: (prng, { servers }) => {
     const mask = 1 << prng.below(8);
     return [

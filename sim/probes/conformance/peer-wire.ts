@@ -2,7 +2,7 @@
 import { Reader } from "../../../core/jute/reader.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { PacketType, packetName } from "../../../core/protocol/quorum-packets.ts";
-import { PORTS } from "../../ensemble/ensemble.ts";
+import { PORTS } from "../../wire/tap.ts";
 import { nameOf } from "../../base/names.ts";
 import { address } from "../../world/world.ts";
 import type { ProbeConnection } from "../connection.ts";

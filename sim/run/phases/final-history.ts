@@ -13,7 +13,7 @@ import { checkRestores } from "../../checkers/history/restores.ts";
 import { checkTimeliness } from "../../checkers/history/timeliness.ts";
 import { checkListeners } from "../../checkers/library/listeners.ts";
 import { votersIn } from "../../checkers/voters.ts";
-import { staleFor } from "../../scenario/bounds.ts";
+import { staleReadLimitOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
 const CONFIG_NODE = "/zookeeper/config";
@@ -49,7 +49,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   for (const [name, times] of premises) run.premises.set(name, times);
   const restoredAt = restored[0]?.zxid ?? Infinity;
   run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, report }));
-  const late = checkTimeliness(calls, chain, run.commits.of, staleFor(run.scenario), report);
+  const late = checkTimeliness(calls, chain, run.commits.of, staleReadLimitOf(run.scenario), report);
   run.premises.set("C8", late);
   run.premises.set(
     "end of a silent session",

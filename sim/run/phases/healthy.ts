@@ -2,7 +2,7 @@
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { joinedOn } from "../../checkers/waivers/wipes.ts";
-import { expiryOf, silenceOf } from "../../scenario/bounds.ts";
+import { expiryLimitOf, safeSilenceOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 import { formatSession } from "../../base/names.ts";
 
@@ -55,13 +55,13 @@ function expireSession(run: EnsembleRun): void {
   const isKept = run.scenario.ensemble.localSessionsEnabled !== true;
   others.forEach((client, i) => {
     if (!isKept) return;
-    const lasts = Math.min(silenceOf(run.scenario, client.timeout), client.pauseMax);
+    const lasts = Math.min(safeSilenceOf(run.scenario, client.timeout), client.pauseMax);
     run.ensemble.strike({ kind: "pause", host: `client${i + 2}`, lasts });
   });
-  expectEnd(run, (one) => one === session, expiryOf(run.scenario, 0));
+  expectEnd(run, (one) => one === session, expiryLimitOf(run.scenario, 0));
   if (run.has("idle")) run.runTo(IDLE_UNTIL);
   // Sessions that clients abandoned earlier expire too.
-  const longest = Math.max(...run.clients.map((_, i) => expiryOf(run.scenario, i)));
+  const longest = Math.max(...run.clients.map((_, i) => expiryLimitOf(run.scenario, i)));
   expectEnd(run, (one) => others.every((client) => client.session !== one), longest);
   run.clients.forEach((client, i) => {
     if (client.expired > expired[i]!) run.report("E2", `client${i + 1} lost a session that it kept alive`);

@@ -1,7 +1,7 @@
 /** Phases in which a recovered ensemble must serve its clients promptly. */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import { lateBy } from "../../scenario/bounds.ts";
+import { aftereffectsOf } from "../../scenario/bounds.ts";
 import { livenessSteps } from "../../workload/liveness-steps.ts";
 import { Script } from "../../workload/program.ts";
 import type { Step } from "../../workload/steps.ts";
@@ -16,7 +16,7 @@ const TOLD_WITHIN: Millis = 100;
 /** Once half-open connections have timed out, every client writes and reads. */
 export function serveClients(run: EnsembleRun): void {
   const { patience } = run;
-  run.runTo(run.now + lateBy(run.scenario));
+  run.runTo(run.now + aftereffectsOf(run.scenario));
   run.expect("L1", "a server with a half-open connection does not rejoin", patience, () => run.ensemble.united());
   const all = run.clients.map((_, i) => i);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.

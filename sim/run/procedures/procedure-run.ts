@@ -7,7 +7,7 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener, Simulator } from "../../faults/simulator.ts";
 import { Marks } from "../marks.ts";
 import type { Report, RunOptions, Violation } from "../report.ts";
-import { patienceOf } from "../../scenario/bounds.ts";
+import { recoveryLimitOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import { OPERATOR } from "../../base/names.ts";
 import { ClientHistory } from "../../workload/history.ts";
@@ -125,7 +125,7 @@ export class ProcedureRun {
 
   /** Runs until `condition` holds. False after a violation, or if it still does not hold long after all faults healed. */
   waitFor(condition: () => boolean): boolean {
-    const patience = patienceOf(this.scenario);
+    const patience = recoveryLimitOf(this.scenario);
     if (!this.isHealed && this.runTo(this.now + patience, condition)) return true;
     if (this.violation !== undefined) return false;
     this.heal();

@@ -109,7 +109,7 @@ export class LibrarySession {
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
     const { traffic } = this;
     if (traffic?.conn === conn) {
-      traffic.onReceived(bytes);
+      traffic.decoder.received(bytes);
       if (traffic.connection !== undefined) this.#heardAt = cx.now;
     }
     this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
@@ -269,7 +269,7 @@ export class LibrarySession {
         return this.traffic.conn;
       },
       send: (conn, bytes, start, end) => {
-        if (this.traffic?.conn === conn) this.traffic.onSent(bytes.subarray(start, end));
+        if (this.traffic?.conn === conn) this.traffic.decoder.sent(bytes.subarray(start, end));
         cx.send(conn, bytes, start, end);
       },
       close: (conn) => cx.close(conn),

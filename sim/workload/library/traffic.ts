@@ -4,19 +4,11 @@
  */
 import type { ConnId } from "../../../core/actor.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
-import { FrameBuffer } from "../../../core/jute/frames.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
-import {
-  readAuthPacket,
-  readConnectRequest,
-  readConnectResponse,
-  readReplyHeader,
-  readWatcherEvent,
-  Xids,
-} from "../../../core/protocol/headers.ts";
+import { readAuthPacket, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import {
   readSetWatches2Request,
@@ -28,6 +20,15 @@ import { typeOf, writeBody } from "../encode.ts";
 import type { Call, ClientHistory, Connection, KeepAlive, Rearmed } from "../history.ts";
 import type { Request } from "../steps.ts";
 import { formatAct, WATCHER_TYPES } from "../steps.ts";
+import { ClientDecoder } from "../../wire/client-decoder.ts";
+import type { ClientPackets } from "../../wire/client-decoder.ts";
+import type {
+  ConnectRequest,
+  ConnectResponse,
+  ReplyHeader,
+  RequestHeader,
+  WatcherEvent,
+} from "../../../core/protocol/headers.ts";
 
 /** A call of the library that has not settled. */
 export interface PendingCall {
@@ -36,11 +37,11 @@ export interface PendingCall {
   sent?: Call;
 }
 
-/** What outlives a session. */
+/** The client's state that outlives a session. */
 export interface Caller {
   readonly name: string;
   readonly history: ClientHistory;
-  /** Whom the caller has authenticated as, whatever the library has told the server. */
+  /** The users that the caller has authenticated as, even if the library has not told the server. */
   users: readonly string[];
   /** The newest zxid of a reply. */
   lastZxid: number;
@@ -48,25 +49,22 @@ export interface Caller {
   report(invariant: string, what: string): void;
 }
 
-const LENGTH_BYTES = 4;
-const FRAME_MAX = 4 * 1024 * 1024;
 const scratch = new Writer();
 
-export class Traffic {
+export class Traffic implements ClientPackets {
   readonly conn: ConnId;
   readonly server: string;
+  readonly decoder: ClientDecoder = new ClientDecoder(this);
   /** Set once the server has accepted the session. */
   connection: Connection | undefined;
   /** The server has refused the session as expired. */
   isExpired = false;
   /** The library must end the connection, and reads no further. */
   #isOver = false;
-  #asked: bigint | undefined;
   #resume: KeepAlive | undefined;
   readonly #pings: KeepAlive[] = [];
   readonly #auths: Call[] = [];
   readonly #inFlight: (Call | { readonly watches: Rearmed; readonly keepAlive: KeepAlive })[] = [];
-  readonly #frames: FrameBuffer = new FrameBuffer(FRAME_MAX);
   readonly #caller: Caller;
   readonly #pending: readonly PendingCall[];
 
@@ -78,14 +76,10 @@ export class Traffic {
     this.#pending = pending;
   }
 
-  /** `packet` is one whole frame. */
-  onSent(packet: Uint8Array): void {
-    const r = new Reader(packet, LENGTH_BYTES, packet.length);
-    if (this.#asked === undefined) return this.#onConnectRequest(r);
+  request({ xid, type }: RequestHeader, r: Reader): void {
     const { connection, server } = this;
     if (connection === undefined) return this.#caller.report("K1", "sent a request before its session was established");
     const { history, users } = this.#caller;
-    const [xid, type] = [r.int(), r.int()];
     const ask = (request: Request): Call => history.ask(connection, xid, type, request, users);
     switch (type) {
       case OpCode.ping:
@@ -107,7 +101,7 @@ export class Traffic {
       }
       default: {
         const next = this.#pending.find(({ sent }) => sent === undefined);
-        const request = next && asSent(next.request, type, packet.subarray(r.offset));
+        const request = next && asSent(next.request, type, r.bytes.subarray(r.offset, r.end));
         if (request !== undefined) return void this.#inFlight.push((next!.sent = ask(request)));
         const due = next === undefined ? "no call is waiting" : `its next call ${formatAct(next.request)}`;
         this.#caller.report("K1", `sent another request (type ${type}, xid ${xid}) although ${due}`);
@@ -115,46 +109,35 @@ export class Traffic {
     }
   }
 
-  onReceived(bytes: Uint8Array): void {
-    const frames = this.#frames;
-    frames.accept(bytes);
-    while (!this.#isOver && frames.next() === "frame") {
-      const r = new Reader(frames.bytes, frames.start, frames.end);
-      if (this.connection === undefined) this.#onConnectResponse(r);
-      else this.#onPacket(this.connection, r);
-    }
-    frames.keep();
-  }
-
-  #onConnectRequest(r: Reader): void {
+  connectRequest({ sessionId: session }: ConnectRequest): void {
     const { history } = this.#caller;
-    const session = (this.#asked = readConnectRequest(r).sessionId);
     if (session === SESSION_NONE) return;
     if (!history.resumed.has(session)) history.resumed.set(session, history.now);
     this.#resume = history.keepAlive("resume", session, this.server);
   }
 
-  #onConnectResponse(r: Reader): void {
+  connectResponse({ timeOut, sessionId }: ConnectResponse): void {
     const { history, name } = this.#caller;
-    const { timeOut, sessionId } = readConnectResponse(r);
     this.#isOver = this.isExpired = timeOut <= 0;
     if (this.isExpired) return;
     if (this.#resume !== undefined) this.#resume.answered = history.now;
     this.connection = history.connected(name, sessionId, this.server);
   }
 
-  #onPacket({ heard }: Connection, r: Reader): void {
+  notification({ type, path }: WatcherEvent, { zxid }: ReplyHeader): void {
+    if (this.#isOver) return;
+    this.connection!.heard.push({ kind: "event", at: this.#caller.history.now, zxid, type, path: path ?? "" });
+  }
+
+  reply({ xid, zxid, err }: ReplyHeader, r: Reader): void {
+    if (this.#isOver) return;
+    const { heard } = this.connection!;
     const caller = this.#caller;
-    const { xid, zxid, err } = readReplyHeader(r);
     const at = caller.history.now;
     if (xid === Xids.ping) {
       const ping = this.#pings.shift();
       if (ping !== undefined) ping.answered = at;
       return;
-    }
-    if (xid === Xids.notification) {
-      const { type, path } = readWatcherEvent(r);
-      return void heard.push({ kind: "event", at, zxid, type, path: path ?? "" });
     }
     const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();
     const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;

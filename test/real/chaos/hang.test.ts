@@ -6,13 +6,13 @@ import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { describeWaiting } from "../../../real/chaos/hang.ts";
 import { Watches } from "../../../real/chaos/watches.ts";
-import type { Audible, TappedEnd } from "../../../sim/wire/packet-log.ts";
+import type { Tappable, TappedEnd } from "../../../sim/wire/tap.ts";
 
 /** A connection after its handshake. A frame is given as its fields. */
 function connection() {
   const near = { host: { name: "client1" }, to: "server1:2181", peer: undefined };
   const far = { host: { name: "server1" }, to: "server1:2181", peer: near };
-  let tap: Parameters<Audible["overhear"]>[0];
+  let tap: Parameters<Tappable["overhear"]>[0];
   const watches = new Watches({ overhear: (given) => ((tap = given), () => {}), standing: () => [near, far] });
   const send = (side: TappedEnd, ...fields: (number | string | boolean)[]) => {
     const w = new Writer();

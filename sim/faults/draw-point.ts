@@ -1,6 +1,6 @@
 /**
- * Points of the protocol, drawn. Rare bugs are found where a fault meets one: between a promise and its durability, between a
- * proposal and its quorum, between a commit and its reply. How often a point comes decides how late it is drawn.
+ * Draws triggers at protocol points. Rare bugs need a fault at such a point: between a promise and its fsync, a
+ * proposal and its quorum, or a commit and its reply.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
@@ -10,7 +10,7 @@ import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
 import type { ProtocolPoint } from "./when.ts";
 
-/** With the latest of them that is drawn. */
+/** Each point with the largest `nth` that is drawn for it, which grows with how often the point occurs. */
 const FACTS: readonly (readonly [FactName, nth: number])[] = [
   ["promised", 4],
   ["adopted", 4],
@@ -33,13 +33,13 @@ const DISK: readonly (readonly [DiskVerb, name: string, nth: number])[] = [
   ["rename", "currentEpoch", 4],
   ["rename", "snapshot.", 4],
   ["sync", "snapshot.", 4],
-  // By these a server changes the history that it has; what lies between two of them is what recovery has to finish.
+  // The steps of a TRUNC or SNAP. After a crash between two of them, recovery has to finish the rest.
   ["rename", REWRITE_NOTE, 2],
   ["truncate", "", 2],
   ["remove", "", 6],
 ];
-/** On the quorum port, in the order in which they come. */
-const SAID: readonly (readonly [says: string, nth: number])[] = [
+/** Packets of the quorum port. */
+const PACKETS: readonly (readonly [says: string, nth: number])[] = [
   ["LEADERINFO", 3],
   ["ACKEPOCH", 3],
   ["DIFF", 3],
@@ -51,7 +51,7 @@ const SAID: readonly (readonly [says: string, nth: number])[] = [
   ["COMMIT", 40],
 ];
 
-/** A point that `host` comes by, if it comes so far. */
+/** A trigger at `host`. The run may never reach it. */
 export function drawPoint(prng: Prng, { servers, clients }: Stage, host: string): ProtocolPoint {
   const roll = prng.below(16);
   if (roll < 9) {
@@ -66,7 +66,7 @@ export function drawPoint(prng: Prng, { servers, clients }: Stage, host: string)
     const write = pick(prng, ["committed", "applied", "answered"] as const);
     return { client: pick(prng, clients), nth: 1 + prng.below(12), write };
   }
-  const [says, most] = pick(prng, SAID);
+  const [says, most] = pick(prng, PACKETS);
   const way = prng.chance(1, 2) ? { from: host } : { to: host };
   return { says, nth: 1 + prng.below(servers.length < 2 ? 1 : most), ...way };
 }

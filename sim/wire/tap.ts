@@ -1,0 +1,31 @@
+/** A read-only view of a network's traffic. The simulated network and the proxy of real runs both offer it. */
+import type { End } from "../world/network/impairments.ts";
+
+/** Every server listens on these ports, on a host of its own. */
+export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
+
+/** One end of a connection. */
+export interface TappedEnd {
+  readonly host: { readonly name: string };
+  /** The listener's address, on both ends. */
+  readonly to: string;
+  readonly peer: TappedEnd | undefined;
+}
+
+export interface Tappable {
+  /** Calls `tap` with all bytes that are sent from now on. `to` names the receiving host. */
+  overhear(tap: (from: TappedEnd, to: string, bytes: Uint8Array, start: number, end: number) => void): End;
+  /** The ends of all connections that are open or connecting. */
+  standing(): Iterable<TappedEnd>;
+}
+
+/** The server's host name, if `address` is its `port`. */
+export function serverAt(address: string, port: keyof typeof PORTS): string | undefined {
+  const suffix = `:${PORTS[port]}`;
+  return address.endsWith(suffix) ? address.slice(0, -suffix.length) : undefined;
+}
+
+/** Whether this end opened the connection. */
+export function isInitiator({ to, host }: TappedEnd): boolean {
+  return !to.startsWith(`${host.name}:`);
+}
