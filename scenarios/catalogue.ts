@@ -4,9 +4,9 @@
  * ```ts
  * import { runNamedScenario, findScenario } from "vivarium/scenarios";
  *
- * const story = findScenario("write-of-a-leader-alone")!;
- * runNamedScenario(story).violation; // undefined
- * runNamedScenario(story, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant; // "I6"
+ * const entry = findScenario("uncommitted-write-truncated")!;
+ * runNamedScenario(entry).violation; // undefined
+ * runNamedScenario(entry, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant; // "I6"
  * ```
  *
  * A {@link NamedScenario} is a scenario with its expected results. See docs/scenarios.md.
@@ -15,6 +15,7 @@ import { DEAD_SESSIONS } from "./dead-sessions.ts";
 import { DISKS } from "./disks.ts";
 import { ELECTIONS } from "./elections.ts";
 import { EPOCHS } from "./epochs.ts";
+import { FORMER_NAMES } from "./former-names.ts";
 import { HISTORIES } from "./histories.ts";
 import { PROCEDURES } from "./procedures.ts";
 import { READS } from "./reads.ts";
@@ -23,9 +24,9 @@ import { RESTORES } from "./restores.ts";
 import { SESSIONS } from "./sessions.ts";
 import { STORAGE } from "./storage.ts";
 import type { NamedScenario } from "./named-scenario.ts";
-import { SURROUNDINGS } from "./environment.ts";
-import { SYNCHRONISATION } from "./synchronisation.ts";
-import { UNSETTLED } from "./reconfiguration-failover.ts";
+import { ENVIRONMENT } from "./environment.ts";
+import { SYNCHRONIZATION } from "./synchronization.ts";
+import { RECONFIGURATION_FAILOVER } from "./reconfiguration-failover.ts";
 
 export { runNamedScenario } from "./named-scenario.ts";
 export type { NamedScenario, NamedScenarioReport } from "./named-scenario.ts";
@@ -42,24 +43,25 @@ export interface Theme {
 export const THEMES: readonly Theme[] = [
   { title: "Leaders and elections", stories: ELECTIONS },
   { title: "Epochs", stories: EPOCHS },
-  { title: "Learner synchronization", stories: SYNCHRONISATION },
+  { title: "Learner synchronization", stories: SYNCHRONIZATION },
   { title: "Diverging histories", stories: HISTORIES },
   { title: "Reconfiguration", stories: RECONFIGURATION },
-  { title: "Leader loss during reconfiguration", stories: UNSETTLED },
+  { title: "Leader loss during reconfiguration", stories: RECONFIGURATION_FAILOVER },
   { title: "Power loss", stories: STORAGE },
   { title: "Disks", stories: DISKS },
   { title: "Restores", stories: RESTORES },
   { title: "Sessions", stories: [...SESSIONS, ...DEAD_SESSIONS] },
   { title: "Operators' procedures", stories: PROCEDURES },
   { title: "Reads, watches and ordering", stories: READS },
-  { title: "Observers, clocks and networks", stories: SURROUNDINGS },
+  { title: "Observers, clocks and networks", stories: ENVIRONMENT },
 ];
 /** Every scenario of the catalogue. */
 export const SCENARIOS: readonly NamedScenario[] = THEMES.flatMap(({ stories }) => stories);
 
-/** The scenario with this name, or undefined. */
+/** The scenario that has this name, or had it in an earlier release; undefined if there is none. */
 export function findScenario(name: string): NamedScenario | undefined {
-  return SCENARIOS.find(({ scenario }) => scenario.name === name);
+  const current = FORMER_NAMES.get(name) ?? name;
+  return SCENARIOS.find(({ scenario }) => scenario.name === current);
 }
 
 // Names of earlier releases.

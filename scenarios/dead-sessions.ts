@@ -9,21 +9,21 @@ import type { NamedScenario } from "./named-scenario.ts";
 
 const FAULT_AT = 600;
 const LASTS = 5000;
-const CALM_AT = FAULT_AT + LASTS;
+const HEAL_AT = FAULT_AT + LASTS;
 /** A slow client needs two seconds to read twenty events with this path. */
-const BUSY = `/${"busy".repeat(16)}`;
+const LONG_PATH = `/${"busy".repeat(16)}`;
 const TAKEN_OVER = ["client1 create /lock: OK", "client2 create /lock: OK"];
 
 function holder(server: string, more: Partial<ClientPlan> = {}): Partial<ClientPlan> {
   const steps: Step[] = [
     { at: 300, op: "create", path: "/lock", mode: "ephemeral" },
-    { at: 400, op: "addWatch", path: BUSY },
+    { at: 400, op: "addWatch", path: LONG_PATH },
   ];
   return clientAt(server, steps, { sessionTimeout: 400, ...more });
 }
 
 /** Takes the lock once the holder's session has expired. */
-function rival(before: readonly Step[] = []): Partial<ClientPlan> {
+function contender(before: readonly Step[] = []): Partial<ClientPlan> {
   return clientAt("server2", [...before, { at: 3500, op: "create", path: "/lock", mode: "ephemeral" }]);
 }
 
@@ -32,7 +32,7 @@ function writes(path: string, step: (i: number) => { readonly at: number; readon
   return [{ at: 300, op: "create", path }, ...changes];
 }
 
-const EVENTS = writes(BUSY, () => ({ at: 510 }));
+const EVENTS = writes(LONG_PATH, () => ({ at: 510 }));
 const SLOW_HOLDER: ScheduledFault = {
   when: { at: 500 },
   fault: { kind: "slowReader", host: "client1", bytesPerMilli: 1, lasts: LASTS },
@@ -61,11 +61,11 @@ function othersOf(server: string): string[] {
 export const DEAD_SESSIONS: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "role-lost-behind-events",
+      name: "slow-client-when-leader-is-lost",
       about: "A follower loses its leader while a slow client is behind with its watch events. The client is reset.",
-      clients: [holder("server1"), rival(EVENTS)],
+      clients: [holder("server1"), contender(EVENTS)],
       faults: [SLOW_HOLDER, ...isolate("server1", "reset"), keepAt("server1")],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["session expired", "watch fired"],
     told: TAKEN_OVER,
@@ -73,14 +73,14 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "expired-behind-events",
+      name: "slow-client-when-session-expires",
       about: "A slow client's pings are lost while it is behind with its watch events. It is reset when it expires.",
-      clients: [holder("server1"), rival(EVENTS)],
+      clients: [holder("server1"), contender(EVENTS)],
       faults: [
         SLOW_HOLDER,
         { when: { at: FAULT_AT }, fault: { kind: "block", from: "client1", to: "server1", lasts: LASTS } },
       ],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["session expired", "watch fired"],
     told: TAKEN_OVER,
@@ -88,15 +88,15 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "dropped-behind-proposals",
-      about: "A leader drops a slow follower. Old pings in its queue do not keep the follower serving.",
+      name: "slow-follower-dropped",
+      about: "A leader drops a slow follower. Old pings in the leader's send queue do not keep the follower serving.",
       ensemble: { syncLimit: 3 },
-      clients: [holder("server1"), rival(writes("/large", (i) => ({ at: FAULT_AT + 50 * i, data: 200 })))],
+      clients: [holder("server1"), contender(writes("/large", (i) => ({ at: FAULT_AT + 50 * i, data: 200 })))],
       faults: [
         { when: { at: FAULT_AT }, fault: { kind: "slowReader", host: "server1", bytesPerMilli: 2, lasts: LASTS } },
         keepAt("server1"),
       ],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["session expired"],
     told: TAKEN_OVER,
@@ -107,9 +107,9 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
       name: "short-session-at-a-partitioned-follower",
       about: "A session's timeout is shorter than syncLimit. A partitioned follower disconnects its client in time.",
       ensemble: { syncLimit: 20 },
-      clients: [holder("server1"), rival()],
+      clients: [holder("server1"), contender()],
       faults: [...isolate("server1", "half"), keepAt("server1")],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["session expired"],
     told: TAKEN_OVER,
@@ -120,9 +120,9 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
       name: "short-session-at-a-deposed-leader",
       about: "A session's timeout is shorter than syncLimit. A deposed leader disconnects its client in time.",
       ensemble: { syncLimit: 20 },
-      clients: [holder("server3"), rival()],
+      clients: [holder("server3"), contender()],
       faults: [...isolate("server3", "half"), keepAt("server3")],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["epoch changed", "session expired"],
     told: TAKEN_OVER,
@@ -134,9 +134,9 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
       about: "A partitioned server turns read-only. It does not resume a session that the others expire.",
       config: { readOnlyModeEnabled: true },
       network: { ...FAST_NETWORK, connectTimeout: [50_000, 100_000] },
-      clients: [holder("server1", { readOnly: true, sessionTimeout: 2000 }), rival()],
+      clients: [holder("server1", { readOnly: true, sessionTimeout: 2000 }), contender()],
       faults: [...isolate("server1", "reset"), keepAt("server1")],
-      calmAt: CALM_AT,
+      calmAt: HEAL_AT,
     }),
     shows: ["session expired", "client of a read-only server"],
     told: TAKEN_OVER,

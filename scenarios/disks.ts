@@ -46,7 +46,7 @@ export const DISKS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "damage-before-an-epoch",
+      name: "corrupt-entry-at-end-of-epoch",
       about:
         "An epoch's last transaction is corrupt in the middle of a log, and the server is repaired from the leader.",
       clients: [
@@ -92,7 +92,7 @@ export const DISKS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "damaged-server-killed-during-a-promise",
+      name: "damaged-server-killed-at-epoch-write",
       about: "A damaged server is killed before its new acceptedEpoch is durable, and syncs it at the next start.",
       clients: [
         clientAt("server2", [
@@ -114,7 +114,7 @@ export const DISKS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "rotten-snapshot",
+      name: "corrupt-newest-snapshot",
       about: "The newest snapshot is corrupt. The previous one and the log restore the same tree.",
       config: { snapCount: 2 },
       clients: [

@@ -8,7 +8,7 @@ import type { NamedScenario } from "./named-scenario.ts";
 export const ELECTIONS: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "leader-dies-before-it-answers",
+      name: "leader-crashes-before-reply",
       about: "The leader crashes between commit and reply. The write takes effect, but the client gets no reply.",
       clients: [
         clientAt("server3", [
@@ -29,7 +29,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "leader-dies-before-it-proposes",
+      name: "leader-crashes-before-proposal",
       about: "The leader crashes before its proposal leaves. The write does not take effect.",
       clients: [
         clientAt("server3", [
@@ -121,7 +121,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "leader-stands-still",
+      name: "paused-leader",
       about: "The leader is paused for two seconds. The others elect a new one, which it follows on resuming.",
       clients: [
         clientAt(
@@ -195,7 +195,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "leader-that-nobody-answers",
+      name: "leader-cannot-receive",
       about: "The leader can send but not receive. It steps down, and another server leads.",
       clients: [clientAt("server1", [{ at: 1500, op: "create", path: "/a" }])],
       faults: [
@@ -256,7 +256,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "machine-that-swallows-packets",
+      name: "election-with-unreachable-server",
       about: "One server is unreachable. The election does not wait for it.",
       clients: [clientAt("server2", [{ at: 900, op: "create", path: "/a" }])],
       voters: 5,
@@ -271,7 +271,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "poisoned-notification",
+      name: "corrupt-election-message",
       about: "An election message is corrupted. The receiver closes the connection and keeps listening.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
       faults: [
@@ -285,7 +285,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "epoch-runs-out",
+      name: "zxid-counter-exhausted",
       about: "The zxid counter is exhausted. The leader steps down, and a new epoch starts.",
       ensemble: { initialCounter: 0xffff_fffc },
       clients: [

@@ -4,10 +4,10 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
 
-export const SURROUNDINGS: readonly NamedScenario[] = [
+export const ENVIRONMENT: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "observer-follows-along",
+      name: "observer-finds-next-leader",
       about: "An observer finds the next leader, and its clients continue to write through it.",
       observers: 1,
       clients: [
@@ -87,7 +87,7 @@ export const SURROUNDINGS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "moved-machine",
+      name: "server-changes-address",
       about: "A server restarts at a new address while DNS still has the old one.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
       faults: [{ when: { at: 400 }, fault: { kind: "moveAddress", host: "server3", down: 100, stale: 1000 } }],
@@ -121,7 +121,8 @@ export const SURROUNDINGS: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "copied-myid",
-      about: "A server starts with another's myid. The ensemble continues, and it joins once that is fixed.",
+      about:
+        "A server starts with another's myid. The ensemble continues, and the server joins once its myid is fixed.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
       faults: [{ when: { at: 400 }, fault: { kind: "twin", host: "server1", id: 2, lasts: 1500 } }],
     }),
@@ -130,7 +131,7 @@ export const SURROUNDINGS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "one-disk-two-votes",
+      name: "duplicate-myid-counts-once",
       about: "A server's log counts once towards a quorum, even after it ran with another's myid.",
       clients: [
         {

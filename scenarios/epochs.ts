@@ -10,7 +10,7 @@ const SECOND_EPOCH = 0x2_0000_0000;
 export const EPOCHS: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "promised-a-later-epoch",
+      name: "follower-accepted-a-later-epoch",
       about:
         "A server has accepted epochs that were never established. The leader of an earlier epoch steps down for it.",
       clients: [
@@ -60,7 +60,7 @@ export const EPOCHS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "epoch-stands-for-its-writes",
+      name: "power-loss-at-newleader-ack",
       seed: 2,
       about: "A follower loses power as it acknowledges NEWLEADER. It keeps the epoch's initial history.",
       clients: [
@@ -86,7 +86,7 @@ export const EPOCHS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "acknowledged-and-cut-off",
+      name: "acknowledged-proposal-truncated",
       about: "A follower truncates a proposal that it had acknowledged. The leader no longer counts that ACK.",
       voters: 5,
       disk: { ...FAST_DISK, sync: [5000, 7000] },
@@ -105,7 +105,7 @@ export const EPOCHS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "promise-that-outlives-its-role",
+      name: "leader-crash-during-epoch-write",
       about: "An acceptedEpoch write is still pending when the leader crashes, and the next leader's epoch is lower.",
       calmAt: 5000,
       clients: [{ steps: [{ at: 3000, op: "create", path: "/a" }] }],

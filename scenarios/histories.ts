@@ -10,7 +10,7 @@ const SECOND = 0x1_0000_0002;
 export const HISTORIES: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "confirmed-and-not-applied",
+      name: "vote-includes-uncommitted-write",
       about: "A follower acknowledges a write and loses its leader before the COMMIT. Its vote includes the write.",
       clients: [
         clientAt("server3", [
@@ -68,7 +68,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "still-on-its-way-to-the-disk",
+      name: "log-writes-pending-at-election",
       seed: 5,
       about: "A leader crashes during a burst of writes. Followers finish their pending log writes before they vote.",
       clients: [
@@ -90,7 +90,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "late-for-a-quiet-epoch",
+      name: "follower-joins-idle-leader",
       about: "A server joins a leader that has proposed nothing yet, and receives what it missed.",
       clients: [
         clientAt("server2", [
@@ -111,7 +111,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "handed-on",
+      name: "synchronized-follower-becomes-leader",
       about: "A freshly synchronized server becomes leader and synchronizes another that lacks the same writes.",
       voters: 5,
       clients: [
@@ -135,7 +135,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "tree-without-a-log",
+      name: "leader-without-log-sends-snap",
       about: "A leader that was synchronized by SNAP has no earlier log, so a lagging follower gets a SNAP too.",
       voters: 5,
       ensemble: { snapshotSizeFactor: 0 },
@@ -161,7 +161,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "cut-behind-a-snapshot",
+      name: "trunc-back-to-a-snapshot",
       about: "TRUNC removes the first entry of a log, and only a snapshot holds the state before it.",
       disk: { ...FAST_DISK, sync: [4000, 5000] },
       clients: [
@@ -196,7 +196,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "disk-that-does-not-cut",
+      name: "truncation-fails",
       about: "A log truncation fails. The server exits and completes the truncation on restart.",
       clients: [
         clientAt("server3", [{ at: 420, op: "create", path: "/alone" }]),
@@ -231,7 +231,7 @@ export const HISTORIES: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "back-to-nothing",
+      name: "only-write-discarded-for-empty-epoch",
       about: "Two of three servers establish an epoch with no writes. The third discards the only write it has.",
       clients: [{ steps: [{ at: 3500, op: "create", path: "/a" }] }],
       faults: [

@@ -34,15 +34,15 @@ export interface NamedScenarioReport extends Report {
 }
 
 /** As `runScenario`, and also checks the entry's marks and client results. */
-export function runNamedScenario(story: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
+export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   let history: ClientHistory | undefined;
   const struck = new Set<Fault>();
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
-  const { faults, voters } = story.scenario;
+  const { faults, voters } = entry.scenario;
   // A catalogue entry must survive its faults, so waive only what concerns a single server.
   const atWorst = waiversOf(faults, serversOf({ voters, observers: 0 })).givesUp;
   const givesUp = atWorst.filter(({ what }) => what === "uptime" || what === "memory");
-  const report = runScenario(story.scenario, {
+  const report = runScenario(entry.scenario, {
     budget: { givesUp },
     ...options,
     listeners: [...(options.listeners ?? []), counter],
@@ -51,8 +51,8 @@ export function runNamedScenario(story: NamedScenario, options: RunOptions = {})
       options.attach?.(world, clients, inside);
     },
   });
-  const missing = missingOf(story, report, struck);
-  const what = report.violation === undefined ? missingResultOf(story, history!) : undefined;
+  const missing = missingOf(entry, report, struck);
+  const what = report.violation === undefined ? missingResultOf(entry, history!) : undefined;
   if (what === undefined) return { ...report, missing };
   return { ...report, missing, violation: { invariant: "story", what, at: report.lasted } };
 }
@@ -63,8 +63,10 @@ export function missingResultOf(
   history: Pick<ClientHistory, "calls" | "connections">,
 ): string | undefined {
   const lines = formatResults(history);
-  const untold = told?.find((line) => !lines.has(line));
-  return untold === undefined ? undefined : `expected the client result "${untold}", got: ${[...lines].join("; ")}`;
+  const missingLine = told?.find((line) => !lines.has(line));
+  return missingLine === undefined
+    ? undefined
+    : `expected the client result "${missingLine}", got: ${[...lines].join("; ")}`;
 }
 
 /** Why the run missed the intended situation; undefined if it reached it. */

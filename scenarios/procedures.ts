@@ -37,7 +37,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "new-members-start-first",
-      about: "One server becomes three, and the empty two form an ensemble first. The old one sets its data aside.",
+      about: "One server becomes three, and the empty two form an ensemble first. The old one moves its data aside.",
       procedure: {
         kind: "resize-static",
         steps: [
@@ -105,7 +105,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "clone-of-a-reconfigured-ensemble",
-      about: "A clone starts from a snapshot that holds its source's configuration. It keeps to its own zoo.cfg.",
+      about: "A clone starts from a snapshot that holds its source's configuration. It uses its own zoo.cfg.",
       voters: 6,
       config: RECONFIG,
       procedure: {

@@ -26,7 +26,7 @@ const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
 export const READS: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "old-until-synced",
+      name: "stale-read-until-sync",
       about: "A lagging follower serves a stale read, and a current one after sync.",
       clients: [
         clientAt("server1", [
@@ -44,7 +44,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "never-back-in-time",
+      name: "deposed-leader-refuses-newer-client",
       about: "A deposed leader refuses a client that has seen its successor's epoch.",
       clients: [
         clientAt("server1", [
@@ -61,7 +61,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "watched-by-a-newer-server",
+      name: "set-watches-advances-client-zxid",
       about: "A client restores its watches at a server that is ahead. A lagging server then refuses it.",
       clients: [
         clientAt("server1", [{ at: 880, op: "create", path: "/seen" }]),
@@ -79,7 +79,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "told-and-not-found",
+      name: "lagging-server-refuses-newer-client",
       about:
         "A client receives a watch event and starts a new session at a lagging server. It is refused and connects elsewhere.",
       // A global session could not be created there without the leader.
@@ -109,7 +109,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "changed-while-it-was-away",
+      name: "watch-event-after-reconnect",
       about: "A watched node changes while the client is disconnected. The event arrives after it reconnects.",
       clients: [
         clientAt("server1", [
@@ -137,7 +137,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "watch-on-everything-below",
+      name: "recursive-watch-survives-reconnect",
       about: "A persistent recursive watch survives a move to another server.",
       clients: [
         clientAt("server3", [
@@ -162,7 +162,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "one-of-two-writers",
+      name: "conflicting-versioned-writes",
       about: "Two clients update the same version of a node. The second gets BADVERSION.",
       clients: [
         clientAt("server1", [
@@ -181,7 +181,7 @@ export const READS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "numbers-go-on",
+      name: "sequence-numbers-survive-failover",
       about: "Sequence numbers continue across a leader change, including the gaps of deleted nodes.",
       clients: [
         clientAt("server2", [

@@ -18,7 +18,7 @@ function cut(from: string, to: string): Fault {
   return { kind: "cut", from, to, how: "reset" };
 }
 /** Partitions `host` from the new voters, which include the leader, server3. */
-function apart(when: When, host: string): ScheduledFault[] {
+function cutOff(when: When, host: string): ScheduledFault[] {
   const groups = [[host], ["server3", "server4", "server5"]];
   return [
     { when, fault: cut("server3", host) },
@@ -36,7 +36,7 @@ const CHANGES: readonly Step[] = [
 const JOINED = 0x1_0000_0003;
 const WRITTEN = 0x1_0000_0004;
 
-export const UNSETTLED: readonly NamedScenario[] = [
+export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "joiner-with-the-highest-id",
@@ -120,8 +120,8 @@ export const UNSETTLED: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "observer-that-comes-to-lead",
-      about: "An observer without a log is promoted, leads and crashes. Its in-memory state is on disk.",
+      name: "promoted-observer-leads",
+      about: "An observer without a log is promoted, leads and crashes. The state that it had only in memory survives.",
       observers: 1,
       config: ENABLED,
       ensemble: { observerLogs: false },
@@ -149,7 +149,7 @@ export const UNSETTLED: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "called-by-all-and-calling-nobody",
+      name: "removed-server-stays-reachable",
       about: "A server that never opened an election connection is removed. The others can still reach it.",
       voters: 1,
       observers: 1,
@@ -169,7 +169,7 @@ export const UNSETTLED: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "voters-that-do-not-know-it",
+      name: "joiners-unaware-of-their-vote",
       about:
         "The leader crashes before two servers learn that they are being added back. The election needs and gets their votes.",
       voters: 5,
@@ -207,7 +207,7 @@ export const UNSETTLED: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "change-that-came-with-a-tree",
+      name: "reconfig-arrives-by-snap",
       about: "A server receives a snapshot with a new configuration and loses its leader. It knows the new voters.",
       voters: 5,
       config: ENABLED,
@@ -228,8 +228,8 @@ export const UNSETTLED: readonly NamedScenario[] = [
           when: { says: "LEADING", from: "server3", to: "server1", nth: 1 },
           fault: { kind: "slow", from: "server1", to: "server3", by: 15, lasts: 3000 },
         },
-        ...apart({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 2 }, "server2"),
-        ...apart({ host: "server1", disk: "rename", name: "snapshot.1000", nth: 1 }, "server1"),
+        ...cutOff({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 2 }, "server2"),
+        ...cutOff({ host: "server1", disk: "rename", name: "snapshot.1000", nth: 1 }, "server1"),
       ],
     }),
     shows: ["configuration activated"],

@@ -46,7 +46,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "leader-leaves-office",
+      name: "leader-removed-by-reconfig",
       about: "The leader is removed. It commits the change and hands over to its designated successor.",
       config: ENABLED,
       clients: [
@@ -61,7 +61,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "change-that-was-half-agreed",
+      name: "leader-crash-during-reconfig",
       about: "The leader crashes when only one server has a reconfiguration. It takes effect completely or not at all.",
       voters: 5,
       config: ENABLED,
@@ -84,7 +84,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "write-behind-a-change",
+      name: "write-in-flight-during-reconfig",
       about: "Most voters are demoted while a write is in flight. The remaining voters commit it.",
       voters: 5,
       config: ENABLED,
@@ -101,7 +101,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "vote-wanted-back-at-once",
+      name: "demotion-then-immediate-promotion",
       about: "A server is demoted and at once promoted again. The second change has to wait for it to reconnect.",
       config: ENABLED,
       clients: [
@@ -157,7 +157,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "vote-that-comes-late",
+      name: "observer-promoted-in-older-epoch",
       about: "A demoted server observes an epoch below its accepted one, and is promoted meanwhile.",
       config: ENABLED,
       calmAt: 5000,
@@ -188,7 +188,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "change-that-one-has-heard-of",
+      name: "uncommitted-reconfig-discarded",
       about: "A leader crashes with a reconfiguration that no other server has. It discards the change on rejoining.",
       config: ENABLED,
       clients: [
@@ -213,7 +213,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "no-change-wanted",
+      name: "reconfig-disabled",
       about: "With reconfiguration disabled, a reconfig request is refused and the membership stays the same.",
       clients: [
         clientAt("server2", [

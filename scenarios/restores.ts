@@ -29,7 +29,7 @@ export const RESTORES: readonly NamedScenario[] = [
     scenario: scenario({
       name: "restore-in-an-empty-epoch",
       about:
-        "The leader has proposed nothing yet, so only its own last zxid names the epoch. It is not ahead of the follower.",
+        "The leader has proposed nothing yet, so its last zxid is the epoch's start. A follower can still restore.",
       clients: [
         clientAt("server1", [...BACKUP, { at: 1200, op: "reconnect", to: "server1" }, { at: 1500, op: "restore" }]),
       ],
@@ -40,8 +40,7 @@ export const RESTORES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "restore-returns-too-late",
-      about:
-        "A member dies with a restored tree on its disk. The others take writes, and it returns to lose that tree.",
+      about: "A member crashes with a restored tree on its disk. The others accept writes, so it discards that tree.",
       clients: [
         clientAt("server1", [...BACKUP, { at: 500, op: "restore" }]),
         clientAt("server2", [
@@ -66,7 +65,7 @@ export const RESTORES: readonly NamedScenario[] = [
   {
     scenario: scenario({
       name: "restore-outlives-its-leader",
-      about: "The followers store a restored tree and elect a leader of their own. The restore counts, once.",
+      about: "The followers store a restored tree and elect a leader of their own. The restore takes effect once.",
       clients: [
         clientAt("server3", [...BACKUP, { at: 500, op: "restore" }]),
         clientAt("server2", [

@@ -30,7 +30,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "request-later-than-its-session",
+      name: "request-arrives-after-session-close",
       about: "A request arrives after its client has moved and closed the session. It is not executed.",
       ensemble: { localSessionsEnabled: true, localSessionsUpgradingEnabled: true },
       clients: [
@@ -68,7 +68,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "leader-out-of-reach",
+      name: "session-moves-from-idle-leader",
       about: "With no write since the election, a client moves from the leader to a follower and keeps its session.",
       clients: [
         clientAt("server1", [
@@ -92,7 +92,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "heard-of-by-a-follower",
+      name: "follower-keeps-session-alive",
       about: "A client talks only to a follower, which keeps its session alive at the leader.",
       clients: [
         clientAt(
@@ -112,9 +112,9 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "busy-leader-hears-requests",
+      name: "writes-keep-session-alive",
       about:
-        "A follower's session reports wait behind its client's writes. A client that keeps writing keeps its session.",
+        "A follower's session heartbeats queue behind its client's writes. A client that keeps writing keeps its session.",
       ensemble: { syncLimit: 30 },
       clients: [
         clientAt(
@@ -141,7 +141,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "request-from-where-it-was",
+      name: "request-from-old-connection-refused",
       about: "A client moves while its old server is still forwarding a request. That request is refused.",
       clients: [
         clientAt("server1", [
@@ -159,7 +159,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "write-behind-the-end",
+      name: "write-in-flight-at-session-expiry",
       about: "A session ends while one of its writes is in flight to the leader. The write fails.",
       clients: [
         clientAt("server1", [{ at: 510, op: "create", path: "/late", mode: "ephemeral" }], { sessionTimeout: 200 }),
@@ -174,7 +174,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "sessions-come-with-the-tree",
+      name: "snap-includes-sessions",
       about: "A server synchronized by SNAP becomes leader and expires the session of a dead client.",
       clients: [
         clientAt(
@@ -220,7 +220,7 @@ export const SESSIONS: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "ended-while-it-was-away",
+      name: "session-ends-while-server-is-down",
       about: "A session ends while a server is down. After rejoining, that server has nothing left of it.",
       clients: [
         clientAt("server2", [

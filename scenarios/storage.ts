@@ -7,7 +7,7 @@ import type { NamedScenario } from "./named-scenario.ts";
 export const STORAGE: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "lights-out",
+      name: "all-servers-lose-power",
       about: "All servers lose power as a write commits. The client gets no reply, and the write survives.",
       clients: [
         clientAt("server2", [
@@ -26,7 +26,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "history-before-epoch",
+      name: "power-loss-at-current-epoch-write",
       // Latencies under which the planted bug shows.
       seed: 4,
       about: "A follower loses power as it writes currentEpoch. The epoch's initial history is already durable.",
@@ -61,7 +61,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "shown-and-held",
+      name: "served-write-survives-power-loss",
       // Latencies under which the planted bug shows.
       seed: 2,
       about: "A leader serves a write that one follower acknowledged. Both lose power, and the write survives.",
@@ -126,7 +126,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "half-an-entry",
+      name: "torn-log-entry",
       about: "Power fails during a log write. Recovery reads up to the torn entry, and the leader sends the rest.",
       config: { preAllocSize: 0 },
       clients: [
@@ -148,7 +148,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "log-file-without-a-name",
+      name: "power-loss-before-directory-sync",
       about: "Power fails before a new log file's directory is synced. Nothing in that file was acknowledged.",
       config: { txnLogSizeLimit: 200 },
       // With one directory, the fsync for the log's marker file would also make the log's name durable.
@@ -170,7 +170,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "dumped-while-it-changes",
+      name: "fuzzy-snapshots-under-writes",
       about: "Fuzzy snapshots are taken under writes. Each restores the right tree together with the log.",
       config: { snapCount: 4 },
       clients: [
@@ -187,7 +187,7 @@ export const STORAGE: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "refused-again",
+      name: "failed-multi-replayed",
       about: "A multi that failed in its last operation also has no effect when the log is replayed.",
       clients: [
         clientAt("server2", [

@@ -121,7 +121,7 @@ Examples:
   vivarium replay failure.json --step                  one line at a time
   vivarium replay 4711 --packets --only server1 --from 2.5 --until 3
   vivarium replay 4711 --mutant diff-when-absent       with a bug of ZooKeeper's history
-  vivarium replay write-of-a-leader-alone --real       with kill -9, SIGSTOP and cut connections
+  vivarium replay uncommitted-write-truncated --real   with kill -9, SIGSTOP and cut connections
 
 Exit code: 0 all invariants held or were waived, 1 one was violated or a step got an unexpected result, 2 invalid input.`,
     )

@@ -43,15 +43,15 @@ const TABLE = {
     "damaged servers abstain",
     "A server whose history is damaged does not vote, lead or serve until it is repaired.",
   ],
-  R2: ["repair needs damage", "A server asks for a repair only if a fault has damaged its disk."],
+  R2: ["no repair without damage", "A server asks for a repair only if a fault has damaged its disk."],
   R3: ["repair needs no operator", "A member with a damaged log or snapshot starts, unless autoRepair is off."],
   R4: [
     "wiped members abstain",
-    "Every voter records which voters have joined, and one that returns empty promises no epoch as a new member.",
+    "Every voter records which voters have joined, and one that returns with an empty disk accepts no epoch as a new member.",
   ],
   B1: [
     "restores take effect once",
-    "A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended.",
+    "A restore takes effect at most once, consistently with its reply, and undoes no write that was sent after it had ended.",
   ],
   H1: [
     "no history is deleted",
@@ -64,21 +64,21 @@ const TABLE = {
     "A procedure that loses no data keeps every acknowledged write, and a recovery serves the best surviving copy.",
   ],
   H5: [
-    "every wait has a way out",
+    "procedures never get stuck",
     "A procedure ends with a leader, or each server states why it waits and the stated command ends the wait.",
   ],
   H6: [
-    "one history is not set aside",
+    "files are not set aside needlessly",
     "Without a loss of data or a restore, a server sets its files aside only for a snapshot that was never committed.",
   ],
-  F1: ["needed files stay", "Autopurge keeps the newest snapshots and the logs that continue them."],
+  F1: ["autopurge keeps needed files", "Autopurge keeps the newest snapshots and the logs that continue them."],
   F2: ["obsolete files are removed", "Autopurge removes all older snapshots and logs."],
   F3: ["snapshots are taken", "A server takes a snapshot at least every snapCount transactions."],
   F4: [
     "a new history replaces the old",
     "After SNAP or a restore the new snapshot is the only snapshot, and no older log is left.",
   ],
-  E1: ["closed sessions leave nothing", "A closed session makes no more changes and leaves no ephemeral nodes."],
+  E1: ["closed sessions are cleaned up", "A closed session makes no more changes and leaves no ephemeral nodes."],
   E2: ["sessions expire on time", "A session expires when its client has been silent for the timeout, and not before."],
   E3: [
     "only moved sessions are refused",
@@ -117,11 +117,11 @@ const TABLE = {
   ],
   K2: [
     "library listeners miss nothing",
-    "A listener gets its watch's changes before any later result, and no others, or is told of a gap, a removal or the end.",
+    "A listener gets its watch's changes before any later result, and no others, or is notified of a gap, a removal or the session's end.",
   ],
   K3: [
     "library states are accurate",
-    "The client library reports a session as expired only if a server said so or none was heard for 4/3 of its timeout.",
+    "The client library reports a session as expired only if a server said so, or after 4/3 of its timeout without a packet.",
   ],
   L1: [
     "recovery after faults",
@@ -131,7 +131,7 @@ const TABLE = {
     "a healthy quorum has a leader",
     "A healthy quorum elects and keeps a leader, whatever is wrong with the other servers.",
   ],
-  L4: ["fallbacks need a fault", "A server reports an unreadable file or message only if a fault explains it."],
+  L4: ["no read errors without a fault", "A server reports an unreadable file or message only if a fault explains it."],
   L5: ["roles are stable", "While no server or link fails, no server leaves its role."],
   L6: ["no busy waiting", "A server that is woken at its deadline does something, or moves the deadline."],
   L7: [

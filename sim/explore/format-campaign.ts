@@ -2,7 +2,7 @@
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";
-import { MARKS, STANDALONE_MARKS } from "../run/marks.ts";
+import { formatMark, MARKS, STANDALONE_MARKS } from "../run/marks.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import { formatCoverage } from "../search/coverage.ts";
@@ -37,7 +37,7 @@ export function tellCampaign(report: CampaignReport): string[] {
     ...(finished || failures.length === 0
       ? [
           `protocol branches covered: ${expected.length - missing.length} of ${expected.length}`,
-          ...(missing.length === 0 ? [] : [`not covered: ${missing.join(", ")}`]),
+          ...(missing.length === 0 ? [] : [`not covered: ${missing.map(formatMark).join(", ")}`]),
           ...formatCoverage(search?.faultPoints ?? {}),
           ...(search === undefined || search.triggers === 0
             ? []

@@ -62,6 +62,24 @@ export const MARKS = [
 /** A campaign is not expected to need an operator, so that mark is counted but never missed. */
 export type Mark = (typeof MARKS)[number] | "log cut by its operator";
 
+/** Labels for the keys that do not explain themselves. */
+const LABELS: Readonly<Partial<Record<Mark, string>>> = {
+  "history from the log on disk": "DIFF from the log on disk",
+  "tree asked for": "learner requested a SNAP",
+  "synchronisation broken off": "synchronization interrupted",
+  "leader gave way to a promise": "leader stepped down for a later accepted epoch",
+  "torn sectors cut": "torn sectors truncated",
+  "interrupted change of history finished": "interrupted TRUNC, SNAP or restore completed",
+  "snapshot given up": "snapshot write failed",
+  "broken snapshot passed over": "corrupt snapshot skipped",
+  "client of a newer state refused": "client with a newer zxid refused",
+  "missed event told on return": "missed watch event delivered after a reconnect",
+};
+
+export function formatMark(mark: Mark): string {
+  return LABELS[mark] ?? mark;
+}
+
 /** Those that a campaign on a standalone server should cover. */
 export const STANDALONE_MARKS: readonly Mark[] = [
   "torn tail recovered",

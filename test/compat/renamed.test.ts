@@ -1,5 +1,9 @@
 /** Deprecated options and members still do what they did; surface.test.ts only checks that names exist. */
 import { expect, test } from "vitest";
+import { showScenarios } from "../../cli/scenarios.ts";
+import { scenarioFrom } from "../../cli/options/scenario-source.ts";
+import { findScenario, SCENARIOS, storyNamed } from "../../scenarios/catalogue.ts";
+import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 
@@ -10,6 +14,17 @@ test("troubleFor is faultPeriod", async () => {
   const old = await hashWith({ troubleFor: 700 });
   expect(old).toBe(await hashWith({ faultPeriod: 700 }));
   expect(old).not.toBe(await hashWith({}));
+});
+
+test("a scenario's former name finds it, in the catalogue and on the command line", async () => {
+  for (const [former, name] of FORMER_NAMES) {
+    const entry = SCENARIOS.find(({ scenario }) => scenario.name === name);
+    expect(entry, former).toBeDefined();
+    expect(findScenario(former)).toBe(entry);
+    expect(storyNamed(former)).toBe(entry);
+    expect((await scenarioFrom(former, {}, false)).scenario).toBe(entry!.scenario);
+    expect(showScenarios(former, {}, 80, { print() {}, complain() {} })).toBe(0);
+  }
 });
 
 test("world.blame reports a violation", async () => {

@@ -7,7 +7,8 @@ import { promisify } from "node:util";
 import { COMMAND_NAMES } from "../../cli/shell/session.ts";
 import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { CONFIG_KEYS } from "../../net/config/keys.ts";
-import { SCENARIOS } from "../../scenarios/catalogue.ts";
+import { findScenario, SCENARIOS } from "../../scenarios/catalogue.ts";
+import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { INVARIANTS } from "../../sim/checkers/invariants.ts";
 
@@ -56,7 +57,7 @@ export function vocabulary(): Surface {
     faults: FAULT_KINDS.map(({ kind }) => kind),
     invariants: INVARIANTS.map(({ id }) => id),
     mutants: [...MUTANT_NAMES],
-    scenarios: SCENARIOS.map(({ scenario }) => scenario.name!),
+    scenarios: [...SCENARIOS.map(({ scenario }) => scenario.name), ...FORMER_NAMES.keys()].filter(findScenario),
     shell: [...COMMAND_NAMES],
   };
 }

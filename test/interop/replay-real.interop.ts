@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { run } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
 
-const PLAYED = ["two-leaders", "leader-dies-before-it-answers", "write-of-a-leader-alone", "far-behind"];
+const PLAYED = ["two-leaders", "leader-crashes-before-reply", "uncommitted-write-truncated", "diff-from-disk"];
 /** What was to happen in time may come too late on a busy machine, and another story take place; never a bad one. */
 const OTHER = "But it was another story";
 

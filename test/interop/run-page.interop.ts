@@ -19,7 +19,7 @@ const node = (args: string[], env = {}) =>
 const MAIN = path.join(ROOT, "dist/cli/main.js");
 const vivarium = (line: string, env = {}) => node([MAIN, ...line.split(" ")], env);
 const write = (file: string, text: string) => writeFileSync(path.join(cwd, file), text, { mode: 0o755 });
-vivarium("replay history-before-epoch --mutant epoch-before-log --html 4643.html");
+vivarium("replay power-loss-at-current-epoch-write --mutant epoch-before-log --html 4643.html");
 
 const browser = await launchBrowser();
 let page: Page;
@@ -119,7 +119,7 @@ test("what if: bugs and faults are edited, kept in the address, and downloaded f
   await open("4643.html", { tab: "what if" });
   await page.getByLabel("Planted bug").selectOption("");
   await text("h1").toContain("All invariants held");
-  await page.getByLabel("Catalogue").selectOption("write-of-a-leader-alone (ZOOKEEPER-1154)");
+  await page.getByLabel("Catalogue").selectOption("uncommitted-write-truncated (ZOOKEEPER-1154)");
   await text("h1").toContain("I6");
   const first = page.getByRole("group", { name: "Fault 1" });
   await enter("at", "2900", first);
@@ -143,7 +143,7 @@ test("what if: bugs and faults are edited, kept in the address, and downloaded f
   await page.getByText("Reset").click();
   await text("h1").toContain("D2");
   // A bug that shows under some latencies only.
-  await page.getByLabel("Catalogue").selectOption("write-behind-the-end (ZOOKEEPER-1208)");
+  await page.getByLabel("Catalogue").selectOption("write-in-flight-at-session-expiry (ZOOKEEPER-1208)");
   await enter("seed", "4", page.locator(".what-if > div").nth(1));
   await text("h1").toContain("All invariants held");
   await page.getByText("Try other latencies").click();
@@ -175,7 +175,7 @@ test("a torture failure shows the change that a one-shot watch never saw", async
 });
 
 test("a replay with real processes is drawn", async () => {
-  vivarium("replay write-of-a-leader-alone --real --html real.html");
+  vivarium("replay uncommitted-write-truncated --real --html real.html");
   await open("real.html", { tab: "events" });
   await text("li").toMatch(/leader, epoch \d.*partition/);
 });

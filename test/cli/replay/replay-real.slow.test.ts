@@ -81,7 +81,7 @@ test("real servers are killed, paused and parted, and every promise is kept", { 
 
 test("Ctrl-C ends every process and takes everything away", async () => {
   const temporary = path.join(root, "interrupted");
-  const run = replay(temporary, "write-of-a-leader-alone", "--real");
+  const run = replay(temporary, "uncommitted-write-truncated", "--real");
   const pids = await until("three servers", () => {
     const found = serversIn(temporary);
     return found.length === 3 && found;

@@ -104,7 +104,7 @@ test("--only takes kinds of fault that there are", () => {
 });
 
 test.each([
-  ["write-of-a-leader-alone", {}, "all invariants hold in write-of-a-leader-alone: there is no failure"],
+  ["uncommitted-write-truncated", {}, "all invariants hold in uncommitted-write-truncated: there is no failure"],
   ["none.json", {}, "cannot read none.json"],
   [
     "1",

@@ -32,13 +32,13 @@ function run(what: string, options: Partial<ReplayOptions> = {}): Promise<number
 }
 
 test("a story of the catalogue is told, and ends well", async () => {
-  expect(await run("write-of-a-leader-alone")).toBe(0);
-  expect(out).toMatch(/^write-of-a-leader-alone: 3 servers, 2 clients, 1 fault\.\n/);
+  expect(await run("uncommitted-write-truncated")).toBe(0);
+  expect(out).toMatch(/^uncommitted-write-truncated: 3 servers, 2 clients, 1 fault\.\n/);
   expect(out).toContain("All invariants held");
 });
 
 test("a bug that is put back is found in it: exit code 1, and the verdict says what must hold", async () => {
-  expect(await run("write-of-a-leader-alone", { mutant: ["diff-when-absent"] })).toBe(1);
+  expect(await run("uncommitted-write-truncated", { mutant: ["diff-when-absent"] })).toBe(1);
   expect(out).toMatch(/\nI6 \(total order\) is violated: .*\nInvariant: /);
 });
 
@@ -59,27 +59,27 @@ test("a seed is drawn as explore draws it, can be saved, and the file tells the 
 });
 
 test("every event and every packet can be had instead, for some hosts and some time", async () => {
-  await run("write-of-a-leader-alone", { packets: true, only: ["server2"], from: 0.4, until: 1 });
+  await run("uncommitted-write-truncated", { packets: true, only: ["server2"], from: 0.4, until: 1 });
   expect(out).toContain("server2 -> server1  LEADERINFO epoch 2");
   expect(out).not.toMatch(/server3 -> server1 /);
   out = "";
-  await run("write-of-a-leader-alone", { transcript: true, until: 0.01 });
+  await run("uncommitted-write-truncated", { transcript: true, until: 0.01 });
   expect(out).toMatch(/^ +0 +0\.000000 {2}client1/m);
 });
 
 test("what clients were told can be checked by itself, here or by Jepsen's tools", async () => {
   const history = path.join(directory, "history.json");
-  await run("write-of-a-leader-alone", { history });
+  await run("uncommitted-write-truncated", { history });
   const recorded = readHistory(readFileSync(history, "utf8"));
   expect(recorded).toMatchObject({ model: "zookeeper", pipelined: true });
   expect(findOrder(recorded as History<ZooKeeperInput, ZooKeeperOutput>, zookeeper).kind).toBe("linearizable");
   const edn = path.join(directory, "history.edn");
-  await run("write-of-a-leader-alone", { history: edn });
+  await run("uncommitted-write-truncated", { history: edn });
   expect(readHistory(readFileSync(edn, "utf8")).operations.length).toBe(recorded.operations.length);
 });
 
 test.each<[string, Partial<ReplayOptions>, string]>([
-  ["write-of-leader-alone", {}, "is it write-of-a-leader-alone?"],
+  ["uncomitted-write-truncated", {}, "is it uncommitted-write-truncated?"],
   ["1.5", {}, "is not a seed (a whole number), a file or a scenario name (vivarium scenarios lists them)"],
   ["99999999999999999999", {}, "is too large for a seed"],
   ["none.json", {}, "cannot read none.json: ENOENT"],
@@ -127,7 +127,7 @@ test("step by step: enter shows the next line, a number so many, q ends; servers
 });
 
 test("a failure file says whether it reproduced, and why a run differs", async () => {
-  await run("history-before-epoch", { mutant: ["epoch-before-log"], save: file });
+  await run("power-loss-at-current-epoch-write", { mutant: ["epoch-before-log"], save: file });
   const saved = readFileSync(file, "utf8");
   const again = async (content: string, options: Partial<ReplayOptions> = {}) => {
     writeFileSync(file, content);
@@ -166,7 +166,7 @@ test("a file that PowerShell redirected as UTF-16 is read", async () => {
 
 test("a run page replays with its planted bug, and a page without a scenario is refused", async () => {
   const html = path.join(directory, "run.html");
-  expect(await run("write-of-a-leader-alone", { mutant: ["diff-when-absent"], html })).toBe(1);
+  expect(await run("uncommitted-write-truncated", { mutant: ["diff-when-absent"], html })).toBe(1);
   expect(await run(html)).toBe(1);
   expect(out).toContain("The recorded failure reproduced: I6 (total order).\nThe run is identical to the recorded one");
   const page = readFileSync(html, "utf8");

@@ -5,7 +5,7 @@ import { DEAD_SESSIONS } from "../../../scenarios/dead-sessions.ts";
 import { exploreSeed } from "../../../sim/explore/explore-seed.ts";
 
 test.each([
-  "role-lost-behind-events",
+  "slow-client-when-leader-is-lost",
   "short-session-at-a-partitioned-follower",
   "short-session-at-a-deposed-leader",
   "global-session-at-a-read-only-server",

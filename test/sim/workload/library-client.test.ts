@@ -40,7 +40,7 @@ const missesChange = (watch: Act, more: Partial<Scenario> = {}): Scenario =>
     { faults: [away], ...more },
   );
 const watchedRead = { op: "getData", path, watch: true } as const;
-const deposed = READS.find(({ scenario: { name } }) => name === "never-back-in-time")!.scenario;
+const deposed = READS.find(({ scenario: { name } }) => name === "deposed-leader-refuses-newer-client")!.scenario;
 const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
 const returning = (owner, method: string, value?: unknown) => () =>
   vi.spyOn(owner.prototype, method).mockReturnValue(value);

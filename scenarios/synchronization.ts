@@ -5,10 +5,10 @@ import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
 
-export const SYNCHRONISATION: readonly NamedScenario[] = [
+export const SYNCHRONIZATION: readonly NamedScenario[] = [
   {
     scenario: scenario({
-      name: "write-of-a-leader-alone",
+      name: "uncommitted-write-truncated",
       about: "A partitioned leader logs a write alone. When it rejoins in a newer epoch, the write is truncated.",
       clients: [
         clientAt("server3", [{ at: 420, op: "create", path: "/alone" }]),
@@ -41,7 +41,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "log-goes-on-after-a-cut",
+      name: "log-grows-after-truncation",
       about: "A truncated log grows again, and recovery after a power loss reads all of it.",
       clients: [
         clientAt("server3", [
@@ -79,7 +79,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "newcomer-gets-the-whole-tree",
+      name: "empty-server-gets-snap",
       about: "An empty server that joins late gets a snapshot, not just the latest writes.",
       config: { snapCount: 2 },
       clients: [
@@ -105,7 +105,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "far-behind",
+      name: "diff-from-disk",
       about: "A server has missed more than the leader keeps in memory, and gets a DIFF from the log on disk.",
       config: { snapCount: 2 },
       ensemble: { snapshotSizeFactor: 0 },
@@ -130,7 +130,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "half-a-tree",
+      name: "connection-lost-during-snap",
       about: "The connection breaks during SNAP. The server discards the partial snapshot and synchronizes again.",
       ensemble: { forceSnapshotSync: true },
       network: { ...FAST_NETWORK, window: 4000 },
@@ -154,7 +154,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "tree-not-yet-on-the-disk",
+      name: "connection-lost-before-snap-is-durable",
       about: "The connection breaks after SNAP but before the snapshot is durable, and the server is killed later.",
       clients: [
         clientAt("server2", [
@@ -180,7 +180,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "freed-tree-is-read-again",
+      name: "leader-crash-before-snap-is-durable",
       about: "A follower frees its tree for a SNAP, and the leader dies before the new one is durable.",
       sizes: { bytes: 200, nodes: 2, txns: 1 },
       clients: [
@@ -206,7 +206,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "written-while-the-tree-was-sent",
+      name: "writes-during-snap",
       about: "Clients write during a SNAP. The learner loses power right after acknowledging NEWLEADER.",
       network: { ...FAST_NETWORK, window: 4000 },
       clients: [
@@ -235,7 +235,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "epoch-before-its-writes",
+      name: "newleader-ack-precedes-proposal-acks",
       about: "A server joins an epoch that already has writes. It acknowledges NEWLEADER before any proposal.",
       clients: [
         clientAt("server2", [
@@ -255,7 +255,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "promised-and-not-sent",
+      name: "connection-lost-during-diff",
       about: "The connection breaks between DIFF and its transactions. The server's last zxid does not advance.",
       clients: [
         clientAt("server2", [
@@ -280,7 +280,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
   },
   {
     scenario: scenario({
-      name: "joins-in-the-middle-of-a-write",
+      name: "commit-during-synchronization",
       about: "A pending write commits while a rejoining server is still synchronizing.",
       clients: [clientAt("server3", [{ at: 1000, op: "create", path: "/waiting" }])],
       faults: [
@@ -300,7 +300,7 @@ export const SYNCHRONISATION: readonly NamedScenario[] = [
     scenario: scenario({
       name: "diff-from-disk-under-writes",
       about:
-        "A DIFF from disk reads txns before they are committed, and memory moves on. The learner misses none of them.",
+        "A DIFF reads txns from disk before they commit, and the in-memory log drops them. The learner misses none.",
       ensemble: { finalizeWait: 5, snapshotSizeFactor: 100 },
       sizes: { bytes: 2000, nodes: 3, txns: 1 },
       clients: [clientAt("server3", steadyWrites(40, 50, 1), { pipeline: 8 })],
