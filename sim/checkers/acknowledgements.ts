@@ -23,9 +23,9 @@ interface Server {
   /** The zxid of the SNAP that must be durable; -1 if there is none. */
   snapshot: number;
   /** The leader's last zxid in the latest DIFF, TRUNC or SNAP. */
-  told: number;
+  leaderLast: number;
   /** Another synchronization began after the server last started to write currentEpoch. */
-  begunAnew: boolean;
+  resynced: boolean;
 }
 
 export class Acknowledgements implements Checker {
@@ -55,15 +55,15 @@ export class Acknowledgements implements Checker {
         const server = this.#server(host);
         if (epochOf(value as Zxid) >= server.promised) return;
         // A non-voter may follow an epoch below its promise. That leader's new proposals are not synchronized history.
-        if (value <= server.told || this.#isBound(host, epochOf(value as Zxid))) server.history = value;
+        if (value <= server.leaderLast || this.#isCounted(host, epochOf(value as Zxid))) server.history = value;
         return;
       }
       case "synced": {
         const server = this.#server(host);
         if (value !== SYNC_CODES.diff) server.history = -1;
         server.snapshot = value === SYNC_CODES.snap ? b : -1;
-        server.told = b;
-        server.begunAnew = true;
+        server.leaderLast = b;
+        server.resynced = true;
         return;
       }
       case "role": {
@@ -86,7 +86,7 @@ export class Acknowledgements implements Checker {
 
   /** `host` has started to write its currentEpoch file. */
   adopting(host: string): void {
-    this.#server(host).begunAnew = false;
+    this.#server(host).resynced = false;
   }
 
   ended(host: string): void {
@@ -99,18 +99,18 @@ export class Acknowledgements implements Checker {
   #onAdopted(host: string, epoch: number): void {
     const server = this.#server(host);
     server.adopted = epoch;
-    if (!server.begunAnew) this.#hasHistory(host, `adopted epoch ${epoch}`);
+    if (!server.resynced) this.#hasHistory(host, `adopted epoch ${epoch}`);
   }
 
   #onAcknowledged(host: string, zxid: number): void {
     this.premises++;
     const { promised, adopted } = this.#server(host);
     const epoch = epochOf(zxid as Zxid);
-    const isBound = this.#isBound(host, epoch);
-    if (isBound ? epoch !== promised : epoch > promised) {
+    const isCounted = this.#isCounted(host, epoch);
+    if (isCounted ? epoch !== promised : epoch > promised) {
       this.#report("D2", `${host} acknowledged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
-    if (isBound ? epoch !== adopted : epoch > adopted) {
+    if (isCounted ? epoch !== adopted : epoch > adopted) {
       this.#report("D2", `${host} acknowledged ${formatZxid(zxid)}, having adopted epoch ${adopted}`);
     }
     if (counterOf(zxid as Zxid) === 0) return this.#hasHistory(host, `acknowledged NEWLEADER of epoch ${epoch}`);
@@ -122,7 +122,7 @@ export class Acknowledgements implements Checker {
    * Whether a quorum may count this server's promise or ACK. It never counts a non-voter, which may follow any leader.
    * Nor does it count an observer that is unaware of its new vote, once the leader has a quorum without it.
    */
-  #isBound(host: string, epoch: number): boolean {
+  #isCounted(host: string, epoch: number): boolean {
     if (this.#server(host).observes && this.#established.has(epoch)) return false;
     return this.#electorate().voters.includes(host);
   }
@@ -141,7 +141,15 @@ export class Acknowledgements implements Checker {
   #server(host: string): Server {
     let server = this.#servers.get(host);
     if (server === undefined) {
-      server = { observes: false, promised: -1, adopted: -1, history: -1, snapshot: -1, told: -1, begunAnew: false };
+      server = {
+        observes: false,
+        promised: -1,
+        adopted: -1,
+        history: -1,
+        snapshot: -1,
+        leaderLast: -1,
+        resynced: false,
+      };
       this.#servers.set(host, server);
     }
     return server;

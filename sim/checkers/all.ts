@@ -30,13 +30,13 @@ export interface EnsembleCheckers {
 
 /** Dispatches each fact to the checkers that subscribe to it. */
 export function dispatcherOf(checkers: readonly Checker[]): FactListener["fact"] {
-  const hearing = new Map<FactName, Checker[]>();
+  const subscribers = new Map<FactName, Checker[]>();
   for (const checker of checkers) {
-    for (const name of checker.hears) hearing.set(name, [...(hearing.get(name) ?? []), checker]);
+    for (const name of checker.hears) subscribers.set(name, [...(subscribers.get(name) ?? []), checker]);
   }
   return (host, name, a, b) => {
-    const concerned = hearing.get(name);
-    if (concerned !== undefined) for (const checker of concerned) checker.fact(host, name, a, b);
+    const subscribed = subscribers.get(name);
+    if (subscribed !== undefined) for (const checker of subscribed) checker.fact(host, name, a, b);
   };
 }
 

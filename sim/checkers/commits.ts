@@ -39,8 +39,8 @@ export class Commits implements Checker {
   readonly #leads: Map<string, number> = new Map();
   readonly #serving: Set<string> = new Set();
   #newest = 0;
-  #told = 0;
-  #found = 0;
+  #learnerChecks = 0;
+  #leaderChecks = 0;
 
   constructor(report: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
     this.#report = report;
@@ -50,7 +50,7 @@ export class Commits implements Checker {
   }
 
   get premises(): number {
-    return this.#found + this.#told;
+    return this.#leaderChecks + this.#learnerChecks;
   }
   /** The newest txn that a leader has committed, or that was in an established leader's initial history. */
   get newest(): number {
@@ -70,14 +70,14 @@ export class Commits implements Checker {
       case "activated":
         return this.#onActivated(host, Number(a));
       case "adopted":
-        return this.#kept(`when ${host} adopted epoch ${Number(a)}`);
+        return this.#checkStillDurable(`when ${host} adopted epoch ${Number(a)}`);
       default:
     }
   }
 
   ended(host: string): void {
     this.#onRole(host, ROLE_CODES.looking, 0);
-    this.#kept(`when ${host} exited`);
+    this.#checkStillDurable(`when ${host} exited`);
   }
 
   /** The `role` fact carries an epoch once the server is serving. */
@@ -89,8 +89,8 @@ export class Commits implements Checker {
 
   #onCommitted(host: string, zxid: number): void {
     const epoch = epochOf(zxid as Zxid);
-    if (this.#leads.get(host) !== epoch) return this.#onTold(host, zxid);
-    this.#found++;
+    if (this.#leads.get(host) !== epoch) return this.#onLearnerCommit(host, zxid);
+    this.#leaderChecks++;
     const last = this.#lastOf.get(epoch);
     this.#lastOf.set(epoch, zxid);
     if (last !== undefined && zxid !== last + 1) {
@@ -122,40 +122,40 @@ export class Commits implements Checker {
   /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
   #onActivated(host: string, version: number): void {
     if (!this.#serving.has(host) || !this.#truth.payloads.has(version)) return;
-    this.#found++;
+    this.#leaderChecks++;
     const last = this.#agreement.lastOf(host);
     if (last < 0 || last >= version) return;
-    const goes = `${host} uses configuration ${formatZxid(version)}`;
-    this.#report("Q1", `${goes} while serving, but has applied only ${formatZxid(last)}`);
+    const uses = `${host} uses configuration ${formatZxid(version)}`;
+    this.#report("Q1", `${uses} while serving, but has applied only ${formatZxid(last)}`);
   }
 
   /** A synchronizing learner is exempt: it treats the leader's history as committed early, but serves no client. */
-  #onTold(host: string, zxid: number): void {
+  #onLearnerCommit(host: string, zxid: number): void {
     if (!this.#serving.has(host)) return;
-    this.#told++;
+    this.#learnerChecks++;
     if (zxid > this.#newest)
       this.#report("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
   }
 
   #onEstablished(host: string, epoch: number, zxid: number): void {
-    this.#found++;
+    this.#leaderChecks++;
     this.#leads.set(host, epoch);
     const last = this.#agreement.lastOf(host);
     const tip = this.#agreement.isEpochStart(zxid) ? last : zxid;
     this.#established.push({ host, epoch, tip });
-    const owed = this.#newestBefore(epoch);
-    if (zxid < owed) {
+    const required = this.#newestBefore(epoch);
+    if (zxid < required) {
       const found = `${host} leads epoch ${epoch} with a history up to ${formatZxid(zxid)}`;
-      this.#report("D1", `${found}; ${formatZxid(owed)} was committed before`);
-    } else if (tip > 0 && !this.#agreement.isEpochStart(tip) && this.#agreement.contains(tip, owed) === false) {
+      this.#report("D1", `${found}; ${formatZxid(required)} was committed before`);
+    } else if (tip > 0 && !this.#agreement.isEpochStart(tip) && this.#agreement.contains(tip, required) === false) {
       const found = `the history that ${host} leads epoch ${epoch} with`;
       this.#report(
         "D1",
-        `${found} ends in ${formatZxid(tip)} and has no ${formatZxid(owed)}, which was committed before`,
+        `${found} ends in ${formatZxid(tip)} and has no ${formatZxid(required)}, which was committed before`,
       );
     }
     if (tip > 0 && !this.#agreement.isEpochStart(tip)) this.#newest = Math.max(this.#newest, tip);
-    this.#kept(`when ${host} was established`);
+    this.#checkStillDurable(`when ${host} was established`);
   }
 
   /** A paused leader may be established after a later epoch has begun. It need not have that epoch's txns. */
@@ -174,7 +174,7 @@ export class Commits implements Checker {
    * while the TRUNC was in flight, and then proposes it to this server again.
    */
   #onTruncated(host: string, zxid: number): void {
-    this.#found++;
+    this.#leaderChecks++;
     const others = this.#holders(this.#newest);
     others.delete(host);
     if (this.#electorate().isQuorum(others)) return;
@@ -186,7 +186,7 @@ export class Commits implements Checker {
     }
   }
 
-  #kept(when: string): void {
+  #checkStillDurable(when: string): void {
     if (this.#newest === 0 || this.#electorate().isQuorum(this.#holders(this.#newest))) return;
     this.#report("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }

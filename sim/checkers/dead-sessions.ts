@@ -23,7 +23,7 @@ import { formatSession } from "../base/names.ts";
 import { kindOf, traitsOf } from "../faults/table.ts";
 
 /** Allowance for bytes in flight, also on a link with limited bandwidth. */
-const UNDER_WAY: Millis = 150;
+const IN_FLIGHT: Millis = 150;
 
 interface Ended {
   readonly at: Micros;
@@ -98,7 +98,7 @@ export class DeadSessions implements FactListener {
     if (this.#mayLag(server, ended)) ended.aloneAt = this.#hasLeader(server) ? undefined : (ended.aloneAt ?? now);
     const since = Math.max(ended.at, this.#delayedUntil, this.#mayLag(server, ended) ? (ended.aloneAt ?? now) : 0);
     const tick = tickOf(this.#scenario.config);
-    if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + UNDER_WAY) * MICROS_PER_MILLI) return;
+    if (now - since <= (Math.max((2 * timeout) / 3, tick) + tick + IN_FLIGHT) * MICROS_PER_MILLI) return;
     const late = Math.floor((now - ended.at) / MICROS_PER_MILLI);
     const what = `${client} still hears from ${server} in session ${formatSession(session)}`;
     this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);

@@ -23,7 +23,7 @@ const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
 type EpochFile = "acceptedEpoch" | "currentEpoch";
 
 /** The parts of a file name. */
-interface Label {
+interface ParsedName {
   /** The path, with `log/` normalized to `data/`. */
   readonly name: string;
   readonly isLog: boolean;
@@ -41,24 +41,24 @@ interface Entry {
 }
 
 /** How much of one file would survive a power loss. */
-interface Book {
-  label: Label;
+interface FileState {
+  parsed: ParsedName;
   entries: Entry[];
   /** Bytes appended, and how many of them are durable. */
   size: number;
   synced: number;
   /** Its directory entry is durable. */
-  named: boolean;
+  isLinked: boolean;
   /** An fsync has failed, so later ones prove nothing. */
-  doubtful: boolean;
+  syncFailed: boolean;
   /** An append has failed, so the server writes and syncs nothing more until it restarts. */
-  stuck: boolean;
+  appendFailed: boolean;
   /** The content, if it is an epoch file. */
   text: string;
 }
 
 class Server {
-  books: Map<string, Book> = new Map();
+  files: Map<string, FileState> = new Map();
   /** Snapshots and epochs that are durable. */
   snapshot = -1;
   acceptedEpoch = -1;
@@ -70,17 +70,17 @@ class Server {
 }
 
 /** A cache: every disk operation needs a parsed name, and there are few names. */
-class Labels {
-  readonly #labels: Map<string, Label> = new Map();
+class NameCache {
+  readonly #names: Map<string, ParsedName> = new Map();
 
-  of(name: string): Label {
-    let label = this.#labels.get(name);
-    if (label === undefined) this.#labels.set(name, (label = read(plain(name))));
-    return label;
+  of(name: string): ParsedName {
+    let parsed = this.#names.get(name);
+    if (parsed === undefined) this.#names.set(name, (parsed = parseName(normalize(name))));
+    return parsed;
   }
 }
 
-function read(name: string): Label {
+function parseName(name: string): ParsedName {
   const snapshot = SNAPSHOT_FILE.exec(name);
   const epoch = EPOCH_FILE.exec(name);
   return {
@@ -101,7 +101,7 @@ export class DiskTruth implements Checker {
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
   readonly #servers: Map<string, Server> = new Map();
-  readonly #labels: Labels = new Labels();
+  readonly #names: NameCache = new NameCache();
   readonly #payloads: Map<number, Uint8Array> = new Map();
   /** Txns that a server logged under a zxid that `payloads` has for another txn. */
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
@@ -125,10 +125,10 @@ export class DiskTruth implements Checker {
     const server = this.#servers.get(host);
     if (server === undefined) return false;
     if (server.snapshot >= zxid) return true;
-    for (const book of server.books.values()) {
-      if (!book.named || !book.label.isLog) continue;
-      const entry = find(book.entries, zxid);
-      if (entry !== undefined && entry.end <= book.synced) return true;
+    for (const state of server.files.values()) {
+      if (!state.isLinked || !state.parsed.isLog) continue;
+      const entry = find(state.entries, zxid);
+      if (entry !== undefined && entry.end <= state.synced) return true;
     }
     return false;
   }
@@ -143,8 +143,8 @@ export class DiskTruth implements Checker {
   rememberHeld(host: string): void {
     const server = this.#server(host);
     server.lostSnapshot = Math.max(server.lostSnapshot, server.snapshot);
-    for (const { named, entries, synced, label } of server.books.values()) {
-      for (const { zxid, end } of named && label.isLog ? entries : []) if (end <= synced) server.lostTxns.add(zxid);
+    for (const { isLinked, entries, synced, parsed } of server.files.values()) {
+      for (const { zxid, end } of isLinked && parsed.isLog ? entries : []) if (end <= synced) server.lostTxns.add(zxid);
     }
   }
   forgetLost(host: string): void {
@@ -164,25 +164,25 @@ export class DiskTruth implements Checker {
   }
   /** Whether the log of `host` has `zxid`, durable or not. */
   logged(host: string, zxid: number): boolean {
-    for (const book of this.#servers.get(host)?.books.values() ?? []) {
-      if (book.label.isLog && find(book.entries, zxid) !== undefined) return true;
+    for (const state of this.#servers.get(host)?.files.values() ?? []) {
+      if (state.parsed.isLog && find(state.entries, zxid) !== undefined) return true;
     }
     return false;
   }
   hasDurableTxns(host: string, file: string): boolean {
-    const book = this.#server(host).books.get(plain(file));
-    return book !== undefined && book.named && book.entries.some(({ end }) => end <= book.synced);
+    const state = this.#server(host).files.get(normalize(file));
+    return state !== undefined && state.isLinked && state.entries.some(({ end }) => end <= state.synced);
   }
   /** The newest log file, and the end of its last readable entry. */
   newestLogOf(host: string): { readonly file: string; readonly end: number } | undefined {
-    let newest: Book | undefined;
-    for (const book of this.#servers.get(host)?.books.values() ?? []) {
-      if (!book.label.isLog || book.entries.length === 0) continue;
-      if (newest === undefined || book.entries[0]!.zxid > newest.entries[0]!.zxid) newest = book;
+    let newest: FileState | undefined;
+    for (const state of this.#servers.get(host)?.files.values() ?? []) {
+      if (!state.parsed.isLog || state.entries.length === 0) continue;
+      if (newest === undefined || state.entries[0]!.zxid > newest.entries[0]!.zxid) newest = state;
     }
     if (newest === undefined) return undefined;
-    const { label, entries } = newest;
-    return { file: label.name.slice(label.name.lastIndexOf("/")), end: entries.at(-1)!.end };
+    const { parsed, entries } = newest;
+    return { file: parsed.name.slice(parsed.name.lastIndexOf("/")), end: entries.at(-1)!.end };
   }
   snapshotOf(host: string): number {
     return this.#servers.get(host)?.snapshot ?? -1;
@@ -200,40 +200,40 @@ export class DiskTruth implements Checker {
     const server = this.#server(host);
     const ok = outcome.kind !== "failed";
     if (verb === "syncDirectory") {
-      if (ok) this.#nameAll(server, request.name);
+      if (ok) this.#syncDirectory(server, request.name);
       return;
     }
-    const label = this.#labels.of(request.name);
-    if (verb === "append") return this.#append(server, host, label, request.bytes!, ok);
-    const book = server.books.get(label.name);
-    if (book === undefined) return;
+    const parsed = this.#names.of(request.name);
+    if (verb === "append") return this.#append(server, host, parsed, request.bytes!, ok);
+    const state = server.files.get(parsed.name);
+    if (state === undefined) return;
     if (verb === "sync") {
-      if (!ok) book.doubtful ||= !book.stuck;
-      else if (!book.doubtful) book.synced = book.size;
-      server.mayBeDamaged ||= book.doubtful;
-      settle(server, book);
+      if (!ok) state.syncFailed ||= !state.appendFailed;
+      else if (!state.syncFailed) state.synced = state.size;
+      server.mayBeDamaged ||= state.syncFailed;
+      recordIfDurable(server, state);
       return;
     }
     if (!ok) return;
     if (verb === "truncate") {
-      book.size = Math.min(book.size, request.length);
-      book.synced = Math.min(book.synced, request.length);
-      book.entries = book.entries.filter((entry) => entry.end <= request.length);
-      book.text = book.text.slice(0, request.length);
+      state.size = Math.min(state.size, request.length);
+      state.synced = Math.min(state.synced, request.length);
+      state.entries = state.entries.filter((entry) => entry.end <= request.length);
+      state.text = state.text.slice(0, request.length);
       return;
     }
-    server.books.delete(label.name);
+    server.files.delete(parsed.name);
     if (verb === "rename") {
-      const other = this.#labels.of(request.otherName);
-      const replaced = server.books.get(other.name);
+      const other = this.#names.of(request.otherName);
+      const replaced = server.files.get(other.name);
       // The rename replaces a durable file. After a power loss the name points to either one, and both are that
       // snapshot.
-      const isThere = replaced?.named === true && replaced.synced >= replaced.size && book.synced >= book.size;
-      book.named = isThere && other.snapshot !== undefined;
-      book.label = other;
-      server.books.set(other.name, book);
-      if ((other.snapshot ?? label.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
-    } else if (label.snapshot !== undefined) server.snapshot = newestSnapshot(server);
+      const isThere = replaced?.isLinked === true && replaced.synced >= replaced.size && state.synced >= state.size;
+      state.isLinked = isThere && other.snapshot !== undefined;
+      state.parsed = other;
+      server.files.set(other.name, state);
+      if ((other.snapshot ?? parsed.snapshot) !== undefined) server.snapshot = newestSnapshot(server);
+    } else if (parsed.snapshot !== undefined) server.snapshot = newestSnapshot(server);
   }
 
   ended(host: string, power: boolean): void {
@@ -244,65 +244,74 @@ export class DiskTruth implements Checker {
   reread(host: string, power: boolean): void {
     const server = this.#server(host);
     if (server.mayBeDamaged) this.rememberHeld(host);
-    const books = new Map<string, Book>();
+    const files = new Map<string, FileState>();
     for (const [path, bytes] of this.#filesOf(host)) {
-      const label = this.#labels.of(path);
-      const before = server.books.get(label.name);
-      const entries = label.isLog ? readEntries(bytes) : [];
-      this.#learn(bytes, entries);
-      const size = label.isLog ? (entries.at(-1)?.end ?? FILE_HEADER_BYTES) : bytes.length;
+      const parsed = this.#names.of(path);
+      const before = server.files.get(parsed.name);
+      const entries = parsed.isLog ? readEntries(bytes) : [];
+      this.#recordPayloads(bytes, entries);
+      const size = parsed.isLog ? (entries.at(-1)?.end ?? FILE_HEADER_BYTES) : bytes.length;
       const synced = power ? size : Math.min(size, before?.synced ?? 0);
-      const text = label.epoch === undefined ? "" : textOf(bytes);
-      const known = power || (before?.named ?? false);
-      books.set(label.name, {
-        label,
+      const text = parsed.epoch === undefined ? "" : textOf(bytes);
+      const known = power || (before?.isLinked ?? false);
+      files.set(parsed.name, {
+        parsed,
         entries,
         size,
         synced,
-        named: known,
-        doubtful: !power && (before?.doubtful ?? false),
-        stuck: false,
+        isLinked: known,
+        syncFailed: !power && (before?.syncFailed ?? false),
+        appendFailed: false,
         text,
       });
     }
-    server.books = books;
+    server.files = files;
     server.snapshot = newestSnapshot(server);
-    for (const book of books.values()) settle(server, book);
+    for (const state of files.values()) recordIfDurable(server, state);
   }
 
-  #append(server: Server, host: string, label: Label, bytes: Uint8Array, ok: boolean): void {
-    let book = server.books.get(label.name);
-    if (book === undefined) {
-      book = { label, entries: [], size: 0, synced: 0, named: false, doubtful: false, stuck: false, text: "" };
-      server.books.set(label.name, book);
+  #append(server: Server, host: string, parsed: ParsedName, bytes: Uint8Array, ok: boolean): void {
+    let state = server.files.get(parsed.name);
+    if (state === undefined) {
+      state = {
+        parsed,
+        entries: [],
+        size: 0,
+        synced: 0,
+        isLinked: false,
+        syncFailed: false,
+        appendFailed: false,
+        text: "",
+      };
+      server.files.set(parsed.name, state);
     }
     if (!ok) {
-      book.stuck = true;
+      state.appendFailed = true;
       return;
     }
-    if (label.isLog) this.#appendEntries(host, book, bytes);
-    else if (label.epoch !== undefined) book.text += textOf(bytes);
-    book.size += bytes.length;
+    if (parsed.isLog) this.#appendEntries(host, state, bytes);
+    else if (parsed.epoch !== undefined) state.text += textOf(bytes);
+    state.size += bytes.length;
   }
 
-  #appendEntries(host: string, book: Book, bytes: Uint8Array): void {
-    const { name } = book.label;
-    let at = book.size < FILE_HEADER_BYTES ? FILE_HEADER_BYTES - book.size : 0;
+  #appendEntries(host: string, state: FileState, bytes: Uint8Array): void {
+    const { name } = state.parsed;
+    let at = state.size < FILE_HEADER_BYTES ? FILE_HEADER_BYTES - state.size : 0;
     while (at < bytes.length) {
       const length = intAt(bytes, at + 8);
       const start = at + ENTRY_PREFIX_BYTES;
       at += length + ENTRY_OVERHEAD_BYTES;
       if (length <= 0 || at > bytes.length) return this.#report("D5", `${host} wrote an incomplete entry to ${name}`);
       const zxid = zxidIn(bytes, start);
-      const last = book.entries.at(-1)?.zxid ?? -1;
+      const last = state.entries.at(-1)?.zxid ?? -1;
       if (zxid <= last) this.#report("D5", `${host} logged ${formatZxid(zxid)} after ${formatZxid(last)} in ${name}`);
-      book.entries.push({ zxid, end: book.size + at });
+      state.entries.push({ zxid, end: state.size + at });
       this.#compare(host, zxid, bytes, start, start + length);
     }
   }
 
   /** Records the txns found on the disk: a write that failed may still have been complete. */
-  #learn(bytes: Uint8Array, entries: readonly Entry[]): void {
+  #recordPayloads(bytes: Uint8Array, entries: readonly Entry[]): void {
     let at = FILE_HEADER_BYTES;
     for (const { zxid, end } of entries) {
       if (!this.#payloads.has(zxid)) this.#payloads.set(zxid, bytes.slice(at + ENTRY_PREFIX_BYTES, end - 1));
@@ -326,13 +335,13 @@ export class DiskTruth implements Checker {
     this.#report("I4", `${host} logged a different transaction under the existing zxid ${formatZxid(zxid)}`);
   }
 
-  #nameAll(server: Server, directory: string): void {
-    const within = `${plain(directory)}/`;
-    for (const book of server.books.values()) {
-      if (book.named || !book.label.name.startsWith(within)) continue;
-      if (!this.#oneVolume && book.label.isLog && !directory.startsWith("log/")) continue;
-      book.named = true;
-      settle(server, book);
+  #syncDirectory(server: Server, directory: string): void {
+    const within = `${normalize(directory)}/`;
+    for (const state of server.files.values()) {
+      if (state.isLinked || !state.parsed.name.startsWith(within)) continue;
+      if (!this.#oneVolume && state.parsed.isLog && !directory.startsWith("log/")) continue;
+      state.isLinked = true;
+      recordIfDurable(server, state);
     }
   }
 
@@ -344,22 +353,22 @@ export class DiskTruth implements Checker {
 }
 
 /** `log/…` and `data/…` are one volume in some scenarios. In the others they never hold files of the same name. */
-function plain(name: string): string {
+function normalize(name: string): string {
   return name.startsWith("log/") ? `data/${name.slice(4)}` : name;
 }
 
 /** Records a snapshot or an epoch once its bytes and its directory entry are durable. */
-function settle(server: Server, book: Book): void {
-  if (!book.named || book.synced < book.size) return;
-  const { snapshot, epoch, isTemporary } = book.label;
+function recordIfDurable(server: Server, state: FileState): void {
+  if (!state.isLinked || state.synced < state.size) return;
+  const { snapshot, epoch, isTemporary } = state.parsed;
   if (snapshot !== undefined) server.snapshot = Math.max(server.snapshot, snapshot);
-  else if (epoch !== undefined && !isTemporary) server[epoch] = Number(book.text);
+  else if (epoch !== undefined && !isTemporary) server[epoch] = Number(state.text);
 }
 
 function newestSnapshot(server: Server): number {
   let newest = -1;
-  for (const { label, named, synced, size } of server.books.values()) {
-    if (label.snapshot !== undefined && named && synced >= size) newest = Math.max(newest, label.snapshot);
+  for (const { parsed, isLinked, synced, size } of server.files.values()) {
+    if (parsed.snapshot !== undefined && isLinked && synced >= size) newest = Math.max(newest, parsed.snapshot);
   }
   return newest;
 }

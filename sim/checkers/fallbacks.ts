@@ -10,9 +10,9 @@ import type { Fault } from "../faults/table.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
-const DISK_TROUBLE =
+const DISK_ERRORS =
   /snapshot cannot be loaded|incomplete snapshot|could not write a snapshot|cannot be removed|could not be written|log repeats transactions|does not have the digest/;
-const PEER_TROUBLE =
+const PEER_ERRORS =
   /malformed|unreadable configuration|is cut short|which cannot come while|of an unknown type|UPTODATE again|an observer was sent|differs from what its leader predicted/;
 
 export class Fallbacks implements FactListener {
@@ -42,7 +42,7 @@ export class Fallbacks implements FactListener {
     const reason = fields["reason"] ?? fields["why"] ?? fields["failure"];
     const text = typeof reason === "string" ? `${message}: ${reason}` : message;
     if (this.#garbled || this.#diskFailed.has(host) || this.#truth.mayBeDamaged(host)) return;
-    if (DISK_TROUBLE.test(text) || PEER_TROUBLE.test(text))
+    if (DISK_ERRORS.test(text) || PEER_ERRORS.test(text))
       this.#report("L4", `${host} reports "${text}", which no fault explains`);
   }
 }

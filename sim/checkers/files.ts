@@ -14,8 +14,8 @@ import type { DiskTruth } from "./disk-truth.ts";
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 
 const HISTORY_FILE = /^\w+\/version-2\/(log|snapshot)\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
-const NOTE = "data/version-2/rewriting";
-const NOTE_TEMPORARY = `${NOTE}.tmp`;
+const MARKER = "data/version-2/rewriting";
+const MARKER_TEMPORARY = `${MARKER}.tmp`;
 const PURGE_TAKES: Millis = 1000;
 
 /** Register it before `truth`, which forgets a removed file. */
@@ -31,7 +31,7 @@ export class Files implements FactListener {
   /** Servers that failed to read a file, and so may not count a snapshot. */
   readonly #unreadable = new Set<string>();
   /** The content of the last marker file that each running server wrote. */
-  readonly #notes = new Map<string, string>();
+  readonly #markers = new Map<string, string>();
 
   constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, report: ReportViolation) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
@@ -46,12 +46,12 @@ export class Files implements FactListener {
   }
 
   did(host: string, { verb, name, bytes }: DiskRequest, outcome: DiskOutcome): void {
-    if (verb === "append" && name === NOTE_TEMPORARY) this.#notes.set(host, decodeUtf8(bytes!, 0, bytes!.length));
-    if (outcome.kind === "removed" && name === NOTE) this.#checkReplaced(host);
+    if (verb === "append" && name === MARKER_TEMPORARY) this.#markers.set(host, decodeUtf8(bytes!, 0, bytes!.length));
+    if (outcome.kind === "removed" && name === MARKER) this.#checkReplaced(host);
     if (verb === "rename") this.#changedAt.set(host, this.#world().now);
     if (verb === "readAt" && outcome.kind === "failed" && outcome.error !== "missing") this.#unreadable.add(host);
     const match = outcome.kind === "removed" ? HISTORY_FILE.exec(name) : null;
-    if (match === null || this.#world().host(host).disk.file(NOTE) !== undefined) return;
+    if (match === null || this.#world().host(host).disk.file(MARKER) !== undefined) return;
     if (this.#truth.mayBeDamaged(host) || this.#unreadable.has(host)) return;
     if (match[1] === "log" && !this.#truth.hasDurableTxns(host, name)) return;
     if (this.#interval <= 0) return this.#report("F1", `${host} removed ${name} although autopurge is off`);
@@ -66,11 +66,11 @@ export class Files implements FactListener {
   }
 
   ended(host: string): void {
-    this.#notes.delete(host);
+    this.#markers.delete(host);
   }
 
   #checkReplaced(host: string): void {
-    if (!/^(keep|restore) /.test(this.#notes.get(host) ?? "")) return;
+    if (!/^(keep|restore) /.test(this.#markers.get(host) ?? "")) return;
     const { snapshots, logs } = this.#list(host);
     if (snapshots.length !== 1 || logs.length > 0)
       this.#report("F4", `${host} has ${snapshots.length} snapshots and ${logs.length} logs after SNAP or a restore`);

@@ -12,7 +12,7 @@ import { formatZxid } from "../base/names.ts";
 const HEARS = ["established", "role"] as const;
 
 /** The log messages of a learner that received a packet out of order. */
-const NONSENSE = / has to come$| had not proposed$/;
+const OUT_OF_ORDER = / has to come$| had not proposed$/;
 
 export class Following implements Checker {
   readonly name = "I9 A3";
@@ -43,7 +43,7 @@ export class Following implements Checker {
     }
     if (message !== "leaving the role") return;
     const reason = String(fields?.["reason"]);
-    if (NONSENSE.test(reason)) this.#report("A3", `${host} leaves its leader because ${reason}`);
+    if (OUT_OF_ORDER.test(reason)) this.#report("A3", `${host} leaves its leader because ${reason}`);
   }
 
   /** The `role` fact carries an epoch once the server is serving. After SNAP or TRUNC the last txn is unknown (-1). */

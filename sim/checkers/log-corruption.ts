@@ -40,7 +40,7 @@ export class LogCorruption implements Checker {
     this.premises++;
     for (const [name, bytes] of this.#filesOf(host)) {
       if (!name.endsWith(log.file) || log.end >= bytes.length || isClean(bytes, log.end)) continue;
-      const left = wholeFrom(bytes, log.end);
+      const left = firstIntactZxid(bytes, log.end);
       if (left === undefined || left <= Number(a)) continue;
       const found = `${host} starts at ${formatZxid(Number(a))} although its log continues`;
       this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
@@ -55,7 +55,7 @@ function isClean(bytes: Uint8Array, at: number): boolean {
 }
 
 /** The zxid of the first intact entry at or after the offset `from`. */
-function wholeFrom(bytes: Uint8Array, from: number): number | undefined {
+function firstIntactZxid(bytes: Uint8Array, from: number): number | undefined {
   for (let at = from; at + ENTRY_OVERHEAD_BYTES + HEADER_BYTES <= bytes.length; at++) {
     const length = intAt(bytes, at + 8);
     const start = at + ENTRY_PREFIX_BYTES;

@@ -20,7 +20,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import { CONFIG_PATH } from "../../core/tree/paths.ts";
 
-const NOTHING_GIVEN_UP = -1;
+const NOT_TRUNCATING = -1;
 
 export class StandaloneLog implements FactListener {
   readonly #server: string;
@@ -41,7 +41,7 @@ export class StandaloneLog implements FactListener {
   /** The newest zxid that the server has recovered, or reported as durable since it started. */
   #durable = 0;
   /** Entries after this zxid are being truncated. They are kept here, because a crash may still undo the truncation. */
-  #givenUpAfter = NOTHING_GIVEN_UP;
+  #truncatingAfter = NOT_TRUNCATING;
   /** The state at the last recovery, without later entries. */
   #model: TreeModel = new TreeModel();
   /** How many checks were made. */
@@ -87,7 +87,7 @@ export class StandaloneLog implements FactListener {
   did(host: string, request: DiskRequest): void {
     if (host !== this.#server || !/\/log\.[0-9a-f]+$/.test(request.name)) return;
     // After a failed write the server discards the entries that are not durable, and reuses their zxids.
-    if (request.verb === "truncate" || request.verb === "remove") this.#gaveUp(request);
+    if (request.verb === "truncate" || request.verb === "remove") this.#onTruncate(request);
     if (request.verb !== "append") return;
     const bytes = request.bytes!;
     let at = 0;
@@ -138,7 +138,7 @@ export class StandaloneLog implements FactListener {
   ended(host: string): void {
     if (host !== this.#server) return;
     this.#opened.clear();
-    this.#givenUpAfter = NOTHING_GIVEN_UP;
+    this.#truncatingAfter = NOT_TRUNCATING;
   }
 
   /** The server has recovered and serves. */
@@ -176,21 +176,21 @@ export class StandaloneLog implements FactListener {
       this.#report("D6", `${this.#server} recovered to ${formatZxid(recovered)}, but ${difference}`);
   }
 
-  #gaveUp(request: DiskRequest): void {
+  #onTruncate(request: DiskRequest): void {
     // Autopurge removes log files too.
     const first = Number.parseInt(request.name.slice(request.name.lastIndexOf(".") + 1), 16);
     if (request.verb === "remove" && first <= this.#durable) return;
     if (request.verb === "remove") this.#opened.delete(request.name);
-    this.#givenUpAfter = this.#durable;
+    this.#truncatingAfter = this.#durable;
   }
 
   #logged(entry: TxnEntry): void {
     const { zxid } = entry.header;
-    if (zxid === this.#givenUpAfter + 1) {
+    if (zxid === this.#truncatingAfter + 1) {
       if (this.#promised >= zxid) this.#report("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
-      this.#entries.length = this.#givenUpAfter - this.#base.lastZxid;
+      this.#entries.length = this.#truncatingAfter - this.#base.lastZxid;
     }
-    this.#givenUpAfter = NOTHING_GIVEN_UP;
+    this.#truncatingAfter = NOT_TRUNCATING;
     if (zxid !== this.#last + 1) {
       return this.#report("D5", `zxid ${formatZxid(zxid)} was logged after ${formatZxid(this.#last)}`);
     }

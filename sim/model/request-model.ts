@@ -31,7 +31,7 @@ export function mayDo(
 }
 
 /** The fields of a node that the rules use. A multi's later parts see the changes of its earlier ones. */
-interface Seen {
+interface NodeView {
   readonly version: number;
   readonly aversion: number;
   readonly cversion: number;
@@ -57,7 +57,7 @@ export interface Expected {
   readonly path?: string;
 }
 
-const FINE: Expected = { err: Code.OK };
+const SUCCESS: Expected = { err: Code.OK };
 /** Components must not be empty, `.` or `..`, or have characters that Java refuses (PathUtils.validatePath). */
 const PATH = /^(\/|(\/(?!\.{1,2}(\/|$))[^/\p{Cc}\ud800-\uf8ff\ufff0-\u{10ffff}]+)+)$/u;
 /** No client may delete them. */
@@ -69,7 +69,7 @@ const DATA_MAX = 4096;
 class RequestModel {
   readonly #model: TreeModel;
   readonly #users: readonly string[];
-  readonly #changed: Map<string, Seen | undefined> = new Map();
+  readonly #changed: Map<string, NodeView | undefined> = new Map();
   readonly #rules: Rules;
 
   constructor(model: TreeModel, users: readonly string[], rules: Rules) {
@@ -102,13 +102,13 @@ class RequestModel {
     if (path.includes("\0")) return { err: Code.BADARGUMENTS };
     if (step.acl === "creator" && this.#users.length === 0) return { err: Code.INVALIDACL };
     const parentPath = parentOf(path);
-    const parent = this.#see(parentPath);
+    const parent = this.#view(parentPath);
     if (parent === undefined) return { err: Code.NONODE };
     if (!mayDo(parent.acl, Perms.CREATE, this.#users, this.#rules)) return { err: Code.NOAUTH };
     const sequential = mode.includes("equential");
     const whole = sequential ? path + String(parent.cversion).padStart(10, "0") : path;
     if (!PATH.test(whole)) return { err: Code.BADARGUMENTS };
-    if (this.#see(whole) !== undefined) return { err: Code.NODEEXISTS };
+    if (this.#view(whole) !== undefined) return { err: Code.NODEEXISTS };
     if (parent.ephemeral) return { err: Code.NOCHILDRENFOREPHEMERALS };
     const quota = this.#quota(whole, 1, bytesOf(step.data)?.length ?? 0);
     if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
@@ -123,16 +123,16 @@ class RequestModel {
   #delete(path: string, version = -1): Expected {
     if (path.includes("\0") || RESERVED.includes(path)) return { err: Code.BADARGUMENTS };
     const parentPath = parentOf(path);
-    const parent = this.#see(parentPath);
+    const parent = this.#view(parentPath);
     if (parent === undefined) return { err: Code.NONODE };
     if (!mayDo(parent.acl, Perms.DELETE, this.#users, this.#rules)) return { err: Code.NOAUTH };
-    const node = this.#see(path);
+    const node = this.#view(path);
     if (node === undefined) return { err: Code.NONODE };
     if (version !== -1 && version !== node.version) return { err: Code.BADVERSION };
     if (node.childCount > 0) return { err: Code.NOTEMPTY };
     this.#changed.set(parentPath, { ...parent, childCount: parent.childCount - 1 });
     this.#changed.set(path, undefined);
-    return FINE;
+    return SUCCESS;
   }
 
   /** QUOTAEXCEEDED takes precedence over BADVERSION. */
@@ -142,7 +142,7 @@ class RequestModel {
     const before = this.#model.nodes.get(path)?.data?.length ?? 0;
     const quota = this.#quota(path, 0, (bytesOf(data)?.length ?? 0) - before);
     if (quota === "exceeded") return { err: Code.QUOTAEXCEEDED };
-    const node = this.#see(path)!;
+    const node = this.#view(path)!;
     if (expected.err === Code.OK) this.#changed.set(path, { ...node, version: node.version + 1 });
     return { mayExceed: quota === "near", ...expected };
   }
@@ -162,21 +162,21 @@ class RequestModel {
   #setAcl({ path, acl, version = -1 }: Request & { readonly op: "setACL" }): Expected {
     if (!PATH.test(path)) return { err: Code.BADARGUMENTS };
     if (acl === "creator" && this.#users.length === 0) return { err: Code.INVALIDACL };
-    const node = this.#see(path);
+    const node = this.#view(path);
     if (node === undefined) return { err: Code.NONODE };
     if (!mayDo(node.acl, Perms.ADMIN, this.#users, this.#rules)) return { err: Code.NOAUTH };
-    return version === -1 || version === node.aversion ? FINE : { err: Code.BADVERSION };
+    return version === -1 || version === node.aversion ? SUCCESS : { err: Code.BADVERSION };
   }
 
   #versioned(path: string, perm: number, version = -1): Expected {
     if (!PATH.test(path)) return { err: Code.BADARGUMENTS };
-    const node = this.#see(path);
+    const node = this.#view(path);
     if (node === undefined) return { err: Code.NONODE };
     if (!mayDo(node.acl, perm, this.#users, this.#rules)) return { err: Code.NOAUTH };
-    return version === -1 || version === node.version ? FINE : { err: Code.BADVERSION };
+    return version === -1 || version === node.version ? SUCCESS : { err: Code.BADVERSION };
   }
 
-  #see(path: string): Seen | undefined {
+  #view(path: string): NodeView | undefined {
     if (this.#changed.has(path)) return this.#changed.get(path);
     const node = this.#model.nodes.get(path);
     if (node === undefined) return undefined;
@@ -207,35 +207,35 @@ export function explainWrite(
   rules: Rules,
 ): string | undefined {
   const { txn } = entry;
-  const fate = new RequestModel(model, users, rules);
+  const predictor = new RequestModel(model, users, rules);
   if (request.op === "multi") {
     if (txn.type !== OpCode.multi) return `is a ${opName(txn.type)} transaction`;
-    return explainMulti(request.ops, txn.txns, fate, users);
+    return explainMulti(request.ops, txn.txns, predictor, users);
   }
   if (request.op !== "create" && request.op !== "delete" && request.op !== "setData" && request.op !== "setACL") {
     return undefined;
   }
-  return explainPart(request, txn as SubTxn, fate.expect(request), users);
+  return explainPart(request, txn as SubTxn, predictor.expect(request), users);
 }
 
 /** The first failed part aborts the multi. The parts before it appear in the txn as if they had succeeded. */
 function explainMulti(
   ops: readonly MultiStep[],
   txns: readonly SubTxn[],
-  fate: RequestModel,
+  predictor: RequestModel,
   users: readonly string[],
 ): string | undefined {
   if (ops.length !== txns.length) return `has ${txns.length} parts of ${ops.length}`;
   let failed = false;
   for (const [i, op] of ops.entries()) {
-    const expected: Expected = failed ? TAKEN_BACK : fate.expect(op);
+    const expected: Expected = failed ? ROLLED_BACK : predictor.expect(op);
     const wrong = explainPart(op, txns[i]!, expected, users);
     if (wrong !== undefined) return `in part ${i + 1} ${wrong}`;
     failed ||= txns[i]!.type === OpCode.error;
   }
   return undefined;
 }
-const TAKEN_BACK: Expected = { err: Code.RUNTIMEINCONSISTENCY };
+const ROLLED_BACK: Expected = { err: Code.RUNTIMEINCONSISTENCY };
 
 function explainPart(
   request: MultiStep | (Request & { readonly op: "setACL" }),
@@ -250,7 +250,7 @@ function explainPart(
   const path = expected.path ?? request.path;
   if (txn.path !== path) return `is about ${txn.path}, not ${path}`;
   if ((request.op === "create" || request.op === "setACL") && "acl" in txn) {
-    const [found, sent] = [showAcl(txn.acl), showAcl(aclOf(request, users))];
+    const [found, sent] = [formatAcl(txn.acl), formatAcl(aclOf(request, users))];
     if (found !== sent) return `gives ${path} the ACL ${found}, not ${sent}`;
   }
   if (request.op === "create" && !hasMode(txn, request)) return `creates ${path} in another mode than was requested`;
@@ -258,7 +258,7 @@ function explainPart(
   return isSame(txn.data, bytesOf(request.data)) ? undefined : `has other data for ${path} than was sent`;
 }
 
-function showAcl(acl: readonly Acl[]): string {
+function formatAcl(acl: readonly Acl[]): string {
   return acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join();
 }
 

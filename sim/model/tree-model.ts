@@ -155,7 +155,7 @@ export class TreeModel {
       for (const field of FIELDS) {
         const found = tree[field](n);
         if (isSame(found, expected[field])) continue;
-        const values = `${describe(field, found)}, not ${describe(field, expected[field])}`;
+        const values = `${formatField(field, found)}, not ${formatField(field, expected[field])}`;
         return `the ${field} of ${path} is ${values}${this.#lastChangeOf(path)}`;
       }
       const name = tree.childCount(n) > node.children.size && tree.children(n).find((one) => !node.children.has(one));
@@ -291,10 +291,10 @@ function copyNode(node: ModelNode): ModelNode {
 function isSame(one: Value, other: Value): boolean {
   if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return one === other;
   if (one instanceof Uint8Array) return one.length === other.length && one.every((byte, i) => byte === other[i]);
-  return describe("acl", one) === describe("acl", other);
+  return formatField("acl", one) === formatField("acl", other);
 }
 
-function describe(field: Field, value: Value): string {
+function formatField(field: Field, value: Value): string {
   if (value instanceof Uint8Array) return `${value.length} bytes with the CRC ${crc32(value, 0, value.length)}`;
   if (typeof value === "object" && value !== null)
     return value.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(",");

@@ -35,7 +35,7 @@ const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
 
 export class WatchModel {
   #watches: readonly Watch[] = [];
-  readonly owed: PendingEvent[] = [];
+  readonly pending: PendingEvent[] = [];
   /** The connection's authenticated users. */
   users: readonly string[] = [];
   readonly #rules: Pick<Rules, "skipAcl">;
@@ -71,27 +71,27 @@ export class WatchModel {
     // A client with a data watch and a child watch on the node gets only one NodeDeleted.
     else if (!this.#fire("data", EventType.nodeDeleted, path, zxid, acl)) {
       this.#fire("child", EventType.nodeDeleted, path, zxid, acl);
-    } else this.#use("child", path);
+    } else this.#consume("child", path);
     this.#fire("child", EventType.nodeChildrenChanged, parentOf(path), zxid, parentAcl);
   }
 
   /** Models setWatches: a watch that missed a change fires at once, and the others are set again. */
   rearm({ seen, data, exist, child, persistent, recursive }: Rearmed, model: TreeModel): void {
-    const owe = (type: number, path: string): void => void this.owed.push({ type, path, zxid: -1 });
+    const queue = (type: number, path: string): void => void this.pending.push({ type, path, zxid: -1 });
     for (const path of data) {
       const node = model.nodes.get(path);
-      if (node === undefined) owe(EventType.nodeDeleted, path);
-      else if (node.mzxid > seen) owe(EventType.nodeDataChanged, path);
+      if (node === undefined) queue(EventType.nodeDeleted, path);
+      else if (node.mzxid > seen) queue(EventType.nodeDataChanged, path);
       else this.add("data", path);
     }
     for (const path of exist) {
-      if (model.nodes.has(path)) owe(EventType.nodeCreated, path);
+      if (model.nodes.has(path)) queue(EventType.nodeCreated, path);
       else this.add("data", path);
     }
     for (const path of child) {
       const node = model.nodes.get(path);
-      if (node === undefined) owe(EventType.nodeDeleted, path);
-      else if (node.pzxid > seen) owe(EventType.nodeChildrenChanged, path);
+      if (node === undefined) queue(EventType.nodeDeleted, path);
+      else if (node.pzxid > seen) queue(EventType.nodeChildrenChanged, path);
       else this.add("child", path);
     }
     for (const path of persistent) this.addPersistent(path, false);
@@ -104,11 +104,11 @@ export class WatchModel {
   #fire(table: Table, type: number, path: string, zxid: number, acl: readonly Acl[]): boolean {
     const hit = this.#watches.some((watch) => isHit(watch, table, path));
     if (!hit) return false;
-    this.#use(table, path);
-    if (mayDo(acl, Perms.READ, this.users, this.#rules)) this.owed.push({ type, path, zxid });
+    this.#consume(table, path);
+    if (mayDo(acl, Perms.READ, this.users, this.#rules)) this.pending.push({ type, path, zxid });
     return true;
   }
-  #use(table: Table, path: string): void {
+  #consume(table: Table, path: string): void {
     if (!this.#watches.some((watch) => watch.mode === "standard" && isHit(watch, table, path))) return;
     this.#watches = this.#watches.filter((watch) => watch.mode !== "standard" || !isHit(watch, table, path));
   }

@@ -5,7 +5,8 @@ import { printable } from "../../core/base/printable.ts";
 export class ProbeFailure extends Error {}
 
 export function expectEqual<T>(what: string, found: T, expected: T): void {
-  if (found !== expected) throw new ProbeFailure(`${what}: got ${show(found)}, expected ${show(expected)}`);
+  if (found !== expected)
+    throw new ProbeFailure(`${what}: got ${formatValue(found)}, expected ${formatValue(expected)}`);
 }
 
 export function expectBetween(what: string, found: number, least: number, most: number): void {
@@ -23,6 +24,6 @@ export function expectText(what: string, found: string, template: string): void 
   if (!new RegExp(`^${pattern}$`).test(found)) expectEqual(what, found, template);
 }
 
-function show(value: unknown): string {
+function formatValue(value: unknown): string {
   return printable(String(value).slice(0, 800));
 }

@@ -37,10 +37,10 @@ import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 
 const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
-const LOOK_MICROS = 5000;
+const POLL_MICROS = 5000;
 
 /** The part of a server that a run inspects. */
-interface Inside extends Actor {
+interface Inspectable extends Actor {
   readonly database: ServerDatabase | undefined;
 }
 
@@ -66,12 +66,12 @@ export class EnsembleRun {
   readonly operator: Operator;
   readonly voters: Voters;
   /** The time allowed for electing a leader that all servers follow. */
-  readonly patience: Millis;
+  readonly recoveryLimit: Millis;
   readonly #deadSessions: DeadSessions;
   readonly #phases: readonly PhaseName[];
   violation: Violation | undefined;
   /** A stall that is waived because too many servers are damaged. It ends the run; the history is still checked. */
-  excused: Violation | undefined;
+  waivedStall: Violation | undefined;
   /** Servers that stay faulty in the last phase. */
   faulty: readonly string[] = [];
 
@@ -79,7 +79,7 @@ export class EnsembleRun {
     this.scenario = scenario;
     const { mutants, brief = false } = options;
     this.#phases = (scenario.phases ?? DEFAULT_PHASES).filter((name) => !brief || name !== "idle");
-    this.patience = recoveryLimitOf(scenario);
+    this.recoveryLimit = recoveryLimitOf(scenario);
     const names = serversOf(scenario);
     this.waivers = new WaiverTracker(scenario, (host) => this.ensemble.host(host).disk, options.budget);
     const voters = (this.voters = new Voters(
@@ -157,7 +157,7 @@ export class EnsembleRun {
     this.marks.countClientMarks(this.history);
     return {
       hash: world.hash,
-      violation: this.violation === this.excused ? this.waivers.deferredViolation(this.now) : this.violation,
+      violation: this.violation === this.waivedStall ? this.waivers.deferredViolation(this.now) : this.violation,
       events: world.events,
       lasted: this.now,
       premises: this.premises,
@@ -183,7 +183,7 @@ export class EnsembleRun {
   }
 
   databaseOf(name: string): ServerDatabase | undefined {
-    return (this.ensemble.host(name).actor as Inside | undefined)?.database;
+    return (this.ensemble.host(name).actor as Inspectable | undefined)?.database;
   }
 
   runTo(until: Millis): void {
@@ -199,11 +199,11 @@ export class EnsembleRun {
   runUntil(within: Millis, condition: () => boolean): string {
     if (this.isOver) return "when";
     const { world } = this.ensemble;
-    let look = 0;
+    let nextPoll = 0;
     const when = (): boolean => {
       if (this.isOver) return true;
-      if (world.now < look) return false;
-      look = world.now + LOOK_MICROS;
+      if (world.now < nextPoll) return false;
+      nextPoll = world.now + POLL_MICROS;
       return condition();
     };
     return world.run({ until: this.now + within, events: EVENTS_MAX, when });
@@ -214,7 +214,7 @@ export class EnsembleRun {
     this.violation = { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
     if ((invariant !== "L1" && invariant !== "L3") || !this.#isBeyondRepair()) return;
     if (this.scenario.strict === true) return;
-    this.excused = this.violation;
+    this.waivedStall = this.violation;
     this.marks.mark("too many damaged to repair");
   };
 

@@ -163,11 +163,11 @@ export class Marks implements FactListener {
   /** Counts the marks in the clients' history. */
   countClientMarks({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
     this.mark("client of a read-only server", visits.length);
-    const homes = new Map<bigint, string>();
+    const lastServers = new Map<bigint, string>();
     for (const { session, server, heard } of connections) {
-      const home = homes.get(session);
-      if (home !== undefined && home !== server) this.mark("session moved");
-      homes.set(session, server);
+      const previous = lastServers.get(session);
+      if (previous !== undefined && previous !== server) this.mark("session moved");
+      lastServers.set(session, server);
       for (const one of heard) {
         if (one.kind === "rearmed") this.mark("setWatches2");
         else if (one.kind === "event") this.mark(one.zxid === -1 ? "missed event told on return" : "watch fired");
@@ -182,13 +182,13 @@ export class Marks implements FactListener {
 
   /** Counts the marks in the final transaction history. */
   countTxnMarks(txns: readonly TxnEntry[]): void {
-    const mortal = new Map<string, Mark>();
+    const reapMarks = new Map<string, Mark>();
     for (const { txn } of txns) {
       if (txn.type === OpCode.error && txn.err === Code.SESSIONMOVED) this.mark("request of a moved session refused");
       for (const part of txn.type === OpCode.multi ? txn.txns : [txn]) {
-        if (part.type === OpCode.createContainer) mortal.set(part.path, "container reaped");
-        else if (part.type === OpCode.createTTL) mortal.set(part.path, "TTL node reaped");
-        else if (part.type === OpCode.deleteContainer) this.mark(mortal.get(part.path)!);
+        if (part.type === OpCode.createContainer) reapMarks.set(part.path, "container reaped");
+        else if (part.type === OpCode.createTTL) reapMarks.set(part.path, "TTL node reaped");
+        else if (part.type === OpCode.deleteContainer) this.mark(reapMarks.get(part.path)!);
       }
     }
   }

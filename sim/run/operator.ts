@@ -27,8 +27,8 @@ export class Operator implements FactListener {
   readonly hears: readonly FactName[] = ["recovered"];
   /** Servers that rightly refuse to start on corrupt files. */
   readonly refusing: Set<string> = new Set();
-  readonly #rotten: Set<string> = new Set();
-  readonly #budget: Waivers;
+  readonly #corrupted: Set<string> = new Set();
+  readonly #waivers: Waivers;
   readonly #truth: DiskTruth;
   readonly #marks: Marks;
   readonly #report: ReportViolation;
@@ -42,8 +42,8 @@ export class Operator implements FactListener {
   /** Servers that have completed recovery. */
   readonly #started: Set<string> = new Set();
 
-  constructor(budget: Waivers, truth: DiskTruth, marks: Marks, report: ReportViolation) {
-    this.#budget = budget;
+  constructor(waivers: Waivers, truth: DiskTruth, marks: Marks, report: ReportViolation) {
+    this.#waivers = waivers;
     this.#truth = truth;
     this.#marks = marks;
     this.#report = report;
@@ -68,7 +68,7 @@ export class Operator implements FactListener {
   }
   struck(fault: Fault): void {
     if (fault.kind === "stop") this.#asked.add(fault.host);
-    if (fault.kind === "rot" || fault.kind === "loseFiles") this.#rotten.add(fault.host);
+    if (fault.kind === "rot" || fault.kind === "loseFiles") this.#corrupted.add(fault.host);
   }
   did(host: string, { verb, name }: DiskRequest, outcome: DiskOutcome): void {
     if (outcome.kind !== "failed" || outcome.error === "missing") return;
@@ -88,17 +88,18 @@ export class Operator implements FactListener {
     if (!host.name.startsWith("server")) return this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
     // Wipe a disk only if a fault has already waived its contents: the server's promises are stored there.
-    if (isDamaged && isWaived(this.#budget, "memory", host.name)) return this.#startEmpty(host);
+    if (isDamaged && isWaived(this.#waivers, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
       return this.#report("R3", `${host.name} needs an operator: ${exit.reason}`);
     // Corruption is found in the middle of a TRUNC, or at a start where no peer can repair it. No file is touched.
-    if (isDamaged && this.#rotten.has(host.name)) {
+    if (isDamaged && this.#corrupted.has(host.name)) {
       if (!this.#repairable.has(host.name)) this.refusing.add(host.name);
       return host.startLater(RESTARTED_AFTER);
     }
     const cut = isDamaged && this.#cutTail(host, exit.reason);
     // A failed snapshot write is fatal only during SNAP, where the server has no other state to continue with.
-    const hasReason = failed === true || (failed === false && isDamaged) || isWaived(this.#budget, "memory", host.name);
+    const hasReason =
+      failed === true || (failed === false && isDamaged) || isWaived(this.#waivers, "memory", host.name);
     const mayHalt = exit.kind === "halted" && hasReason;
     if (cut || mayHalt) return host.startLater(RESTARTED_AFTER);
     this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);

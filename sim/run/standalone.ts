@@ -35,7 +35,7 @@ import { checkBusyWaiting } from "../checkers/busy-waiting.ts";
 import type { CreateProbes, ProbeRunner } from "./probe-runner.ts";
 
 const SERVER = "server1";
-const PATIENCE: Millis = 10_000;
+const WAIT_LIMIT: Millis = 10_000;
 const EVENTS_MAX = 2_000_000;
 
 export function runStandalone(scenario: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
@@ -97,7 +97,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     };
     return world.run({ until: now() + lasts, events: EVENTS_MAX, when });
   };
-  const expect = (otherwise: string, done: () => boolean, within = PATIENCE): boolean => {
+  const expect = (otherwise: string, done: () => boolean, within = WAIT_LIMIT): boolean => {
     if (run(within, done) !== "when") report("L1", otherwise);
     return violation === undefined;
   };
@@ -106,10 +106,10 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     clients
       .map((client, i) => {
         const steps = livenessSteps(i, {});
-        const owed = client.answered + steps.length;
+        const expected = client.answered + steps.length;
         client.setProgram(new Script(steps));
         world.host(`client${i + 1}`).run((cx) => client.wake(cx));
-        return expect("clients are not served", settled) && client.answered >= owed;
+        return expect("clients are not served", settled) && client.answered >= expected;
       })
       .every(Boolean);
   const refusedSince = (time: number): boolean =>
@@ -118,7 +118,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     const healedAt = world.now;
     ensemble.heal();
     ensemble.start(SERVER, ...clientsOf(scenario));
-    if (!expect("clients do not finish", settled, DONE_WITHIN + PATIENCE)) return;
+    if (!expect("clients do not finish", settled, DONE_WITHIN + WAIT_LIMIT)) return;
     // The first attempt may only discover a half-open connection.
     if (!serveAll() && !serveAll()) return report("L1", "a request gets no reply after all faults healed");
     if (refusedSince(healedAt)) {

@@ -59,7 +59,7 @@ export class SimClient implements ScenarioClient {
   #timeout: Millis = 0;
   /** The newest zxid in a reply, and in a watch event. */
   #lastZxid = 0;
-  #toldZxid = 0;
+  #eventZxid = 0;
   #xid = 0;
   #sent: Call[] = [];
   #rearming: Rearmed | undefined;
@@ -67,8 +67,8 @@ export class SimClient implements ScenarioClient {
   #keepAlives: KeepAlive[] = [];
   /** Set while connected to a read-only server. The program waits meanwhile. */
   #visit: ReadOnlyVisit | undefined;
-  #heardAt: Millis = 0;
-  #spokeAt: Millis = 0;
+  #receivedAt: Millis = 0;
+  #sentAt: Millis = 0;
   /** When the last packet in its session arrived. */
   #servedAt: Millis = 0;
   #wakeAt: Millis = 0;
@@ -98,14 +98,14 @@ export class SimClient implements ScenarioClient {
     this.#program = program;
   }
   wake(cx: Context): void {
-    if (this.#conn !== undefined) this.#work(cx);
+    if (this.#conn !== undefined) this.#runDueSteps(cx);
   }
 
   /** After a restart the client continues its program with a new session. */
   onStarted(cx: Context): void {
     if (this.#wasStarted) {
       this.#forgetSession();
-      return this.#lost(cx, false);
+      return this.#onDisconnected(cx, false);
     }
     this.#wasStarted = true;
     this.#origin = cx.now;
@@ -127,20 +127,20 @@ export class SimClient implements ScenarioClient {
     if (this.#session !== SESSION_NONE) this.#noteSent("resume");
     writeConnectRequest(this.#begin(), {
       protocolVersion: 0,
-      lastZxidSeen: Math.max(this.#lastZxid, this.#toldZxid) as Zxid,
+      lastZxidSeen: Math.max(this.#lastZxid, this.#eventZxid) as Zxid,
       timeOut: this.#options.sessionTimeout,
       sessionId: this.#session,
       passwd: this.#password,
       readOnly: this.#options.readOnly,
       hasReadOnly: true,
     });
-    this.#heardAt = cx.now;
+    this.#receivedAt = cx.now;
     this.#finish(cx);
   }
 
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
     if (conn !== this.#conn) return;
-    this.#heardAt = cx.now;
+    this.#receivedAt = cx.now;
     this.#frames.accept(bytes);
     while (this.#conn === conn && this.#frames.next() === "frame") {
       const { start, end } = this.#frames;
@@ -151,22 +151,22 @@ export class SimClient implements ScenarioClient {
     const { history, name: client } = this.#options;
     if (this.#timeout > 0)
       history.onHeard?.({ client, session: this.#session, server: this.#server, timeout: this.#timeout });
-    this.#work(cx);
+    this.#runDueSteps(cx);
   }
 
   onClosed(cx: Context, conn: ConnId): void {
-    if (conn === this.#conn) this.#lost(cx, false);
+    if (conn === this.#conn) this.#onDisconnected(cx, false);
   }
 
   onDeadline(cx: Context): void {
     if (this.#conn === undefined) return this.#connect(cx);
-    const waits = !this.#ready || this.#sent.length > 0 || this.#spokeAt > this.#heardAt;
-    if (waits && cx.now - this.#heardAt > this.#patience) return this.#hangUp(cx);
-    this.#work(cx);
+    const waits = !this.#ready || this.#sent.length > 0 || this.#sentAt > this.#receivedAt;
+    if (waits && cx.now - this.#receivedAt > this.#readTimeout) return this.#disconnect(cx);
+    this.#runDueSteps(cx);
   }
 
   /** Two thirds of the session timeout, as in Java's client. */
-  get #patience(): Millis {
+  get #readTimeout(): Millis {
     return Math.floor(((this.#timeout || this.#options.sessionTimeout) * 2) / 3);
   }
 
@@ -181,41 +181,41 @@ export class SimClient implements ScenarioClient {
     this.#server = this.#next ?? [...servers.keys()][prng.below(servers.size)]!;
     this.#next = undefined;
     this.#conn = cx.connect(servers.get(this.#server)!);
-    this.#heardAt = cx.now;
-    this.#wakeAt = cx.now + this.#patience + 1;
+    this.#receivedAt = cx.now;
+    this.#wakeAt = cx.now + this.#readTimeout + 1;
   }
 
   /** Runs the steps that are due, and sets the next deadline. */
-  #work(cx: Context): void {
+  #runDueSteps(cx: Context): void {
     const { pipeline } = this.#options;
     const now = cx.now - this.#origin;
     let step = this.#program.next();
     while (this.#ready && step !== undefined && step.at <= now && this.#sent.length < pipeline) {
       this.#program.taken(now);
-      this.#take(cx, step);
+      this.#runStep(cx, step);
       step = this.#program.next();
     }
     if (this.#conn === undefined) return;
     // Ping after a third of the timeout without a request.
-    const pingAt = this.#spokeAt + this.#timeout / 3;
+    const pingAt = this.#sentAt + this.#timeout / 3;
     if (this.#ready && cx.now >= pingAt) this.#ping(cx);
-    const waits = !this.#ready || this.#sent.length > 0 || this.#spokeAt > this.#heardAt;
-    let wake = waits ? this.#heardAt + this.#patience + 1 : Infinity;
-    if (this.#ready) wake = Math.min(wake, this.#spokeAt + this.#timeout / 3);
+    const waits = !this.#ready || this.#sent.length > 0 || this.#sentAt > this.#receivedAt;
+    let next = waits ? this.#receivedAt + this.#readTimeout + 1 : Infinity;
+    if (this.#ready) next = Math.min(next, this.#sentAt + this.#timeout / 3);
     if (this.#ready && step !== undefined && this.#sent.length < pipeline) {
-      wake = Math.min(wake, step.at + this.#origin);
+      next = Math.min(next, step.at + this.#origin);
     }
-    this.#wakeAt = Math.ceil(Math.max(wake, cx.now + 1));
+    this.#wakeAt = Math.ceil(Math.max(next, cx.now + 1));
   }
 
-  #take(cx: Context, act: Act): void {
+  #runStep(cx: Context, act: Act): void {
     switch (act.op) {
       case "reconnect":
         this.#next = this.#options.servers.has(act.to ?? "") ? act.to : undefined;
-        return this.#hangUp(cx);
+        return this.#disconnect(cx);
       case "abandon":
         this.#forgetSession();
-        return this.#hangUp(cx);
+        return this.#disconnect(cx);
       case "backup":
       case "restore":
         return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
@@ -257,7 +257,7 @@ export class SimClient implements ScenarioClient {
       const { type, path } = readWatcherEvent(r);
       heard.push({ kind: "event", at, zxid, type, path: path ?? "" });
       this.eventsReceived++;
-      this.#toldZxid = Math.max(this.#toldZxid, zxid);
+      this.#eventZxid = Math.max(this.#eventZxid, zxid);
       this.#watches.onEvent(type, path ?? "");
       return this.#program.onEvent?.(type, path ?? "", cx.now - this.#origin);
     }
@@ -283,7 +283,7 @@ export class SimClient implements ScenarioClient {
     this.#program.onReply?.(call, cx.now - this.#origin);
     if (call.request.op !== "closeSession" || err !== 0) return;
     this.#forgetSession();
-    this.#hangUp(cx);
+    this.#disconnect(cx);
   }
 
   #onConnectResponse(cx: Context, r: Reader): void {
@@ -293,7 +293,7 @@ export class SimClient implements ScenarioClient {
       if (this.#session !== SESSION_NONE) this.expired++;
       this.#forgetSession();
       cx.close(this.#conn!);
-      return this.#lost(cx, true);
+      return this.#onDisconnected(cx, true);
     }
     const resumed = this.#session !== SESSION_NONE;
     if (resumed && this.#session !== sessionId) this.#report("C2", "had its session resumed as another one");
@@ -358,15 +358,15 @@ export class SimClient implements ScenarioClient {
   #finish(cx: Context): void {
     this.#out.patchInt(0, this.#out.length - 4);
     cx.send(this.#conn!, this.#out.bytes, 0, this.#out.length);
-    this.#spokeAt = cx.now;
+    this.#sentAt = cx.now;
   }
 
-  #hangUp(cx: Context): void {
+  #disconnect(cx: Context): void {
     cx.close(this.#conn!);
-    this.#lost(cx, false);
+    this.#onDisconnected(cx, false);
   }
 
-  #lost(cx: Context, expired: boolean): void {
+  #onDisconnected(cx: Context, expired: boolean): void {
     this.#conn = undefined;
     this.#connection = undefined;
     this.#ready = false;

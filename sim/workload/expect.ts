@@ -19,10 +19,10 @@ export function unmetExpectation(call: StepResult): string | undefined {
   const reply = status === "OK" ? replyOf(call) : undefined;
   const allowed = [expect].flat();
   if (allowed.some((one) => (typeof one === "string" ? one === status : matches(one, reply)))) return undefined;
-  const show = (result: string | ExpectedReply): string =>
+  const formatValue = (result: string | ExpectedReply): string =>
     typeof result === "string" ? result : JSON.stringify(result);
   const got = reply !== undefined && allowed.some((one) => typeof one !== "string") ? reply : status;
-  return `${formatAct(call.request)} and gets ${show(got)}, but the step expects ${allowed.map(show).join(" or ")}`;
+  return `${formatAct(call.request)} and gets ${formatValue(got)}, but the step expects ${allowed.map(formatValue).join(" or ")}`;
 }
 
 function matches(expected: ExpectedReply, reply: ExpectedReply | undefined): boolean {

@@ -5,7 +5,7 @@
 import { Code } from "../../core/protocol/codes.ts";
 import type { Request } from "./steps.ts";
 
-const QUESTIONS: readonly (readonly [request: Request, err: number])[] = [
+const REQUESTS: readonly (readonly [request: Request, err: number])[] = [
   [{ op: "exists", path: "/" }, Code.OK],
   [{ op: "create", path: "/a" }, Code.NOTREADONLY],
   [{ op: "sync", path: "/" }, Code.NOTREADONLY],
@@ -18,12 +18,12 @@ export class ReadOnlyVisit {
 
   /** Sends all requests at once, with xids from 1. */
   constructor(ask: (xid: number, request: Request) => void) {
-    for (const [i, [request]] of QUESTIONS.entries()) ask(i + 1, request);
+    for (const [i, [request]] of REQUESTS.entries()) ask(i + 1, request);
   }
 
   /** Describes a wrong reply; undefined if it is correct. */
   onReply(xid: number, zxid: number, err: number): string | undefined {
-    const [request, expected] = QUESTIONS[this.#answered++] ?? [];
+    const [request, expected] = REQUESTS[this.#answered++] ?? [];
     if (request === undefined || xid !== this.#answered) return `got reply ${this.#answered} with xid ${xid}`;
     if (err !== expected) return `was answered ${err} instead of ${expected} to ${request.op}`;
     this.#zxid ??= zxid;

@@ -41,7 +41,7 @@ abstract class Recipe implements Program {
   protected readonly plan: RecipePlan;
   protected left: number;
   /** The name prefix of this session's nodes. */
-  protected mine = "";
+  protected prefix = "";
   #waits = false;
   #at: Millis;
 
@@ -67,7 +67,7 @@ abstract class Recipe implements Program {
     this.answered(call, now);
   }
   onSession(session: bigint, resumed: boolean): void {
-    this.mine = `${BigInt.asUintN(64, session).toString(16)}-`;
+    this.prefix = `${BigInt.asUintN(64, session).toString(16)}-`;
     this.#waits = false;
     this.begin(resumed);
   }
@@ -91,7 +91,7 @@ function inOrder(body: Uint8Array): string[] {
 
 /** Each client creates a sequential node and watches its predecessor (recipes.mdx, Locks). */
 class Lock extends Recipe {
-  #stage: "parent" | "look" | "enter" | "watch" | "wait" | "hold" | "read" | "write" = "parent";
+  #stage: "parent" | "list" | "enter" | "watch" | "wait" | "hold" | "read" | "write" = "parent";
   #node: string | undefined;
   #before = "";
   #version = 0;
@@ -110,16 +110,16 @@ class Lock extends Recipe {
     switch (this.#stage) {
       case "parent":
         return { op: "create", path };
-      case "look":
+      case "list":
         return { op: "getChildren", path };
       case "enter":
-        return { op: "create", path: `${path}/${this.mine}`, mode: "ephemeralSequential" };
+        return { op: "create", path: `${path}/${this.prefix}`, mode: "ephemeralSequential" };
       case "watch":
         return { op: "exists", path: `${path}/${this.#before}`, watch: true };
       case "read":
         return { op: "exists", path };
       case "write":
-        return { op: "setData", path, data: this.mine, version: this.#version };
+        return { op: "setData", path, data: this.prefix, version: this.#version };
       case "hold":
         return { op: "delete", path: `${path}/${this.#node}` };
       case "wait":
@@ -131,12 +131,12 @@ class Lock extends Recipe {
     switch (this.#stage) {
       case "parent":
       case "enter":
-        this.#stage = "look";
+        this.#stage = "list";
         return;
-      case "look":
-        return this.#look(inOrder(body), now);
+      case "list":
+        return this.#onListed(inOrder(body), now);
       case "watch":
-        this.#stage = err === Code.NONODE ? "look" : "wait";
+        this.#stage = err === Code.NONODE ? "list" : "wait";
         return;
       case "read":
         this.#version = readStat(new Reader(body)).version;
@@ -154,11 +154,11 @@ class Lock extends Recipe {
   }
 
   onEvent(): void {
-    if (this.#stage === "wait") this.#stage = "look";
+    if (this.#stage === "wait") this.#stage = "list";
   }
 
-  #look(names: readonly string[], now: Millis): void {
-    this.#node = names.find((name) => name.startsWith(this.mine));
+  #onListed(names: readonly string[], now: Millis): void {
+    this.#node = names.find((name) => name.startsWith(this.prefix));
     if (this.#node === undefined) {
       this.#stage = "enter";
       return;
@@ -177,7 +177,7 @@ class Lock extends Recipe {
 
 /** Every client is both producer and consumer (recipes.mdx, Queues). */
 class Queue extends Recipe {
-  #stage: "parent" | "put" | "look" | "take" = "parent";
+  #stage: "parent" | "put" | "list" | "take" = "parent";
   #first = "";
 
   protected begin(): void {
@@ -187,12 +187,12 @@ class Queue extends Recipe {
     const path = "/queue";
     if (this.#stage === "parent") return { op: "create", path };
     if (this.#stage === "put") return { op: "create", path: `${path}/item-`, mode: "persistentSequential" };
-    return this.#stage === "look" ? { op: "getChildren", path } : { op: "delete", path: `${path}/${this.#first}` };
+    return this.#stage === "list" ? { op: "getChildren", path } : { op: "delete", path: `${path}/${this.#first}` };
   }
   protected answered({ err, body }: Call, now: Millis): void {
     if (this.#stage === "parent") this.#stage = "put";
-    else if (this.#stage === "put") this.#stage = "look";
-    else if (this.#stage === "look") {
+    else if (this.#stage === "put") this.#stage = "list";
+    else if (this.#stage === "list") {
       // The queue can be empty if a client dequeued twice after a lost reply.
       const [first] = inOrder(body);
       this.#first = first ?? "";
@@ -201,7 +201,7 @@ class Queue extends Recipe {
       this.left--;
       this.#stage = "put";
       this.pause(now + this.plan.holds);
-    } else this.#stage = "look";
+    } else this.#stage = "list";
   }
 }
 
@@ -215,7 +215,7 @@ class Config extends Recipe {
   protected ask(): Act {
     const path = "/config";
     if (this.#stage === "parent") return { op: "create", path };
-    return this.#stage === "read" ? { op: "getData", path, watch: true } : { op: "setData", path, data: this.mine };
+    return this.#stage === "read" ? { op: "getData", path, watch: true } : { op: "setData", path, data: this.prefix };
   }
   protected answered({ request }: Call, now: Millis): void {
     if (request.op === "setData") this.left--;

@@ -11,7 +11,7 @@ import { ENTRY_END, ENTRY_OVERHEAD_BYTES } from "../../core/storage/formats.ts";
 export const FAKE_SESSION = 0x7f7f7f7f;
 /** Shorter values are always the plain pattern. */
 const SPECIAL_BYTES_MIN = 128;
-const IMITATED_PAYLOAD_BYTES = 36;
+const FAKE_PAYLOAD_BYTES = 36;
 
 /** The length decides: one in four is mostly zeros, one in four is log entries, the rest a pattern that a shift would break. */
 export function generatedValue(length: number): Uint8Array {
@@ -19,16 +19,16 @@ export function generatedValue(length: number): Uint8Array {
   for (let i = 0; i < length; i++) bytes[i] = i * 7 + length;
   if (length < SPECIAL_BYTES_MIN) return bytes;
   if (length % 4 === 1) bytes.fill(0, 4, length - 4);
-  if (length % 4 === 3) imitateEntries(bytes);
+  if (length % 4 === 3) fillWithFakeEntries(bytes);
   return bytes;
 }
 
 /** Intact entries, with zxids that a short run reaches. */
-function imitateEntries(bytes: Uint8Array): void {
-  const step = IMITATED_PAYLOAD_BYTES + ENTRY_OVERHEAD_BYTES;
+function fillWithFakeEntries(bytes: Uint8Array): void {
+  const step = FAKE_PAYLOAD_BYTES + ENTRY_OVERHEAD_BYTES;
   const epoch = (bytes.length >> 2) % 3;
   for (let at = 0, counter = 1 + (bytes.length % 40); at + step <= bytes.length; at += step, counter++) {
-    const payload = new Writer(IMITATED_PAYLOAD_BYTES);
+    const payload = new Writer(FAKE_PAYLOAD_BYTES);
     // Session, cxid, zxid, time, and a txn that is an error.
     for (const field of [FAKE_SESSION, 1, counter, epoch, counter, 0, 1, OpCode.error, -1]) payload.int(field);
     const entry = new Writer(step);

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { WatchEvent, ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
-import { DeafLink } from "../support/deaf-link.ts";
+import { LossyProxy } from "../support/lossy-proxy.ts";
 import { startServer } from "./support/servers.ts";
 import type { RunningServer } from "./support/servers.ts";
 
@@ -44,7 +44,7 @@ test("a node and its children are followed, and no watch stays behind", async ()
 });
 
 test("calls that lose their connection are made again, and changes only if they were not carried out", async () => {
-  const link = await DeafLink.to(server.port);
+  const link = await LossyProxy.to(server.port);
   const zk = await connect(`127.0.0.1:${link.port}`, { retry: true });
   await zk.create("/again", "0");
   const states = zk.watchData("/again");

@@ -2,12 +2,13 @@
 import { expect, test, vi } from "vitest";
 import { Mutex } from "../../recipes/index.ts";
 import { exclusive, noOrphans, simulate } from "../../testing/index.ts";
-import { misfortunes } from "../support/misfortunes.ts";
+import { lostReplyAndCrashes } from "../support/lost-reply-and-crashes.ts";
 import { apacheRelease } from "./support/servers.ts";
 
 vi.stubEnv("VIVARIUM_APACHE", apacheRelease());
 
-test("answers are lost, servers and processes die", () => simulate({ real: "apache", faults: [] }, misfortunes));
+test("answers are lost, servers and processes die", () =>
+  simulate({ real: "apache", faults: [] }, lostReplyAndCrashes));
 
 test("one at a time has our lock, whatever goes wrong", async () => {
   let times = 0;

@@ -9,7 +9,7 @@ import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
-import { DeafLink } from "../support/deaf-link.ts";
+import { LossyProxy } from "../support/lossy-proxy.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-misuse-"));
 const cleanups: (() => unknown)[] = [];
@@ -160,7 +160,7 @@ test("whoever repeats what a closed client refuses leaves others a turn", async 
 });
 
 test("a hundred thousand calls that wait for a server when it is lost are settled in bounded time", async () => {
-  const link = await DeafLink.to(server.clientPort!);
+  const link = await LossyProxy.to(server.clientPort!);
   cleanups.push(() => link.close());
   const zk = await client({ sessionTimeout: 60_000 }, link.port);
   const { signal } = new AbortController();

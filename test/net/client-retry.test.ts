@@ -7,18 +7,18 @@ import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { connect } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
-import { DeafLink } from "../support/deaf-link.ts";
+import { LossyProxy } from "../support/lossy-proxy.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-retry-"));
 let server: RunningServer;
-let link: DeafLink;
+let link: LossyProxy;
 let zk: ZooKeeper;
 
 beforeAll(async () => {
   server = await startServer({ clientPort: 0, dataDir: directory, tickTime: 200, forceSync: "no" });
 });
 beforeEach(async () => {
-  link = await DeafLink.to(server.clientPort!);
+  link = await LossyProxy.to(server.clientPort!);
   zk = await connect(`127.0.0.1:${link.port}`, { sessionTimeout: 4000, reconnectDelayMax: 5, retry: true });
   // From here on it knows how far the server's history has come.
   await zk.create("/jobs", "0").catch(() => zk.getData("/jobs"));

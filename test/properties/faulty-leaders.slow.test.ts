@@ -9,7 +9,7 @@ import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
 import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 
-/** A new ensemble in which the highest ids, which are elected first, have permanent faults. */
+/** Whether a new ensemble elects a leader although its highest ids, which are elected first, have permanent faults. */
 function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean {
   const ensemble = new Ensemble({ seed: 1, servers, boot: (config, seed) => new Peer(config, seed) });
   const { voters } = ensemble;
@@ -23,7 +23,7 @@ function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean
   return ensemble.settle(12_000, healthy);
 }
 
-/** With bad lines to some of the others a server may lead without them; campaigns judge that. */
+/** A server with faulty links to only some peers may lead without them. Campaigns check that case. */
 const NAMES = TROUBLE_NAMES.filter((name) => name !== "bad lines");
 
 test("L3: a healthy quorum elects a leader, whatever is wrong with each of the others", () => {
@@ -48,7 +48,7 @@ test("L3: a candidate that only some voters can reach is not elected forever on 
 });
 
 test.each(["server1", "server2"])(
-  "L3: %s joins a leader whose election port is unreachable, on a follower's word",
+  "L3: %s joins a leader whose election port is unreachable, on a follower's notification",
   (late) => {
     const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
     ensemble.start();
@@ -62,14 +62,14 @@ test.each(["server1", "server2"])(
   },
 );
 
-test("R4: a wiped member does not join on the word of one follower that never listed it", () => {
+test("R4: a wiped member does not join on the notification of one follower that never listed it as joined", () => {
   let isLost = (_from, _to) => false;
-  class Deaf extends Peer {
+  class LossyPeer extends Peer {
     screen(cx, from, n) {
       return isLost(from, this.myId) ? "ignored" : super.screen(cx, from, n);
     }
   }
-  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Deaf(config, seed) });
+  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new LossyPeer(config, seed) });
   const others = ["server1", "server3", "server4", "server5"];
   ensemble.start(...others);
   expect(ensemble.settle(10_000, others)).toBe(true);
@@ -87,14 +87,14 @@ test("R4: a wiped member does not join on the word of one follower that never li
 
 test("L3: a corrupt notification with the highest round does not stop later elections", () => {
   let corrupts = true;
-  class Misled extends Peer {
+  class CorruptingPeer extends Peer {
     screen(cx, from, n) {
       if (corrupts) n.round = ROUND_MAX;
       corrupts = false;
       return super.screen(cx, from, n);
     }
   }
-  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Misled(config, seed) });
+  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new CorruptingPeer(config, seed) });
   ensemble.start();
   for (let i = 0; i < 5; i++) {
     expect(ensemble.settle(12_000)).toBe(true);
@@ -103,7 +103,7 @@ test("L3: a corrupt notification with the highest round does not stop later elec
   }
 });
 
-test("L3: two servers do not follow a dead leader in turn, each on the other's word", () => {
+test("L3: two servers do not keep following a dead leader because of each other's notifications", () => {
   const ensemble = new Ensemble({
     seed: 1,
     servers: 3,
@@ -123,7 +123,7 @@ test("L3: two servers do not follow a dead leader in turn, each on the other's w
   expect(ensemble.settle(1000, ["server1", "server2"])).toBe(true);
 });
 
-test("L3: two servers that cannot hear each other both follow the leader that their votes elect", () => {
+test("L3: two servers that are partitioned from each other both follow the leader that their votes elect", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(10_000)).toBe(true);
@@ -141,7 +141,7 @@ const restarting = (after: number): Pick<EnsembleOptions, "boot" | "onExit"> => 
 });
 
 test.each([600, 1200, 1800, 2400])(
-  "L3: two servers elected %i ms apart, by a voter that cannot store an epoch, find each other",
+  "L3: two servers that a voter with a failing disk elects %i ms apart agree on one leader",
   (apart) => {
     for (const after of [35_000, 95_000, 110_000, 185_000]) {
       const ensemble = new Ensemble({ seed: 1, servers: 3, ...restarting(after) });
@@ -159,22 +159,22 @@ test.each([600, 1200, 1800, 2400])(
 );
 
 /** `from>to`: traffic in that direction is blocked. */
-const BAD_LINES = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
+const BLOCKED_LINKS = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 
-test("L3: three servers elect neither of two candidates that only one of them can follow", () => {
+test("L3: a quorum forms although each of two candidates can be followed by only one other server", () => {
   const lost: number[] = [];
   for (let seed = 1; seed <= 40; seed++) {
     const ensemble = new Ensemble({
       seed,
       servers: 5,
       boot: (config, its) => new Peer(config, its),
-      // They give up one after the other, and each of them looks for a leader while others try to follow one.
+      // With long ticks the servers time out one by one, so some are LOOKING while others try to follow.
       config: { tickTime: 1000 },
       network: { ...FAST_NETWORK, latency: [20, 6000], connectTimeout: [100_000, 400_000] },
     });
     ensemble.start();
     expect(ensemble.settle(10_000)).toBe(true);
-    for (const line of BAD_LINES.split(" ")) {
+    for (const line of BLOCKED_LINKS.split(" ")) {
       const [from, to] = line.split(">").map((id) => `server${id}`) as [string, string];
       ensemble.strike({ kind: "block", from, to, lasts: Infinity });
     }
@@ -187,32 +187,32 @@ test("L3: three servers elect neither of two candidates that only one of them ca
 
 /** A minority has permanent faults, and the others crash and restart at random. True if they then elect a leader. */
 function recovers(seed: number): boolean {
-  const random = new Prng(seed);
-  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
+  const prng = new Prng(seed);
+  const pick = <T>(from: readonly T[]): T => from[prng.below(from.length)]!;
   const servers = pick([3, 3, 5, 5, 7]);
-  const ensemble = new Ensemble({ seed, servers, ...restarting(5000 + random.below(400_000)) });
+  const ensemble = new Ensemble({ seed, servers, ...restarting(5000 + prng.below(400_000)) });
   ensemble.start();
-  if (random.chance(2, 3)) ensemble.settle(10_000);
+  if (prng.chance(2, 3)) ensemble.settle(10_000);
   const healthy = [...ensemble.voters];
   const faulty: string[] = [];
   const trouble = pick(NAMES);
-  for (let left = 1 + random.below((servers - 1) / 2); left > 0; left--) {
-    const [host] = healthy.splice(random.below(healthy.length), 1) as [string];
+  for (let left = 1 + prng.below((servers - 1) / 2); left > 0; left--) {
+    const [host] = healthy.splice(prng.below(healthy.length), 1) as [string];
     faulty.push(host);
-    for (const fault of faultsOf(random.chance(1, 2) ? trouble : pick(NAMES), host, [], random)) ensemble.strike(fault);
-    if (random.chance(1, 2)) ensemble.strike({ kind: "crash", host, seed: 0, down: 10 + random.below(200) });
+    for (const fault of faultsOf(prng.chance(1, 2) ? trouble : pick(NAMES), host, [], prng)) ensemble.strike(fault);
+    if (prng.chance(1, 2)) ensemble.strike({ kind: "crash", host, seed: 0, down: 10 + prng.below(200) });
   }
-  for (let left = random.below(8); left > 0; left--) {
-    const down = random.below(random.chance(1, 3) ? 5000 : 200);
+  for (let left = prng.below(8); left > 0; left--) {
+    const down = prng.below(prng.chance(1, 3) ? 5000 : 200);
     ensemble.strike({ kind: "crash", host: pick(healthy), seed: 0, down });
-    ensemble.until(() => false, random.below(random.chance(1, 3) ? 4000 : 300));
+    ensemble.until(() => false, prng.below(prng.chance(1, 3) ? 4000 : 300));
   }
   ensemble.until(() => false, 5200);
   // With a quorum that follows it, a faulty server may go on leading.
   return ensemble.settle(25_000, healthy) || faulty.includes(ensemble.leader() ?? "");
 }
 
-test.each([0, 100])("L3: healthy servers elect a leader, whenever each restarts (from seed %i)", (first) => {
+test.each([0, 100])("L3: healthy servers elect a leader after restarts at random times (from seed %i)", (first) => {
   const lost = Array.from({ length: 100 }, (_, i) => first + i).filter((seed) => !recovers(seed));
   expect(lost).toEqual([]);
 });

@@ -19,7 +19,7 @@ function writesAreLinearizable(...bugs: MutantName[]): fc.IProperty<[Scenario]> 
       brief: true,
       attach: (_world, clients) => (history = clients),
     });
-    // The verdict rests on what clients saw: requests, replies and their times.
+    // The check uses only what clients saw: requests, replies and their times.
     expect(findOrder(writesOf(history!)!, zookeeper).kind).toBe("linearizable");
     // A violation of any other invariant would have ended the run early.
     expect(violation).toBeUndefined();
@@ -30,7 +30,10 @@ test("writes are linearizable", { timeout: 120_000 }, () => {
   fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 25 });
 });
 
-test.each<MutantName>(["version-not-checked", "sequence-reused"])("but not with the planted bug %s", (bug) => {
-  const { errorInstance } = fc.check(writesAreLinearizable(bug), { seed: 1, numRuns: 200, endOnFailure: true });
-  expect(errorInstance).toMatchObject({ actual: "violation", expected: "linearizable" });
-});
+test.each<MutantName>(["the linearizability check fails with the planted bug %s", "sequence-reused"])(
+  "but not with the planted bug %s",
+  (bug) => {
+    const { errorInstance } = fc.check(writesAreLinearizable(bug), { seed: 1, numRuns: 200, endOnFailure: true });
+    expect(errorInstance).toMatchObject({ actual: "violation", expected: "linearizable" });
+  },
+);

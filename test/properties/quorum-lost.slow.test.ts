@@ -4,7 +4,7 @@ import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const HOUR = 3_600_000;
 
-test("L1: a quorum that is lost and comes back an hour later leads again within seconds, having cost next to nothing", () => {
+test("L1: a quorum that returns after an hour elects a leader within seconds, and the wait takes few events", () => {
   for (const servers of [3, 5]) {
     const boot = (config: ConstructorParameters<typeof Peer>[0], seed: number): Peer => new Peer(config, seed);
     const ensemble = new Ensemble({ seed: servers, servers, boot });
@@ -18,7 +18,7 @@ test("L1: a quorum that is lost and comes back an hour later leads again within 
     expect(ensemble.serving()).toEqual([]);
     const before = ensemble.world.events;
     ensemble.world.run({ until: since + HOUR + 60_000 });
-    // Looking in vain costs next to nothing.
+    // The failing elections must have backed off.
     expect(ensemble.world.events - before).toBeLessThan(60_000 / 10);
     ensemble.start(...lost);
     expect(ensemble.settle(10_000)).toBe(true);

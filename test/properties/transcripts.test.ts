@@ -1,130 +1,130 @@
 /**
- * What servers say to each other in the exchanges everything rests on, as transcripts. After a change of what is said:
- * `npx vitest run test/properties/transcripts.test.ts --update`, and say in the commit why each changed line is right.
+ * Snapshots of the packets that servers exchange in Zab's basic cases. After a protocol change, run `npx vitest run
+ * test/properties/transcripts.test.ts --update`, and explain each changed line in the commit.
  */
 import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import type { PacketLog } from "../../sim/wire/packet-log.ts";
-import { Scene } from "./scene.ts";
+import { TestCluster } from "./test-cluster.ts";
 
 async function matches(name: string, { lines }: PacketLog): Promise<void> {
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(`transcripts/${name}.txt`);
 }
 
-test("discovery: three servers elect one, agree on an epoch, and begin it", async () => {
-  const scene = new Scene({ seed: 4 });
-  const talk = scene.listen("election", "quorum");
-  scene.ensemble.start();
-  scene.settle();
-  expect(scene.violations).toEqual([]);
-  await matches("discovery", talk);
+test("discovery: three servers elect a leader and establish an epoch", async () => {
+  const cluster = new TestCluster({ seed: 4 });
+  const packets = cluster.listen("election", "quorum");
+  cluster.ensemble.start();
+  cluster.settle();
+  expect(cluster.violations).toEqual([]);
+  await matches("discovery", packets);
 });
 
 test("a write: proposed, acknowledged, committed, answered", async () => {
-  const scene = Scene.started({ observers: 1 });
-  const talk = scene.listen("quorum", "client");
-  // Connections that stand are not understood: the client's is new, and the servers begin anew with a new leader.
-  scene.ensemble.crash(scene.leader);
-  scene.until(() => scene.ensemble.leader() !== undefined);
-  scene.settle(scene.ensemble.names.filter((name) => scene.ensemble.host(name).running));
-  talk.lines.length = 0;
-  const client = scene.client(scene.followers.find((name) => scene.ensemble.host(name).running)!);
-  scene.do(client, zk.create("/a", "1"));
-  scene.until(() => scene.isOne());
-  expect(scene.violations).toEqual([]);
-  await matches("write", talk);
+  const cluster = TestCluster.started({ observers: 1 });
+  const packets = cluster.listen("quorum", "client");
+  // PacketLog decodes only new connections, so elect a new leader and connect a new client.
+  cluster.ensemble.crash(cluster.leader);
+  cluster.until(() => cluster.ensemble.leader() !== undefined);
+  cluster.settle(cluster.ensemble.names.filter((name) => cluster.ensemble.host(name).running));
+  packets.lines.length = 0;
+  const client = cluster.client(cluster.followers.find((name) => cluster.ensemble.host(name).running)!);
+  cluster.do(client, zk.create("/a", "1"));
+  cluster.until(() => cluster.hasConverged());
+  expect(cluster.violations).toEqual([]);
+  await matches("write", packets);
 });
 
-test("DIFF: a follower that was away for a few writes is sent these", async () => {
-  const scene = Scene.started();
-  const [away] = scene.followers;
-  const client = scene.client(scene.leader);
-  scene.do(client, zk.create("/before", "1"));
-  scene.ensemble.crash(away!);
-  scene.do(client, zk.create("/while-away", "2"));
-  scene.do(client, zk.setData("/before", "3"));
-  const talk = scene.listen("quorum");
-  scene.ensemble.start(away!);
-  scene.settle();
-  expect(scene.isOne()).toBe(true);
-  expect(scene.violations).toEqual([]);
-  await matches("diff", talk);
+test("DIFF: a restarted follower receives the writes that it missed", async () => {
+  const cluster = TestCluster.started();
+  const [away] = cluster.followers;
+  const client = cluster.client(cluster.leader);
+  cluster.do(client, zk.create("/before", "1"));
+  cluster.ensemble.crash(away!);
+  cluster.do(client, zk.create("/while-away", "2"));
+  cluster.do(client, zk.setData("/before", "3"));
+  const packets = cluster.listen("quorum");
+  cluster.ensemble.start(away!);
+  cluster.settle();
+  expect(cluster.hasConverged()).toBe(true);
+  expect(cluster.violations).toEqual([]);
+  await matches("diff", packets);
 });
 
-test("TRUNC: a leader that logged alone cuts that off when it comes back", async () => {
-  const scene = Scene.started();
-  const old = scene.leader;
-  const client = scene.client(old);
-  scene.do(client, zk.create("/agreed", "1"));
-  scene.ensemble.isolate(old);
+test("TRUNC: a deposed leader truncates the write that only it has logged", async () => {
+  const cluster = TestCluster.started();
+  const old = cluster.leader;
+  const client = cluster.client(old);
+  cluster.do(client, zk.create("/agreed", "1"));
+  cluster.ensemble.isolate(old);
   const alone = client.ask(zk.create("/alone", "2"));
-  scene.until(() => scene.ensemble.leader() !== old && scene.ensemble.leader() !== undefined, "another leader");
-  scene.until(() => alone.settled);
+  cluster.until(() => cluster.ensemble.leader() !== old && cluster.ensemble.leader() !== undefined, "another leader");
+  cluster.until(() => alone.settled);
   expect(alone.error).toBe("CONNECTIONLOSS");
-  const other = scene.client(scene.leader);
-  scene.do(other, zk.create("/after", "3"));
-  const talk = scene.listen("quorum");
-  scene.ensemble.heal();
-  scene.settle();
-  scene.until(() => scene.isOne());
-  expect(scene.dataOn(old, "/alone")).toBeUndefined();
-  expect(scene.dataOn(old, "/after")).toBe("3");
-  expect(scene.violations).toEqual([]);
-  await matches("trunc", talk);
+  const other = cluster.client(cluster.leader);
+  cluster.do(other, zk.create("/after", "3"));
+  const packets = cluster.listen("quorum");
+  cluster.ensemble.heal();
+  cluster.settle();
+  cluster.until(() => cluster.hasConverged());
+  expect(cluster.dataOn(old, "/alone")).toBeUndefined();
+  expect(cluster.dataOn(old, "/after")).toBe("3");
+  expect(cluster.violations).toEqual([]);
+  await matches("trunc", packets);
 });
 
-test("SNAP: a server without a history is sent the tree", async () => {
-  const scene = new Scene();
-  const [late, ...first] = scene.ensemble.names;
-  scene.ensemble.start(...first);
-  scene.settle(first);
-  const client = scene.client(scene.leader);
-  scene.do(client, zk.create("/a", "1"));
-  const talk = scene.listen("quorum");
-  scene.ensemble.start(late!);
-  scene.settle();
-  expect(scene.isOne()).toBe(true);
-  expect(scene.dataOn(late!, "/a")).toBe("1");
-  expect(scene.violations).toEqual([]);
-  await matches("snap", talk);
+test("SNAP: an empty server receives a snapshot", async () => {
+  const cluster = new TestCluster();
+  const [late, ...first] = cluster.ensemble.names;
+  cluster.ensemble.start(...first);
+  cluster.settle(first);
+  const client = cluster.client(cluster.leader);
+  cluster.do(client, zk.create("/a", "1"));
+  const packets = cluster.listen("quorum");
+  cluster.ensemble.start(late!);
+  cluster.settle();
+  expect(cluster.hasConverged()).toBe(true);
+  expect(cluster.dataOn(late!, "/a")).toBe("1");
+  expect(cluster.violations).toEqual([]);
+  await matches("snap", packets);
 });
 
-test("a session moves: the next server asks the leader, and what the last one sent late is refused", async () => {
-  const scene = new Scene({ seed: 2 });
-  const talk = scene.listen("quorum", "client");
-  scene.ensemble.start();
-  scene.settle();
-  talk.lines.length = 0;
-  const [one, two] = scene.followers;
-  const client = scene.client(one!, two!);
-  scene.do(client, zk.create("/e", null, { mode: "ephemeral" }));
+test("session move: the new server revalidates with the leader, which refuses the old server's late request", async () => {
+  const cluster = new TestCluster({ seed: 2 });
+  const packets = cluster.listen("quorum", "client");
+  cluster.ensemble.start();
+  cluster.settle();
+  packets.lines.length = 0;
+  const [one, two] = cluster.followers;
+  const client = cluster.client(one!, two!);
+  cluster.do(client, zk.create("/e", null, { mode: "ephemeral" }));
   const at = client.client.server!.split(":")[0]!;
-  talk.note(`what ${at} sends to its leader is slow from here on`);
-  scene.ensemble.strike({ kind: "slow", from: at, to: scene.leader, by: 250, lasts: 300 });
+  packets.note(`what ${at} sends to its leader is slow from here on`);
+  cluster.ensemble.strike({ kind: "slow", from: at, to: cluster.leader, by: 250, lasts: 300 });
   const late = client.ask(zk.setData("/e", "late"));
-  scene.pass(5);
-  scene.ensemble.strike({ kind: "cut", from: client.name, to: at, how: "reset" });
-  scene.until(() => late.settled && client.client.state === "connected");
+  cluster.pass(5);
+  cluster.ensemble.strike({ kind: "cut", from: client.name, to: at, how: "reset" });
+  cluster.until(() => late.settled && client.client.state === "connected");
   expect(late.error).toBe("CONNECTIONLOSS");
-  scene.do(client, zk.setData("/e", "here"));
-  scene.pass(400);
-  expect(scene.dataOn(scene.leader, "/e")).toBe("here");
-  expect(scene.isOne()).toBe(true);
-  expect(scene.violations).toEqual([]);
-  await matches("session-move", talk);
+  cluster.do(client, zk.setData("/e", "here"));
+  cluster.pass(400);
+  expect(cluster.dataOn(cluster.leader, "/e")).toBe("here");
+  expect(cluster.hasConverged()).toBe(true);
+  expect(cluster.violations).toEqual([]);
+  await matches("session-move", packets);
 });
 
-test("reconfig: an observer is given a vote", async () => {
-  const scene = new Scene({ seed: 2, observers: 1, config: { reconfigEnabled: true, skipAcl: true } });
-  const talk = scene.listen("quorum", "client");
-  scene.ensemble.start();
-  scene.settle();
-  talk.lines.length = 0;
-  const client = scene.client(scene.leader);
+test("reconfig: an observer becomes a voter", async () => {
+  const cluster = new TestCluster({ seed: 2, observers: 1, config: { reconfigEnabled: true, skipAcl: true } });
+  const packets = cluster.listen("quorum", "client");
+  cluster.ensemble.start();
+  cluster.settle();
+  packets.lines.length = 0;
+  const client = cluster.client(cluster.leader);
   const joining = ["server.4=server4:2888:3888:participant;server4:2181"];
-  scene.do(client, zk.reconfig({ joining }));
-  scene.settle();
-  scene.do(client, zk.create("/a", "1"));
-  scene.until(() => scene.isOne());
-  await matches("reconfig", talk);
+  cluster.do(client, zk.reconfig({ joining }));
+  cluster.settle();
+  cluster.do(client, zk.create("/a", "1"));
+  cluster.until(() => cluster.hasConverged());
+  await matches("reconfig", packets);
 });

@@ -28,7 +28,7 @@ test.each<[MutantName, RegExp]>([
   ["missed-changes-untold", /^W5$/], // watches survive reconnects
   ["watch-not-removed", /^W(7|10)$/], // watch removal; no spurious events
   ["one-shot-stays", /^W10$/],
-])("but not with the planted bug %s", (bug, invariant) => {
+])("the watch checks fail with the planted bug %s", (bug, invariant) => {
   const { errorInstance } = fc.check(watchesKeepTheirSemantics(bug), { seed: 1, numRuns: 200, endOnFailure: true });
   expect(errorInstance).toMatchObject({ actual: { invariant: expect.stringMatching(invariant) } });
 });

@@ -7,11 +7,11 @@ import type { ClientOptions, ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
-import { DeafLink } from "../support/deaf-link.ts";
+import { LossyProxy } from "../support/lossy-proxy.ts";
 
 export class TestServer {
   readonly #clients: ZooKeeper[] = [];
-  readonly #links: DeafLink[] = [];
+  readonly #links: LossyProxy[] = [];
   #server: RunningServer | undefined;
 
   constructor() {
@@ -35,8 +35,8 @@ export class TestServer {
     return zk;
   }
 
-  async deafClient(): Promise<{ zk: ZooKeeper; link: DeafLink }> {
-    const link = await DeafLink.to(this.#server!.clientPort!);
+  async deafClient(): Promise<{ zk: ZooKeeper; link: LossyProxy }> {
+    const link = await LossyProxy.to(this.#server!.clientPort!);
     this.#links.push(link);
     return { zk: await this.client({}, link.port), link };
   }

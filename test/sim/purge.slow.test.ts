@@ -1,4 +1,4 @@
-/** Crashes inside a purge while clients write, with every checker listening and nothing waived. */
+/** Crashes during a purge while clients write, with all checkers on and nothing waived. */
 import { expect, test } from "vitest";
 import type { FactListener, ScheduledFault, Simulator } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
@@ -75,7 +75,7 @@ test.each([
   ["at start", 1],
   ["periodic", 1],
 ] as const)(
-  "a purge (%s, %i servers) survives a crash and a power loss of all at every disk operation",
+  "a purge (%s, %i servers) survives a crash, or a power loss of all servers, at every disk operation",
   (kind, voters) => {
     const { points, removed, violation: undisturbed, crashes: undisturbedCrashes } = run(kind, voters, []);
     expect(undisturbed).toBeUndefined();

@@ -8,7 +8,7 @@ import type { Step } from "../../sim/workload/steps.ts";
 const violations = (given: Scenario, length: number) =>
   Array.from({ length }, (_, seed) => runScenario({ ...given, seed }, { brief: true }).violation?.what ?? []).flat();
 
-test("two servers whose election timers run in step do not swap votes for ever", () => {
+test("two servers with synchronized election timers do not swap votes forever", () => {
   const given = scenario({
     calmAt: 2000,
     faults: [
@@ -85,13 +85,13 @@ test("two pipelined removals leave no persistent watch on the server", () => {
     { at: 500, op: "create", path },
     { at: 600, op: "setData", path },
   ];
-  const conversation = new PacketLog(["client"]);
+  const packets = new PacketLog(["client"]);
   const given = scenario({ clients: [{ library: true, steps }], phases: [], calmAt: 700 });
-  expect(runScenario(given, { attach: ({ network }) => conversation.listen(network) }).violation).toBeUndefined();
-  expect(conversation.lines.filter((line) => line.includes("  event "))).toHaveLength(1);
+  expect(runScenario(given, { attach: ({ network }) => packets.listen(network) }).violation).toBeUndefined();
+  expect(packets.lines.filter((line) => line.includes("  event "))).toHaveLength(1);
 });
 
-test("a lost disk waives nothing for the server that its trigger names", () => {
+test("a loseDisk fault waives invariants only for its target, not for the server in its trigger", () => {
   const when = { host: "server3", fact: "established", nth: 1 } as const;
   const given = scenario({ faults: [{ when, fault: { kind: "loseDisk", host: "server1", down: 100 } }], phases: [] });
   const { violation, waived } = runScenario(given);

@@ -1,4 +1,4 @@
-/** Repair from peers, with every checker listening and nothing waived. */
+/** Repair from peers, with all checkers on and nothing waived. */
 import { expect, test } from "vitest";
 import { REPAIR_WAITING } from "../../core/server/repair.ts";
 import { findScenario } from "../../scenarios/catalogue.ts";
@@ -77,7 +77,7 @@ test("with autoRepair=false a damaged member does not start", () => {
   expect([violation, premises.get("R1 R2"), marks.get("too many damaged to repair")]).toEqual([undefined, 0, 1]);
 });
 
-test("a server that votes before it is repaired is caught", () => {
+test("a server that votes before it is repaired violates R1", () => {
   const plan = findScenario("damaged-server-waits-for-the-other-copy")!.scenario;
   expect(runScenario(plan, { mutants: new Set(["votes-before-repair"]) }).violation?.invariant).toBe("R1");
 });

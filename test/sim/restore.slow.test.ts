@@ -34,7 +34,7 @@ describe.each([
   ["a follower", "server1"],
   ["the leader", "server3"],
 ])("a restore at %s", (_, at) => {
-  test("is over within the time that the faults cover", () => {
+  test("completes within the interval in which the other tests inject faults", () => {
     const serving = new Set<string>();
     runScenario(restoring([at]), {
       brief: true,
@@ -68,7 +68,7 @@ describe.each([
   });
 });
 
-test("the followers wait for a restoring member whose disk delays its taking the lead", () => {
+test("the followers wait for a restoring member whose slow disk delays its leadership", () => {
   const fault: Fault = { kind: "slowDisk", host: "server1", by: 2500, lasts: 25 };
   const slow = { config: { tickTime: 1000 }, faults: [{ when: { at: 480 }, fault }], calmAt: 6000 };
   const report = runScenario(restoring(["server1"], slow));
@@ -98,7 +98,7 @@ test.each([
   expect(atEveryEvent(plan, { host: "server1", ...DURING }, faults, { budget }).length).toBeGreaterThan(40);
 });
 
-test("a restore that is stored without a quorum's promise fails these checks", () => {
+test("a restore that is stored before a quorum accepts its epoch causes violations", () => {
   const options = { budget, mutants: new Set(["restore-without-promise"] as const) };
   const reports = atEveryEvent(
     restoring(["server1"]),
@@ -148,7 +148,7 @@ describe("the repair of a wiped member", () => {
   });
 
   test.each([
-    ["a kill of it", "server1", CRASHES.kill("server1")],
+    ["a kill of that member", "server1", CRASHES.kill("server1")],
     ["a kill of the leader", "server1", CRASHES.kill("server3")],
     ["a power loss of all", "server1", CRASHES.powerLoss(SERVERS)],
     ["a power loss of all", "server3", CRASHES.powerLoss(SERVERS)],

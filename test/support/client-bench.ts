@@ -1,6 +1,6 @@
 /**
- * A client actor without sockets: the test plays the network and the server, byte by byte, and owns the clock. Calls
- * of the application and what became of them are plain records.
+ * Runs a client actor without sockets. The test acts as the network and the server, and controls the clock. The results
+ * of calls are plain records.
  */
 import type { Address, ConnId, Context } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
@@ -28,11 +28,11 @@ import {
 import type { ConnectRequest } from "../../core/protocol/headers.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
 
-/** A connection that the client asked for, from the other end. */
+/** The server's end of a connection that the client opened. */
 export interface Peer {
   readonly conn: ConnId;
   readonly server: Address;
-  /** What the client has sent and the test has not yet looked at. */
+  /** The bytes that the client has sent and the test has not taken yet. */
   sent: Uint8Array;
   /** The client has closed it. */
   closed: boolean;
@@ -42,16 +42,16 @@ export interface SentRequest {
   readonly xid: number;
   readonly type: number;
   readonly name: string;
-  /** Stands at the body. */
+  /** Positioned after the header. */
   readonly body: Reader;
 }
 
-/** What became of a call. */
+/** The result of a call. */
 export interface Outcome<T> {
   value: T | undefined;
   error: ZooKeeperError | undefined;
   settled: boolean;
-  /** Set by a test: nobody waits any more. */
+  /** Set by a test: the caller has aborted the call. */
   withdrawn?: boolean;
 }
 
@@ -63,7 +63,7 @@ export class ClientBench {
   readonly client: Client;
   readonly peers: Peer[] = [];
   readonly states: ClientState[] = [];
-  /** In the order in which the client told of them: `state`, `event path`, or what a call settled with. */
+  /** State changes, watch events and call results, in the order in which the client reported them. */
   readonly log: string[] = [];
   readonly events: WatchEvent[] = [];
   halted: number | undefined;
@@ -124,7 +124,7 @@ export class ClientBench {
   deliver(bytes: Uint8Array, peer: Peer = this.peer): void {
     const lent = bytes.slice();
     this.run((cx) => this.client.onReceived(cx, peer.conn, lent));
-    // What was lent is no longer ours to rely on.
+    // Overwrites the buffer, to catch a client that keeps a reference to it.
     lent.fill(0xee);
   }
 
@@ -143,7 +143,7 @@ export class ClientBench {
     return requests;
   }
 
-  /** The one request that was sent since. */
+  /** The only request sent since the last call. */
   request(): SentRequest {
     const requests = this.requests();
     if (requests.length !== 1) throw new Error(`sent: ${requests.map((each) => each.name).join(", ")}`);
@@ -175,7 +175,7 @@ export class ClientBench {
     return outcome;
   }
 
-  /** A listener which notes what it hears under `name`. */
+  /** A watch listener that logs its events under `name`. */
   listener(name = ""): WatchListener {
     return (event) => {
       this.events.push(event);

@@ -20,7 +20,7 @@ export function runJob<T>(host: EventHost, job: (io: DiskIo) => DiskJob<T>, oper
   return result;
 }
 
-/** Writes a snapshot on a disk that is as slow as can be. Yields before each event, and returns the error, if any. */
+/** Writes a snapshot one disk operation at a time. Yields before each event, and returns the error, if any. */
 export function* snapshotSteps(disk: MemoryDisk, writer: SnapshotWriter, nodes: number) {
   const runner = new DiskRunner();
   const results: (StorageError | void)[] = [];

@@ -1,9 +1,9 @@
-/** Runs a scenario once for each event of a server in a stretch of time, with faults right after that event. */
+/** Runs a scenario once for each event of a server in a time interval, with faults right after that event. */
 import { expect } from "vitest";
 import type { Fault, Report, RunOptions, Scenario } from "../../sim/index.ts";
 import { runScenario } from "../../sim/index.ts";
 
-export interface Stretch {
+export interface Interval {
   readonly host: string;
   /** Milliseconds. */
   readonly from: number;
@@ -13,7 +13,7 @@ export interface Stretch {
 /** Events are messages, timers and disk operations. Returns the reports, which have violations only with mutants. */
 export function atEveryEvent(
   plan: Scenario,
-  { host, from, to }: Stretch,
+  { host, from, to }: Interval,
   faultsAt: (nth: number) => Fault[],
   options: RunOptions = {},
 ): Report[] {

@@ -1,6 +1,6 @@
 import type { Actor } from "../../core/actor.ts";
 
-/** Does nothing; a test spreads it and writes the handlers it is about. */
+/** An actor that does nothing. A test spreads it and overrides the handlers that it needs. */
 export const idle: Actor = {
   onStarted() {},
   onAccepted() {},

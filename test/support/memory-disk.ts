@@ -1,6 +1,6 @@
 /**
- * A host with a disk and nothing else: runs handlers, keeps files in memory, completes operations one by one when told
- * to. What is not synced is lost, or torn, in {@link MemoryDisk.crash}. A fake of the host, not of any module of ours.
+ * A fake host with only a disk. It runs handlers, keeps files in memory, and completes operations when the test asks.
+ * {@link MemoryDisk.crash} loses or tears unsynced data.
  */
 import { NO_FACTS } from "../../core/actor.ts";
 import type {
@@ -22,10 +22,10 @@ interface MemoryFile {
   position: number;
   /** At least `position`; the difference is padding. */
   size: number;
-  /** What a crash leaves: so many bytes as they are, and zeros up to the size. */
+  /** What survives a power loss: this many bytes, and zeros up to `durableSize`. */
   durablePosition: number;
   durableSize: number;
-  /** The durable bytes themselves, once what they were was cut off and that is not durable yet. */
+  /** The old durable bytes, while a truncation of them is not durable yet. */
   durableBytes: Uint8Array | undefined;
   failure: DiskError | undefined;
 }
@@ -44,17 +44,17 @@ export class MemoryDisk implements EffectSink {
   #durableNames: Map<string, MemoryFile> = new Map();
   #pending: Pending[] = [];
   #now = 0;
-  /** The wall clock when the process at hand began. */
+  /** The wall clock at the start of the current process. */
   #wallOrigin = 1_700_000_000_000;
   #outbox: Outbox;
   /** How long an event takes. */
   protected eventTakes = 1;
   /** Bytes that may be stored; beyond it appends fail. */
   capacity: number = Infinity;
-  /** Operations asked for, like `sync log/version-2/log.1`. */
+  /** The requested operations, such as `sync log/version-2/log.1`. */
   readonly trace: string[] = [];
   halted: string | undefined;
-  /** Appended and not yet synced, and the most there has ever been. */
+  /** The bytes appended and not yet synced, and their maximum so far. */
   unsyncedBytes = 0;
   unsyncedBytesMax = 0;
   readonly #facts: Facts;
@@ -68,7 +68,7 @@ export class MemoryDisk implements EffectSink {
     return this.#now;
   }
 
-  /** A name for a connection, for those who have connections too. */
+  /** A new connection id, for subclasses with a network. */
   protected nextConn(): ConnId {
     return this.#outbox.nextConn();
   }
@@ -115,7 +115,7 @@ export class MemoryDisk implements EffectSink {
     while (this.#pending.length > 0) this.completeOne(user);
   }
 
-  /** The process ends; what it wrote stays, synced or not. */
+  /** Kills the process. Its writes stay, synced or not. */
   kill(): void {
     this.#pending = [];
     this.#outbox = this.#newOutbox();
@@ -123,7 +123,7 @@ export class MemoryDisk implements EffectSink {
     this.#now = 0;
   }
 
-  /** The power goes. `keep` says how much of a file's unsynced bytes survives (a count), and so tears them. */
+  /** A power loss. `keep` returns how many of a file's unsynced bytes survive. */
   crash(keep: (name: string, unsynced: number) => number = () => 0): void {
     this.kill();
     this.files = new Map();
@@ -162,11 +162,11 @@ export class MemoryDisk implements EffectSink {
     return [...this.files.keys()].sort((a, b) => (a < b ? -1 : 1));
   }
 
-  /** Without the marks of history-marks.ts. */
+  /** Without the marker files of history-marks.ts. */
   historyNames(): string[] {
     return this.names().filter((name) => !isMark(name));
   }
-  /** As in a directory of Apache's, or before the first txn of the newest log was durable. */
+  /** Removes the marker files, as in Apache's directories or before the newest log's first txn was durable. */
   withoutMarks(): this {
     for (const name of this.names()) if (isMark(name)) this.delete(name);
     return this;

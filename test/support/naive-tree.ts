@@ -1,7 +1,6 @@
 /**
- * The namespace as an obvious program: one object per node, everything derived by looking at all of them. What
- * core/tree must equal (Java: DataTree). The simulator's TreeModel rejects a txn that does not fit; this model
- * specifies what such a txn does, as when a log is replayed over a fuzzy snapshot.
+ * A simple reference model of core/tree (Java: DataTree): one object per node, and no indexes. The simulator's
+ * TreeModel rejects an invalid txn; this model specifies its effect, as when a log is replayed over a fuzzy snapshot.
  */
 import { crc32 } from "node:zlib";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -64,7 +63,7 @@ export class NaiveTree {
     return BigInt.asUintN(64, sum);
   }
 
-  /** The code of the result: of a multi's first failure. */
+  /** Returns the result code; for a multi, that of its first failure. */
   apply(header: TxnHeader, txn: Txn): number {
     const code = this.#applyAny(header, txn);
     this.lastProcessedZxid = Math.max(this.lastProcessedZxid, header.zxid);
@@ -101,7 +100,7 @@ export class NaiveTree {
     }
     if (txn.type === OpCode.closeSession) {
       for (const path of txn.paths ?? []) this.#delete(path, header.zxid);
-      // Newest first, which is core/tree's choice: the order is nobody's promise.
+      // Newest first, as in core/tree. ZooKeeper does not specify the order.
       for (const path of this.ephemeralsOf(header.clientId).reverse()) this.#delete(path, header.zxid);
       return 0;
     }

@@ -1,4 +1,4 @@
-/** Two hosts that talk: for seeing what a fault does to a connection and to a process. */
+/** A simulated client and echo server, for observing a fault's effect on a connection and a process. */
 import type { Actor, Address, ConnId } from "../../core/actor.ts";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
@@ -15,25 +15,25 @@ export function bytes(text: string): Uint8Array {
 export function pair(faults: readonly ScheduledFault[], seed = 1): { world: Simulator; log: string[] } {
   const log: string[] = [];
   const world = new Simulator({ seed, faults, network: { ...FAST_NETWORK, segmentation: "whole" } });
-  const see = (who: string, what: string): void => void log.push(`${Math.floor(world.now / 1000)} ${who} ${what}`);
+  const record = (who: string, what: string): void => void log.push(`${Math.floor(world.now / 1000)} ${who} ${what}`);
   const server = (run: number): Actor => ({
     ...idle,
-    onStarted: () => see("server", `run ${run}`),
-    onAccepted: (_cx, conn) => see("server", `accepted ${conn}`),
+    onStarted: () => record("server", `run ${run}`),
+    onAccepted: (_cx, conn) => record("server", `accepted ${conn}`),
     onReceived: (cx, conn, chunk) => cx.send(conn, chunk),
-    onClosed: (_cx, conn, cause) => see("server", `closed ${conn} ${cause}`),
+    onClosed: (_cx, conn, cause) => record("server", `closed ${conn} ${cause}`),
   });
   const client = (): Actor => {
     let wakeAt = 0;
     let conn: ConnId | undefined;
     return {
       ...idle,
-      onReceived: (_cx, _conn, chunk) => see("client", `got ${chunk.length}`),
+      onReceived: (_cx, _conn, chunk) => record("client", `got ${chunk.length}`),
       onClosed(_cx, old, cause) {
-        see("client", `closed ${old} ${cause}`);
+        record("client", `closed ${old} ${cause}`);
         conn = undefined;
       },
-      onConnected: (_cx, one) => see("client", `connected ${one}`),
+      onConnected: (_cx, one) => record("client", `connected ${one}`),
       onDeadline(cx) {
         wakeAt = cx.now + 10;
         if (conn === undefined) conn = cx.connect(ADDRESS);

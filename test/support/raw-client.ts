@@ -1,7 +1,4 @@
-/**
- * A client that speaks the protocol in bytes and keeps nothing to itself: every reply and event in the order in which it
- * came, closed or not. It is as patient, and as rude, as a test wants it.
- */
+/** A wire-level client of a ServerBench. It exposes every reply and event in order, and can send invalid requests. */
 import type { Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
@@ -59,7 +56,7 @@ export interface ConnectOptions {
   readonly lastZxidSeen?: number;
   /** False leaves the byte out, as clients up to 3.3 do. */
   readonly readOnlyByte?: boolean;
-  /** A read-only server will do. */
+  /** Accepts a read-only server. */
   readonly readOnly?: boolean;
   readonly from?: string;
 }
@@ -98,7 +95,7 @@ export function connectFrame(options: ConnectOptions = {}): Uint8Array {
   );
 }
 
-/** A string as bytes; a test's data is text mostly. */
+/** Encodes text as UTF-8. */
 export function bytesOf(text: string): Uint8Array {
   return encodeUtf8(text);
 }
@@ -110,7 +107,7 @@ export function isEvent(packet: Packet): packet is Event {
 export class RawClient {
   readonly bench: ServerBench;
   readonly peer: Peer;
-  /** What the server said to the connect request; undefined if it closed without a word. */
+  /** The connect response; undefined if the server closed the connection instead. */
   readonly welcome: ConnectResponse | undefined;
   #lastXid = 0;
   #packets: Packet[] = [];
@@ -144,7 +141,7 @@ export class RawClient {
     return xid;
   }
 
-  /** Everything that came since the last look, in order. */
+  /** The packets received since the last call, in order. */
   take(): Packet[] {
     this.#receive();
     const packets = this.#packets;
@@ -166,7 +163,7 @@ export class RawClient {
     if (at < 0) throw new Error(`no reply to type ${type}, the connection is ${this.closed ? "closed" : "open"}`);
     return this.#packets.splice(at, 1)[0] as Reply;
   }
-  /** Only the code. */
+  /** Like `call`, but returns only the error code. */
   err(type: number, body: Body = NO_BODY): number {
     return this.call(type, body).err;
   }
@@ -174,7 +171,7 @@ export class RawClient {
   create(path: string | null, data = "", flags = 0, acl: readonly RawAcl[] | null = OPEN_ACL_UNSAFE): Reply {
     return this.call(OpCode.create, createBody(path, data, flags, acl));
   }
-  /** The path it got. */
+  /** Creates a node and returns its path. Throws on an error. */
   created(path: string, data = "", flags = 0, acl: readonly RawAcl[] = OPEN_ACL_UNSAFE): string {
     const reply = this.create(path, data, flags, acl);
     if (reply.err !== 0) throw new Error(`create ${path} answered ${reply.err}`);
@@ -249,7 +246,7 @@ export class RawClient {
     return this.call(OpCode.closeSession);
   }
 
-  /** A server that gathers writes, or is busy with others', may take its time. */
+  /** A server that batches writes, or is busy, may reply only after some time. */
   #wait(): void {
     const { bench, peer } = this;
     for (let left = 100; bench.patience > 0 && left > 0 && peer.length === 0 && !peer.closed; left--) {
@@ -278,7 +275,7 @@ export function setDataBody(path: string | null, data: string, version = -1): Bo
   return (w) => writeSetDataRequest(w, { path, data: bytesOf(data), version });
 }
 
-/** Asks a four-letter word on a connection of its own; the answer's text, undefined while the connection is open. */
+/** Sends a four-letter word on a new connection. Returns the reply; undefined if the connection stays open. */
 export function ask(bench: ServerBench, word: string, more: Uint8Array = new Uint8Array(0)): string | undefined {
   const peer = bench.accept();
   const bytes = new Uint8Array([...bytesOf(word), ...more]);

@@ -1,7 +1,7 @@
-/** The command lines of this repository's own tools, `npm run <name> -- --help`: options and errors as `vivarium` has them. */
+/** Command-line parsing for the repository's npm scripts, with the same help and errors as `vivarium`. */
 import { Command } from "commander";
 
-/** Options are to be added, and `parse` to be called: for what it does not know it ends the process with 2. */
+/** Add options, then call `parse`. A usage error exits with 2. */
 export function script(name: string, about: string): Command {
   return new Command(`npm run ${name} --`)
     .description(about)

@@ -1,6 +1,6 @@
 /**
- * A client port with a server behind it that does what a test says: it takes any role, prepares as a leader or forwards
- * as a learner to a {@link ScriptedLeader}, and commits when told to. No log, no network between servers.
+ * A real client port in front of a server that the test controls. It takes any role, prepares txns as a leader or
+ * forwards requests to a {@link ScriptedLeader}, and commits on demand. It has no log and no quorum network.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, Millis, Port } from "../../core/actor.ts";
 import { AuthProviders } from "../../core/auth/providers.ts";
@@ -47,7 +47,7 @@ export function stateOf(config: ServerConfig): ServerState {
   };
 }
 
-/** What a txn is on the wire and in the log. */
+/** Decodes a txn from its wire and log format. */
 function decoded(payload: Uint8Array): TxnEntry {
   const entry = readTxnEntry(new Reader(payload));
   if (entry === undefined) throw new Error("a prepared txn can be read back");
@@ -75,7 +75,7 @@ export class ScriptedLeader {
     });
   }
 
-  /** A REQUEST of `owner`; the last proposal is what became of it. */
+  /** Prepares a request that the learner `owner` forwarded, and returns its proposal. */
   take(cx: Context, asked: Request, body: Uint8Array, owner: unknown): Uint8Array {
     const request = new Request(undefined, asked.session, asked.xid, asked.type, cx.now);
     request.ids = asked.ids;
@@ -91,7 +91,7 @@ interface Forwarded {
   readonly request: Request;
   readonly body: Uint8Array;
 }
-interface Question {
+interface Revalidation {
   readonly session: SessionId;
   readonly timeout: Millis;
   readonly answer: (cx: Context, valid: boolean) => void;
@@ -101,7 +101,7 @@ export interface ScriptedOptions {
   readonly mode: ServerMode;
   readonly config?: Partial<ServerConfig>;
   readonly ensemble?: Partial<EnsembleConfig>;
-  /** Of a learner. */
+  /** The leader, if the server is a learner. */
   readonly leader?: ScriptedLeader;
 }
 
@@ -118,8 +118,8 @@ export class ScriptedServer implements Actor, PortServer {
   refusingWrites = false;
   /** Commits wait for {@link commitAll}. */
   slow = false;
-  /** Questions about sessions wait for the test. */
-  readonly asked: Question[] = [];
+  /** Session revalidations that the test has yet to answer. */
+  readonly asked: Revalidation[] = [];
   readonly leader: ScriptedLeader | undefined;
   readonly #outstanding: Forwarded[] = [];
   words: Partial<WordSource> = {};
@@ -150,7 +150,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.bench = new ServerBench(this.config, { wrap: () => this });
   }
 
-  /** Something happens that is no event of the host. */
+  /** Runs `body` as an event of the server. */
   act(body: (cx: Context) => void): void {
     this.bench.event((cx) => {
       this.port.begin(cx);
@@ -160,7 +160,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.bench.settle();
   }
 
-  /** Serves on, in another role. */
+  /** Changes its role, and serves again. */
   become(mode: ServerMode): void {
     this.act((cx) => {
       this.port.unserve(cx);
@@ -178,7 +178,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.act((cx) => this.#commitAll(cx));
   }
 
-  /** A txn of somebody else, as a learner hears of it. */
+  /** Commits a txn that did not come from one of this learner's clients. */
   hear(cx: Context, payload: Uint8Array): void {
     const { header } = decoded(payload);
     this.#commit(cx, new Request(undefined, header.clientId, header.cxid, header.type, cx.now), payload);
@@ -223,7 +223,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.#replies.flush(cx);
   }
 
-  // What the port asks
+  // PortServer
 
   submitWrite(cx: Context, request: Request, body: Reader): void {
     if (this.#prepare !== undefined) return this.#prepare.prepare(cx, request, body);
@@ -241,7 +241,7 @@ export class ScriptedServer implements Actor, PortServer {
     this.#apply.answerSync(cx, request);
     this.port.onAnswered(cx, request);
   }
-  revalidate(cx: Context, session: SessionId, timeout: Millis, answer: Question["answer"]): void {
+  revalidate(cx: Context, session: SessionId, timeout: Millis, answer: Revalidation["answer"]): void {
     if (this.mode !== "leader") this.asked.push({ session, timeout, answer });
     else answer(cx, this.state.sessions.reopen(session, timeout, LOCAL_OWNER, cx.now));
   }
@@ -259,7 +259,7 @@ export class ScriptedServer implements Actor, PortServer {
     return answerWord(cx, source, link, word, rest);
   }
 
-  // What the host tells
+  // Actor
 
   onStarted(cx: Context): void {
     this.#serve(cx);

@@ -1,6 +1,6 @@
 /**
- * How long `work` takes. Only for what takes minutes when it is wrong and no time when it is right: otherwise a test would
- * judge the machine.
+ * How long `work` takes. Use it only where a bug takes minutes and correct code almost no time, or the test would
+ * measure the machine.
  */
 export function secondsOf(work: () => void): number {
   const began = performance.now();

@@ -1,7 +1,6 @@
 /**
- * A real StandaloneServer on a host of memory: its disk completes when told to, its clock moves when told to, and its
- * clients are {@link Peer}s that say bytes. Everything that can happen next happens in {@link ServerBench.settle}, in a
- * fixed order, so a test reads as a conversation.
+ * Runs a real StandaloneServer on an in-memory host. The test controls the disk and the clock, and its clients are
+ * {@link Peer}s that send bytes. {@link ServerBench.settle} runs all pending events in a fixed order.
  */
 import type { Actor, Address, ConnId, Context, Facts, Port } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
@@ -13,24 +12,24 @@ import { StandaloneServer } from "../../core/server/standalone.ts";
 import { Inbox } from "./inbox.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
-/** More events than any test needs to become quiet: beyond this the server is running in circles. */
+/** No test needs this many events to settle, so beyond it the server is in a loop. */
 const EVENTS_MAX = 200_000;
 
 /** The client's end of a connection. */
 export class Peer extends Inbox {
   readonly conn: ConnId;
   readonly #bench: ServerBench;
-  /** The server ended it. */
+  /** The connection is closed. */
   closed = false;
-  /** It was the client who ended it. */
+  /** The client closed it. */
   cutByClient = false;
-  /** The server asked for no more bytes. */
+  /** The server has paused reading from it. */
   paused = false;
   #reading = true;
-  /** Sent by the server and not read: what its host holds. */
+  /** Sent by the server, and queued in its host because the client is not reading. */
   #unread: Uint8Array[] = [];
   unreadBytes = 0;
-  /** Sent in the event at hand. */
+  /** Bytes sent during the current event. */
   #burst = 0;
   /** Sent by the client while paused. */
   waiting: Uint8Array[] = [];
@@ -41,7 +40,7 @@ export class Peer extends Inbox {
     this.conn = conn;
   }
 
-  /** Delivers `bytes`, and what follows from them. Bytes for a connection that is over are lost. */
+  /** Delivers `bytes`, and settles the server. Bytes for a closed connection are dropped. */
   send(bytes: Uint8Array): void {
     if (this.closed) return;
     if (this.paused) this.waiting.push(bytes);
@@ -67,16 +66,16 @@ export class Peer extends Inbox {
     if (wasFull) this.#bench.drained(this);
   }
 
-  /** What one event sent has gone out. */
+  /** Called at the end of each event. */
   endBurst(): void {
     this.#burst = 0;
   }
 
-  /** From the host. */
+  /** Receives bytes from the server. */
   arrive(bytes: Uint8Array): void {
     if (this.#burst === 0) this.#bench.bursting.push(this);
     this.#burst += bytes.length;
-    if (this.#reading && this.#burst > QUEUED_HIGH_WATER) this.#bench.oweDrained(this);
+    if (this.#reading && this.#burst > QUEUED_HIGH_WATER) this.#bench.queueDrained(this);
     if (this.#reading) return this.add(bytes);
     this.#unread.push(bytes.slice());
     this.unreadBytes += bytes.length;
@@ -86,7 +85,7 @@ export class Peer extends Inbox {
 export interface BenchOptions {
   readonly seed?: number;
   readonly facts?: Facts;
-  /** Puts something between the host and the server: how a test breaks it. */
+  /** Wraps the server, so that a test can inject a bug. */
   readonly wrap?: (server: StandaloneServer) => Actor;
   /** Does not start. */
   readonly asleep?: boolean;
@@ -96,11 +95,11 @@ export class ServerBench extends MemoryDisk {
   readonly config: ServerConfig;
   readonly #options: BenchOptions;
   readonly #peers = new Map<ConnId, Peer>();
-  /** Closed by the server, which has not heard of the end yet. */
-  #owed: Peer[] = [];
-  /** Took more in one event than a host hands to the network at once. */
+  /** Closed by the server, which has not had their `onClosed` yet. */
+  #closing: Peer[] = [];
+  /** Exceeded the high-water mark in one event, and so need an `onDrained`. */
   #drained: Peer[] = [];
-  /** To be delivered what waited while they were paused. */
+  /** Resumed, with bytes to deliver that the client sent during the pause. */
   #resumed: Peer[] = [];
   #server: StandaloneServer | undefined;
   #actor: Actor | undefined;
@@ -110,12 +109,12 @@ export class ServerBench extends MemoryDisk {
   protected override eventTakes = 0;
   /** Disk operations do not complete. */
   diskHeld = false;
-  /** Deadlines that are due are not delivered either: everything is held in one turn. */
+  /** Due deadlines are not delivered either, so the server stays in its current turn. */
   turnHeld = false;
   /** How long a client waits for an answer that does not come at once. */
   patience = 0;
   events = 0;
-  /** Those to whom the event at hand has sent something. */
+  /** The peers that were sent bytes during the current event. */
   readonly bursting: Peer[] = [];
 
   constructor(config: Partial<ServerConfig> = {}, options: BenchOptions = {}) {
@@ -131,7 +130,7 @@ export class ServerBench extends MemoryDisk {
     const server = new StandaloneServer({ ...this.config, ...config }, (this.#options.seed ?? 1) + this.#runs++);
     this.#server = server;
     this.#actor = this.#options.wrap?.(server) ?? server;
-    this.#happen((actor, cx) => actor.onStarted(cx));
+    this.#dispatch((actor, cx) => actor.onStarted(cx));
     this.settle();
   }
 
@@ -156,13 +155,13 @@ export class ServerBench extends MemoryDisk {
     const conn = this.nextConn();
     const peer = new Peer(this, conn);
     this.#peers.set(conn, peer);
-    this.#happen((actor, cx) => actor.onAccepted(cx, conn, port, from as Address, subject));
+    this.#dispatch((actor, cx) => actor.onAccepted(cx, conn, port, from as Address, subject));
     this.settle();
     return peer;
   }
 
   deliver(peer: Peer, bytes: Uint8Array): void {
-    this.#happen((actor, cx) => actor.onReceived(cx, peer.conn, bytes));
+    this.#dispatch((actor, cx) => actor.onReceived(cx, peer.conn, bytes));
     this.settle();
   }
 
@@ -170,27 +169,27 @@ export class ServerBench extends MemoryDisk {
     if (!this.#peers.delete(peer.conn)) return;
     peer.closed = true;
     peer.cutByClient = true;
-    this.#happen((actor, cx) => actor.onClosed(cx, peer.conn, "peer"));
+    this.#dispatch((actor, cx) => actor.onClosed(cx, peer.conn, "peer"));
     this.settle();
   }
 
   drained(peer: Peer): void {
     if (peer.closed || !this.#peers.has(peer.conn)) return;
-    this.#happen((actor, cx) => actor.onDrained(cx, peer.conn));
+    this.#dispatch((actor, cx) => actor.onDrained(cx, peer.conn));
     this.settle();
   }
 
-  /** Within an event. */
-  oweDrained(peer: Peer): void {
+  /** Queues an `onDrained`. Called during an event. */
+  queueDrained(peer: Peer): void {
     if (!this.#drained.includes(peer)) this.#drained.push(peer);
   }
 
   requestStop(): void {
-    this.#happen((actor, cx) => actor.onStopRequested(cx));
+    this.#dispatch((actor, cx) => actor.onStopRequested(cx));
     this.settle();
   }
 
-  /** Everything that can happen now, until nothing is left. */
+  /** Runs events until none is pending. */
   override settle(): void {
     if (this.#settling) return;
     this.#settling = true;
@@ -203,11 +202,11 @@ export class ServerBench extends MemoryDisk {
     }
   }
 
-  /** One thing that can happen now; false when nothing can. */
+  /** Runs one pending event; false if there is none. */
   step(): boolean {
-    const over = this.#owed.shift();
+    const over = this.#closing.shift();
     if (over !== undefined) {
-      this.#happen((actor, cx) => actor.onClosed(cx, over.conn, "local"));
+      this.#dispatch((actor, cx) => actor.onClosed(cx, over.conn, "local"));
       return true;
     }
     const resumed = this.#resumed.shift();
@@ -221,7 +220,7 @@ export class ServerBench extends MemoryDisk {
       return true;
     }
     if (!this.turnHeld && this.#actor!.deadline() <= this.now) {
-      this.#happen((actor, cx) => actor.onDeadline(cx));
+      this.#dispatch((actor, cx) => actor.onDeadline(cx));
       return true;
     }
     if (this.diskHeld || this.pendingCount === 0) return false;
@@ -230,13 +229,13 @@ export class ServerBench extends MemoryDisk {
     return true;
   }
 
-  /** Completes one disk operation although {@link diskHeld}, and what follows from it but for the disk. */
+  /** Completes one disk operation despite {@link diskHeld}, and then settles all other events. */
   completeDisk(): void {
     this.completeOne(this.#actor!);
     this.settle();
   }
 
-  /** Time passes, with everything that falls due on the way. */
+  /** Advances the clock, and runs the deadlines on the way. */
   pass(milliseconds: number): void {
     const until = this.now + milliseconds;
     this.settle();
@@ -249,14 +248,14 @@ export class ServerBench extends MemoryDisk {
     this.advance(Math.max(0, until - this.now));
   }
 
-  /** The process dies and the power goes; then a new run. */
+  /** A power loss and a restart. */
   crashAndRestart(keep?: (name: string, unsynced: number) => number): void {
     this.#forgetPeers();
     this.crash(keep);
     this.start();
   }
 
-  /** The process ends, if it has not by itself, and a new one begins; the disk stays as it is. */
+  /** Kills the process if it is running, and restarts it on the same disk. */
   restart(config: Partial<ServerConfig> = {}): void {
     this.#forgetPeers();
     this.kill();
@@ -267,19 +266,19 @@ export class ServerBench extends MemoryDisk {
     while (!peer.closed && !peer.paused) {
       const bytes = peer.waiting.shift();
       if (bytes === undefined) return;
-      this.#happen((actor, cx) => actor.onReceived(cx, peer.conn, bytes));
+      this.#dispatch((actor, cx) => actor.onReceived(cx, peer.conn, bytes));
     }
   }
 
   #forgetPeers(): void {
     for (const peer of this.#peers.values()) peer.closed = true;
     this.#peers.clear();
-    this.#owed = [];
+    this.#closing = [];
     this.#resumed = [];
     this.#drained = [];
   }
 
-  #happen(call: (actor: Actor, cx: Context) => void): void {
+  #dispatch(call: (actor: Actor, cx: Context) => void): void {
     if (!this.running) return;
     this.events++;
     this.event((cx) => call(this.#actor!, cx));
@@ -304,7 +303,7 @@ export class ServerBench extends MemoryDisk {
     if (peer === undefined) return;
     this.#peers.delete(conn);
     peer.closed = true;
-    this.#owed.push(peer);
+    this.#closing.push(peer);
   }
   override pause(conn: ConnId): void {
     const peer = this.#peers.get(conn);

@@ -1,6 +1,6 @@
 /**
- * A host with a simulated disk and nothing else, for parts that are not whole actors: it can be stopped after any disk
- * operation, and what of the rest survives a loss of power is drawn like in a whole simulation.
+ * A host with only a simulated disk, for storage code that is not a whole actor. It can be stopped after any disk
+ * operation, and a power loss has the same random effects as in a full simulation.
  */
 import { NO_FACTS } from "../../core/actor.ts";
 import type { ConnId, Context, DirectoryName, DiskOp, DiskOutcome, FileName } from "../../core/actor.ts";
@@ -53,14 +53,14 @@ export class SimStorage implements EffectSink {
     return result;
   }
 
-  /** Until nothing is under way, or so many operations have taken effect. */
+  /** Runs until no operation is pending, or `operations` of them have taken effect. */
   settle(user: User, operations = Infinity): void {
     this.#user = user;
     this.operations = 0;
     while (this.operations < operations && this.#agenda.step());
   }
 
-  /** `survival` undefined: only the process ends. */
+  /** A power loss, or only a process kill if `survival` is undefined. */
   crash(survival: Survival | undefined, seed: number): void {
     this.#disk.crash(survival, new Prng(seed));
     this.#outbox = newOutbox();

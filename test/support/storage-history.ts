@@ -1,6 +1,6 @@
 /**
- * Histories on a disk, made by the storage's own writers: every txn with zxid z creates the node `/z<z>`, so which txns
- * a tree has can be read off it.
+ * Writes txn histories to a test disk with the real storage code. The txn with zxid z creates the node `/z<z>`, so a
+ * tree shows which txns it contains.
  */
 import type { SessionId } from "../../core/base/ids.ts";
 import { epochOf, packZxid } from "../../core/base/zxid.ts";
@@ -53,7 +53,7 @@ export function zxidsIn(tree: DataTree): number[] {
     .toSorted((a, b) => a - b);
 }
 
-/** A server of storage only, that writes a history. */
+/** The storage layer of a server, writing a history. */
 export class HistoryWriter {
   readonly disk: MemoryDisk = new MemoryDisk();
   readonly config: ServerConfig;
@@ -62,7 +62,7 @@ export class HistoryWriter {
   readonly zxids: Zxid[] = [];
   last: Zxid;
   time = 1_700_000_000_000;
-  /** Of the snapshots taken. */
+  /** The zxids of the snapshots taken. */
   readonly snapshots: Zxid[] = [];
 
   constructor(config: ServerConfig = configWith()) {

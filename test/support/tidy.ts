@@ -1,6 +1,6 @@
-/** How the tidy test reads a source: as text, without a parser, so that anyone can follow. */
+/** Source scanning for test/tidy.test.ts. It uses regular expressions instead of a parser, to stay simple. */
 
-/** Names that bring in time, chance, locale or concurrency from outside, and what they are called in a report. */
+/** Sources of nondeterminism (time, randomness, locale, concurrency), each with its name in a failure message. */
 const BANNED: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/\bDate\b/, "Date"],
   [/\bMath\.random\b/, "Math.random"],
@@ -18,7 +18,7 @@ const PROMISES: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/\bPromise\b/, "Promise"],
 ];
 
-/** What of the banned names `source` uses outside comments and strings. */
+/** The banned names that `source` uses outside comments and strings. */
 export function bannedNames(source: string, promisesAllowed: boolean): string[] {
   const text = withoutStrings(withoutComments(source));
   const rules = promisesAllowed ? BANNED : [...BANNED, ...PROMISES];

@@ -1,4 +1,4 @@
-/** Looks at a whole tree from outside: is it what it says it is, and is it the same as another one? */
+/** Checks a whole data tree's internal consistency, and compares two trees. */
 import { countsInDigest, digestPrefix, nodeDigest } from "../../core/tree/digest.ts";
 import type { DataTree, NodeRef } from "../../core/tree/data-tree.ts";
 import { NO_NODE } from "../../core/tree/data-tree.ts";
@@ -11,7 +11,7 @@ function* nodesOf(tree: DataTree): Iterable<NodeRef> {
   for (let node = cursor.next(); node !== NO_NODE; node = cursor.next()) yield node;
 }
 
-/** What is wrong with `tree`: links, counts, ephemerals, digest. Empty when nothing is. */
+/** The inconsistencies in the links, counts, ephemeral index and digest of `tree`. */
 export function auditTree(tree: DataTree, digestEnabled: boolean): string[] {
   const wrong: string[] = [];
   let count = 0;
@@ -65,7 +65,7 @@ function digestOf(tree: DataTree, node: NodeRef, path: string): number {
   );
 }
 
-/** Where `one` and `other` differ in anything a client can see. Usage under quotas is no part of any transaction. */
+/** The differences that a client could see. Quota usage is skipped, because no transaction writes it. */
 export function compareTrees(one: DataTree, other: DataTree): string[] {
   const wrong: string[] = [];
   if (one.nodeCount !== other.nodeCount) wrong.push(`${one.nodeCount} nodes became ${other.nodeCount}`);

@@ -1,4 +1,4 @@
-/** Histories a leader could have proposed: every transaction is valid where it stands. */
+/** Generates histories that a leader could have proposed: every transaction is valid in its position. */
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -8,7 +8,7 @@ import { ACLS, type Entry, filled } from "./tree-txns.ts";
 
 const NAMES = ["a", "b", "c"];
 
-/** What one step does, as numbers that are taken modulo whatever there is to choose from. */
+/** The random choices for one step. Each is taken modulo the number of options. */
 export interface Choice {
   readonly kind: number;
   readonly where: number;

@@ -26,7 +26,7 @@ export interface Entry {
   readonly txn: Txn;
 }
 
-/** Few paths, so that transactions meet each other. */
+/** Few paths, so that transactions conflict. */
 const path = fc.oneof(
   { weight: 6, arbitrary: fc.constantFrom("/a", "/b", "/längere-näme") },
   { weight: 6, arbitrary: fc.constantFrom("/a/a", "/a/b", "/b/a", "/a/a-rather-long-component-of-a-path") },
@@ -103,7 +103,7 @@ const txn: fc.Arbitrary<Txn> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant(OpCode.createSession), timeOut: fc.constant(4000) }) },
 );
 
-/** Any transactions at all, sensible or not, with zxids that mostly grow and sometimes are replays. */
+/** Arbitrary transactions, valid or not. Their zxids mostly grow, and sometimes repeat as in a replay. */
 export function anyEntries(maxLength: number): fc.Arbitrary<Entry[]> {
   const step = fc.record({ txn, session: fc.constantFrom(...SESSIONS), advance: fc.integer({ min: -3, max: 5 }) });
   return fc.array(step, { maxLength, size: "max" }).map((steps) => {
@@ -132,7 +132,7 @@ export function recordingListener(events: NaiveEvent[]): TreeListener {
   };
 }
 
-/** Every reading of every node. */
+/** Compares every accessor of every node with the reference model. */
 export function expectEqualsNaive(tree: DataTree, naive: NaiveTree): void {
   expect(tree.nodeCount).toBe(naive.nodes.size);
   expect(tree.treeDigest.toBigInt()).toBe(naive.digest());

@@ -1,4 +1,4 @@
-/** Asks again and again, for a bounded time: for what other processes and real sockets do in their own time. */
+/** Polls with a timeout, for tests with other processes and real sockets. */
 import { setTimeout as pause } from "node:timers/promises";
 
 const PAUSE_MS = 20;

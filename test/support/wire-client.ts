@@ -1,4 +1,4 @@
-/** A client of an {@link Ensemble} that says bytes and waits, in simulated time, for what comes back. */
+/** A wire-level client of a simulated {@link Ensemble}. Its calls run the simulation until the reply arrives. */
 import type { Address, ConnId } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -46,9 +46,9 @@ export class WireClient {
     return this.welcome!.sessionId;
   }
 
-  /** A new connection to `server`; the one before is cut. True when the server gave, or gave back, a session. */
+  /** Closes its connection and connects to `server`. True if the server opened or resumed a session. */
   connect(server: string, options: ConnectOptions = {}): boolean {
-    this.#dial(clientAddressOf(server), connectFrame({ timeout: 1000, ...options }));
+    this.#open(clientAddressOf(server), connectFrame({ timeout: 1000, ...options }));
     const first = this.#nextFrame();
     this.welcome = first && readConnectResponse(new Reader(first));
     return (this.welcome?.timeOut ?? 0) > 0;
@@ -62,14 +62,14 @@ export class WireClient {
 
   /** The answer to a four-letter word. */
   ask(server: string, word: string): string {
-    this.#dial(clientAddressOf(server), bytesOf(word));
+    this.#open(clientAddressOf(server), bytesOf(word));
     this.#until(() => this.closed);
     return new TextDecoder().decode(this.#inbox.takeBytes());
   }
 
   send(type: number, body?: Body): number {
     const xid = ++this.#xid;
-    this.#say(requestFrame(xid, type, body));
+    this.#write(requestFrame(xid, type, body));
     return xid;
   }
 
@@ -86,7 +86,7 @@ export class WireClient {
     this.send(type, body);
     return this.take();
   }
-  /** The code it is answered with. */
+  /** Returns the reply's error code. */
   create(path: string, flags = 0): number | undefined {
     return this.call(OpCode.create, createBody(path, "", flags, OPEN_ACL_UNSAFE))?.err;
   }
@@ -98,7 +98,7 @@ export class WireClient {
     this.closed = true;
   }
 
-  #dial(to: Address, first: Uint8Array): void {
+  #open(to: Address, first: Uint8Array): void {
     this.cut();
     this.#inbox.takeBytes();
     this.closed = false;
@@ -107,7 +107,7 @@ export class WireClient {
       cx.send(this.#conn, first);
     });
   }
-  #say(bytes: Uint8Array): void {
+  #write(bytes: Uint8Array): void {
     this.#host.run((cx) => {
       if (this.#conn !== undefined) cx.send(this.#conn, bytes);
     });

@@ -89,7 +89,7 @@ export class ReadsAndWatches {
   }
 
   #onReply(cursor: ClientCursor, { call, at }: ReceivedPacket & { readonly kind: "reply" }): void {
-    this.#nothingMissed(cursor, call.zxid, `the reply to xid ${call.xid}`, at);
+    this.#checkNoneMissed(cursor, call.zxid, `the reply to xid ${call.xid}`, at);
     const { watches } = cursor;
     watches.users = call.users;
     if (isWrite(call.request)) return;
@@ -152,52 +152,52 @@ export class ReadsAndWatches {
 
   #onEvent(cursor: ClientCursor, event: ReceivedEvent): void {
     if (event.zxid === -1) return void cursor.early.push(event);
-    this.#nothingMissed(cursor, event.zxid - 1, tell(event), event.at);
-    this.#settle(cursor, event);
+    this.#checkNoneMissed(cursor, event.zxid - 1, formatEvent(event), event.at);
+    this.#matchEvent(cursor, event);
   }
 
   #onRearmed(cursor: ClientCursor, { at, zxid, watches }: ReceivedPacket & { readonly kind: "rearmed" }): void {
-    this.#nothingMissed(cursor, zxid, "the setWatches reply", at);
+    this.#checkNoneMissed(cursor, zxid, "the setWatches reply", at);
     cursor.watches.rearm(watches, this.#model);
-    this.#count("W5", cursor.watches.owed.length);
-    for (const event of cursor.early) this.#settle(cursor, event);
+    this.#count("W5", cursor.watches.pending.length);
+    for (const event of cursor.early) this.#matchEvent(cursor, event);
     cursor.early = [];
-    const [missed] = cursor.watches.owed;
+    const [missed] = cursor.watches.pending;
     if (missed === undefined) return;
     const context = describeWatches(cursor, (watch) => !isPersistent(watch) && triggers(watch, missed));
     this.#report(
       "W5",
-      `${cursor.client} never received ${tell(missed)}, which happened while it was disconnected${context}`,
+      `${cursor.client} never received ${formatEvent(missed)}, which happened while it was disconnected${context}`,
       at,
     );
   }
 
   /** The events of one txn may come in any order: a closeSession deletes many nodes. */
-  #settle(cursor: ClientCursor, { at: when, zxid, type, path }: ReceivedEvent): void {
+  #matchEvent(cursor: ClientCursor, { at: when, zxid, type, path }: ReceivedEvent): void {
     const { client, watches } = cursor;
     this.#count("W10");
-    const { owed } = watches;
-    const at = owed.findIndex((one) => one.zxid === zxid && one.type === type && one.path === path);
-    if (at >= 0) return void owed.splice(at, 1);
+    const { pending } = watches;
+    const at = pending.findIndex((one) => one.zxid === zxid && one.type === type && one.path === path);
+    if (at >= 0) return void pending.splice(at, 1);
     const why = "but it has no such watch, already received the event, or the change did not happen";
     this.#report(
       "W10",
-      `${client} received ${tell({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,
+      `${client} received ${formatEvent({ type, path, zxid })}, ${why}${describeWatches(cursor, (watch) => covers(watch, path))}`,
       when,
     );
   }
 
-  #nothingMissed(cursor: ClientCursor, zxid: number, told: string, at: Micros): void {
+  #checkNoneMissed(cursor: ClientCursor, zxid: number, received: string, at: Micros): void {
     const { client, watches } = cursor;
-    const [first] = watches.owed;
+    const [first] = watches.pending;
     if (first === undefined || first.zxid > zxid) return;
     const context = describeWatches(cursor, (watch) => triggers(watch, first));
     this.#report(
       "W2",
-      `${client} received ${told} as of ${formatZxid(zxid)} before the event ${tell(first)}${context}`,
+      `${client} received ${received} as of ${formatZxid(zxid)} before the event ${formatEvent(first)}${context}`,
       at,
     );
-    watches.owed.length = 0;
+    watches.pending.length = 0;
   }
 }
 
@@ -219,6 +219,6 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
   return ` (${[...watches].join(", ")}; ${reconnects.length === 0 ? "no reconnect since" : `reconnected ${reconnects.join(", ")}`})`;
 }
 
-function tell({ type, path, zxid }: PendingEvent): string {
+function formatEvent({ type, path, zxid }: PendingEvent): string {
   return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
 }

@@ -26,7 +26,7 @@ export class CommitTimes implements FactListener {
   }
 }
 
-const LOOKS: ReadonlySet<string> = new Set<Request["op"]>([
+const READS: ReadonlySet<string> = new Set<Request["op"]>([
   "getData",
   "exists",
   "getChildren",
@@ -47,7 +47,7 @@ export function checkTimeliness(
 ): number {
   let missing = 0;
   for (const { request, client, server, asked, answered, zxid } of calls) {
-    if (answered === Infinity || zxid <= 0 || !LOOKS.has(request.op)) continue;
+    if (answered === Infinity || zxid <= 0 || !READS.has(request.op)) continue;
     const missed = firstAfter(history, zxid);
     const since = missed === undefined ? undefined : committed.get(missed);
     if (since === undefined || since >= asked) continue;

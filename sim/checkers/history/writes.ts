@@ -75,18 +75,18 @@ export class Writes {
     const { zxid } = entry.header;
     const found = this.#zxids.get(call);
     if (found !== undefined) {
-      const twice = `${tell(call)} happened twice, as ${formatZxid(found)} and ${formatZxid(zxid)}`;
+      const twice = `${formatCall(call)} happened twice, as ${formatZxid(found)} and ${formatZxid(zxid)}`;
       this.#report("C7", twice, momentOf(call));
     }
     this.#zxids.set(call, zxid);
     this.#inOrder(call, entry);
     if (isEnded(entry) && this.#model.sessions.has(call.session))
-      this.#report("E2", `${tell(call)} was refused as expired while its session was open`, momentOf(call));
+      this.#report("E2", `${formatCall(call)} was refused as expired while its session was open`, momentOf(call));
     if (isSessionRefusal(entry)) return;
     this.#count("data model");
     const wrong = explainWrite(call.request, entry, this.#model, call.users, this.#options);
     if (wrong === undefined) return;
-    this.#report("data model", `${tell(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
+    this.#report("data model", `${formatCall(call)}, logged as ${formatZxid(zxid)}, ${wrong}`, momentOf(call));
   }
 
   /** Call it after the txn is applied to the model. */
@@ -98,10 +98,10 @@ export class Writes {
     this.#count("C7");
     if (isEnded(entry)) this.#sessions.get(call.session)!.refused ??= call;
     const err = txn.type === OpCode.error ? txn.err : Code.OK;
-    const report = (otherwise: string): void => this.#report("C7", `${tell(call)}${otherwise}`, call.answered);
-    const told = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
-    if (call.zxid !== header.zxid) report(`${told}; in the history it is ${formatZxid(header.zxid)}`);
-    if (call.err !== err && txn.type !== OpCode.multi) report(`${told}; the history says ${codeName(err)}`);
+    const report = (otherwise: string): void => this.#report("C7", `${formatCall(call)}${otherwise}`, call.answered);
+    const reply = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
+    if (call.zxid !== header.zxid) report(`${reply}; in the history it is ${formatZxid(header.zxid)}`);
+    if (call.err !== err && txn.type !== OpCode.multi) report(`${reply}; the history says ${codeName(err)}`);
     const path = "path" in txn ? txn.path : undefined;
     const wrong =
       txn.type === OpCode.multi ? explainMultiReply(call, txn.txns) : explainWriteReply(call, path, this.#model);
@@ -117,16 +117,20 @@ export class Writes {
         if (call.answered === Infinity) continue;
         if (call.err !== Code.OK) {
           if (this.#zxids.has(call) || REFUSALS_WITHOUT_TXN.has(call.err)) continue;
-          this.#report("C7", `${tell(call)} returned ${codeName(call.err)} and is not in the history`, call.answered);
+          this.#report(
+            "C7",
+            `${formatCall(call)} returned ${codeName(call.err)} and is not in the history`,
+            call.answered,
+          );
           continue;
         }
         if (refused !== undefined && call.answered > refused.answered) {
-          this.#report("E2", `${tell(refused)} returned SESSIONEXPIRED, but the session continued`);
+          this.#report("E2", `${formatCall(refused)} returned SESSIONEXPIRED, but the session continued`);
         }
         if (this.#zxids.has(call)) continue;
         if (call.request.op === "closeSession" && this.#isLocal(call.session)) continue;
-        const told = `${tell(call)} was acknowledged as ${formatZxid(call.zxid)} and is not in the history`;
-        this.#report("C7", told, call.answered);
+        const reply = `${formatCall(call)} was acknowledged as ${formatZxid(call.zxid)} and is not in the history`;
+        this.#report("C7", reply, call.answered);
       }
     }
   }
@@ -139,7 +143,7 @@ export class Writes {
     const session = this.#sessions.get(call.session)!;
     this.#count("C2");
     if (call.xid < session.last)
-      this.#report("C2", `${tell(call)} took effect after xid ${session.last}`, momentOf(call));
+      this.#report("C2", `${formatCall(call)} took effect after xid ${session.last}`, momentOf(call));
     session.last = call.xid;
   }
 
@@ -155,6 +159,6 @@ function momentOf({ asked, answered }: Call): Micros {
   return answered === Infinity ? asked : answered;
 }
 
-function tell({ client, xid, request, session }: Call): string {
+function formatCall({ client, xid, request, session }: Call): string {
   return `${client}'s ${request.op}${"path" in request ? ` ${request.path}` : ""} (xid ${xid} of session ${formatSession(session)})`;
 }

@@ -77,7 +77,7 @@ function checkListener(
 ): void {
   const { report } = options;
   /** The changes that the listener has not received yet, in order. */
-  let untold = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
+  let undelivered = changes.filter((change) => change.zxid > listener.since && triggers(listener, change));
   const isVisible = ({ acl }: Change): boolean => mayDo(acl, Perms.READ, listener.users, options);
   /** Since the last result, there was a time at which no server had the watch. */
   let hasGap = false;
@@ -86,8 +86,8 @@ function checkListener(
   for (const one of observations) {
     if (one.kind === "disconnected") hasGap ||= listener.kind === "exists";
     else if (one.kind === "result") {
-      let due = untold.filter(({ zxid }) => zxid <= one.zxid);
-      untold = untold.slice(due.length);
+      let due = undelivered.filter(({ zxid }) => zxid <= one.zxid);
+      undelivered = undelivered.slice(due.length);
       // As in Java, an exists watch misses a node that is created and deleted in a gap. A persistent watch misses all.
       if (hasGap && !isPersistent(listener)) mustHold &&= due.every(isVisible);
       if (hasGap) due = isPersistent(listener) || due.at(-1)?.type === EventType.nodeDeleted ? [] : due;
@@ -95,12 +95,12 @@ function checkListener(
       if (!isPersistent(listener) && due[0] !== undefined) mustHold &&= isVisible(due[0]);
       const missed = mustHold ? due.find(isVisible) : undefined;
       if (missed === undefined) continue;
-      return report("K2", `did not get ${tell(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
+      return report("K2", `did not get ${formatEvent(missed)} before a result as of ${formatZxid(one.zxid)}`, one.at);
     } else if (one.listener !== listener) continue;
     else if (one.kind === "gap") hasGap = true;
     else if (one.kind !== "event") return;
     else {
-      const at = untold.findIndex(
+      const at = undelivered.findIndex(
         ({ zxid, type, path }) => zxid === one.zxid && type === one.type && path === one.path,
       );
       // An event without a zxid gets its type from the node's current state, which may be several changes later. A
@@ -110,18 +110,23 @@ function checkListener(
         change.path === one.path && (change.zxid > listener.since || !isVisible(change));
       const isReal = one.zxid === undefined ? triggers(listener, one) && changes.some(isCause) : at >= 0;
       if (!isReal)
-        return report("K2", `got ${tell(one)}, which is not a new change since ${formatZxid(listener.since)}`, one.at);
+        return report(
+          "K2",
+          `got ${formatEvent(one)}, which is not a new change since ${formatZxid(listener.since)}`,
+          one.at,
+        );
       if (one.zxid === undefined && isPersistent(listener)) continue;
-      const skipped = untold.filter(({ zxid }) => zxid < (one.zxid ?? 0));
+      const skipped = undelivered.filter(({ zxid }) => zxid < (one.zxid ?? 0));
       const mayMiss = hasGap || !mustHold || (!isPersistent(listener) && !skipped.every(isVisible));
       const missed = mayMiss ? undefined : skipped.find(isVisible);
-      if (missed !== undefined) return report("K2", `did not get ${tell(missed)} before ${tell(one)}`, one.at);
+      if (missed !== undefined)
+        return report("K2", `did not get ${formatEvent(missed)} before ${formatEvent(one)}`, one.at);
       if (!isPersistent(listener)) return;
-      untold = untold.toSpliced(at, 1).slice(skipped.length);
+      undelivered = undelivered.toSpliced(at, 1).slice(skipped.length);
     }
   }
 }
 
-function tell({ type, path, zxid }: Change | ListenerCall): string {
+function formatEvent({ type, path, zxid }: Change | ListenerCall): string {
   return `${eventName(type)} ${path}${zxid === undefined ? "" : ` (${formatZxid(zxid)})`}`;
 }

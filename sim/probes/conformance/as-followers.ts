@@ -25,9 +25,9 @@ export function probeAsFollowers(bed: Testbed): void {
       .connect(bed.server, "quorum")
       .sendBytes(packet(T.followerInfo, packZxid(accepted, 0), [BigInt(id), 0x10000, 0n]));
   // One voter short of a quorum, and a server without a vote.
-  const stranger = introduce(77);
-  const few = [stranger, ...Array.from({ length: needed - 1 }, (_, i) => introduce(i + 3))];
-  stranger.expectSilence("FOLLOWERINFO from a minority", SETTLING);
+  const nonVoter = introduce(77);
+  const few = [nonVoter, ...Array.from({ length: needed - 1 }, (_, i) => introduce(i + 3))];
+  nonVoter.expectSilence("FOLLOWERINFO from a minority", SETTLING);
   const accepted = epoch + bed.prng.below(3);
   const begin = packZxid(accepted + 1, 0);
   const promise = (follower: ProbeConnection, last: number, current: number): ProbeConnection => {
@@ -36,7 +36,7 @@ export function probeAsFollowers(bed: Testbed): void {
   };
   promise(introduce(2, accepted), -1, epoch);
   for (const follower of few) promise(follower, zxid, epoch);
-  stranger.expectSilence("ACKEPOCH from a minority and a damaged server");
+  nonVoter.expectSilence("ACKEPOCH from a minority and a damaged server");
   promise(introduce(2), zxid + 1, epoch).expectClosed("ACKEPOCH with a longer history", DELIVERY);
   promise(introduce(2), zxid, epoch + 1).expectClosed("ACKEPOCH with a later epoch", DELIVERY);
   const last = promise(introduce(2), zxid, epoch);
@@ -60,7 +60,7 @@ export function probeAsFollowers(bed: Testbed): void {
   });
   const client = bed.connect().sendConnect({});
   bed.host.wait(DELIVERY);
-  stranger.sendBytes(packet(T.request, -1, [1n, 1, OpCode.sync]));
+  nonVoter.sendBytes(packet(T.request, -1, [1n, 1, OpCode.sync]));
   acknowledge(begin + 1);
   client.expectSilence("a minority acknowledged its session");
   bed.expectMetrics({ pending_syncs: 1, commit_count: 0 });

@@ -17,13 +17,13 @@ import type { Testbed } from "./testbed.ts";
 import { INIT_TIME, TICK } from "./testbed.ts";
 
 /** No timer fires unless a case sets it. */
-const PATIENT = { finalizeWait: 4000, minNotificationInterval: 4000, maxNotificationInterval: 4000 };
+const NO_TIMERS = { finalizeWait: 4000, minNotificationInterval: 4000, maxNotificationInterval: 4000 };
 const FINALIZE_WAIT: Millis = 150;
 
 export function probeAsVoter(bed: Testbed): void {
   bed.server = nameOf(1);
   for (const rule of bed.sample(
-    [ordering, deciding, joining, hearsay, repeating, greetings, failedLeader, abstaining],
+    [ordering, deciding, joining, secondHandLeader, repeating, greetings, failedLeader, abstaining],
     4,
   ))
     rule(bed);
@@ -34,7 +34,7 @@ function begin(
   bed: Testbed,
   settings: Partial<EnsembleConfig> = {},
 ): { own: Ballot; best: Ballot; voters: ProbeConnection[]; quorum: number } {
-  const own = { leader: 1, round: 1, ...bed.startAlone({ ...PATIENT, ...settings }) };
+  const own = { leader: 1, round: 1, ...bed.startAlone({ ...NO_TIMERS, ...settings }) };
   const size = bed.ensemble.voters.length;
   listenAs(bed, size, "quorum");
   const voters = Array.from({ length: size - 1 }, (_, i) => greet(bed, i + 2));
@@ -54,7 +54,7 @@ function expectUndecided(bed: Testbed, after: string): void {
 function ordering(bed: Testbed): void {
   const { prng } = bed;
   const { own, voters } = begin(bed);
-  const speaker = voters[0]!;
+  const sender = voters[0]!;
   let proposal = own;
   let isReminded = false;
   const near = (value: number): number => value + prng.below(3) - 1;
@@ -67,18 +67,18 @@ function ordering(bed: Testbed): void {
       epoch: isOldest ? epochOf(zxid as Zxid) : near(own.epoch),
       round: near(proposal.round),
     };
-    const tempting = { ...vote, round: proposal.round + 1 };
+    const laterRound = { ...vote, round: proposal.round + 1 };
     const malformed = [
-      jute(ballot(tempting)).subarray(0, pick(prng, [27, 29, 36])),
-      [ballot(tempting), 2, null],
-      [ballot(tempting), 2, 9],
+      jute(ballot(laterRound)).subarray(0, pick(prng, [27, 29, 36])),
+      [ballot(laterRound), 2, null],
+      [ballot(laterRound), 2, 9],
       ...[{ state: 4 }, { state: -1 }, { zxid: -2 }, { epoch: -2 }, { round: 2 ** 50 }].map((field) => [
-        ballot({ ...tempting, ...field } as Ballot),
+        ballot({ ...laterRound, ...field } as Ballot),
         1,
       ]),
     ];
-    speaker.sendBytes(sized(pick<Field>(prng, malformed)));
-    speaker.sendBytes(
+    sender.sendBytes(sized(pick<Field>(prng, malformed)));
+    sender.sendBytes(
       sized(
         isOldest
           ? jute(ballot(vote)).subarray(0, 28)
@@ -86,14 +86,14 @@ function ordering(bed: Testbed): void {
       ),
     );
     const counts = vote.leader !== 99 && zxid !== -1;
-    let told: ProbeConnection[] = [];
-    if (vote.round < proposal.round) told = [speaker];
+    let recipients: ProbeConnection[] = [];
+    if (vote.round < proposal.round) recipients = [sender];
     else if (counts && (vote.round > proposal.round || order(vote, proposal) > 0)) {
       proposal = order(vote, own) > 0 ? vote : { ...own, round: vote.round };
-      [told, isReminded] = [voters, false];
-    } else if (counts && order(vote, proposal) < 0 && !isReminded) [told, isReminded] = [[speaker], true];
-    for (const voter of told) expectVote(bed, voter, `its vote after ${JSON.stringify(vote)}`, proposal);
-    speaker.expectSilence(`the vote ${JSON.stringify(vote)}`);
+      [recipients, isReminded] = [voters, false];
+    } else if (counts && order(vote, proposal) < 0 && !isReminded) [recipients, isReminded] = [[sender], true];
+    for (const voter of recipients) expectVote(bed, voter, `its vote after ${JSON.stringify(vote)}`, proposal);
+    sender.expectSilence(`the vote ${JSON.stringify(vote)}`);
   }
 }
 
@@ -142,7 +142,7 @@ function joining(bed: Testbed): void {
 }
 
 /** A server follows an unreachable leader on one follower's notification, but only after a long election. */
-function hearsay(bed: Testbed): void {
+function secondHandLeader(bed: Testbed): void {
   const own = bed.startAlone({ finalizeWait: 0 });
   listenAs(bed, 3, "quorum");
   const follower = greet(bed, 2);
@@ -190,10 +190,10 @@ function greetings(bed: Testbed): void {
   bed.expectWithin("its call back", 0, 0, follows(bed));
   const greeting = jute(-65_536n, 1n, "server1:3888");
   expectBytes("its greeting", restOf(bed.host.accepted[0]!.read("its greeting", greeting.length)), greeting);
-  const mute = open(-65_536n);
+  const unfinished = open(-65_536n);
   const early = bed.host.connect(bed.server, "quorum");
   bed.expectWithin("the end of a learner's early connection", 1000, 1000, () => early.state === "closed");
-  bed.expectWithin("the end of an unfinished greeting", 2000, 2000, () => mute.state === "closed");
+  bed.expectWithin("the end of an unfinished greeting", 2000, 2000, () => unfinished.state === "closed");
 }
 
 /** After two failures to follow a leader, a server prefers another one. */

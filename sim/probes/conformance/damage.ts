@@ -15,7 +15,7 @@ import type { ProbeConnection } from "../connection.ts";
 /** `tolerated`: it starts from its own files. `refused`: it exits, and leaves them as they are. */
 type Outcome = "tolerated" | "repaired" | "refused";
 
-interface Victim {
+interface Target {
   readonly bed: Testbed;
   /** The newest log, and where each of its six entries begins. */
   readonly log: string;
@@ -26,7 +26,7 @@ interface Victim {
 
 /** New contents by name. Undefined removes a file. */
 type Changes = Record<string, Uint8Array | string | undefined>;
-type Case = readonly [name: string, outcome: Outcome, change: (victim: Victim) => Changes, warning?: string];
+type Case = readonly [name: string, outcome: Outcome, change: (target: Target) => Changes, warning?: string];
 
 const ACCEPTED = "data/version-2/acceptedEpoch";
 const CURRENT = "data/version-2/currentEpoch";
@@ -37,15 +37,15 @@ const flipped = ({ prng }: Testbed, bytes: Uint8Array, from: number, to: number)
   return bytes.with(at, bytes[at]! ^ (1 << prng.below(8)));
 };
 const inLog =
-  (change: (victim: Victim) => Uint8Array) =>
-  (victim: Victim): Changes => ({ [victim.log]: change(victim) });
+  (change: (target: Target) => Uint8Array) =>
+  (target: Target): Changes => ({ [target.log]: change(target) });
 const flipIn = (index: number, from: number, to: number) =>
   inLog(({ bed, bytes, entry }) => flipped(bed, bytes, entry(index) + from, entry(index) + to));
 const zeroedEntry = inLog(({ bytes, entry }) => bytes.fill(0, entry(2), entry(3)));
 const zeroedSector = inLog(({ bytes }) => bytes.fill(0, 512, 1024));
 const inSnapshots =
   (change: (bytes: Uint8Array, bed: Testbed) => Uint8Array | undefined) =>
-  ({ bed }: Victim): Changes =>
+  ({ bed }: Target): Changes =>
     Object.fromEntries(bed.files("snapshot").map(({ name }) => [name, change(bed.read(name), bed)]));
 const logAfter = (log: string, txns: number): string =>
   log.replace(/\w+$/, (zxid) => (Number.parseInt(zxid, 16) + txns).toString(16));
@@ -84,11 +84,11 @@ const CASES: readonly Case[] = [
     inLog(({ bed, bytes, entry }) => bytes.slice(0, entry(5) + bed.prng.below(60))),
   ],
   ["a copy of a log", "tolerated", ({ log, bytes }) => ({ [`${log}.copy`]: bytes }), "repeats transactions"],
-  ["an empty log", "tolerated", (victim) => ({ [logAfter(victim.log, 6)]: "" }), "removing an empty"],
+  ["an empty log", "tolerated", (target) => ({ [logAfter(target.log, 6)]: "" }), "removing an empty"],
   [
     "a partial header",
     "tolerated",
-    (victim) => ({ [logAfter(victim.log, 6)]: jute(victim.bytes.slice(0, victim.bed.prng.below(16)), 0n) }),
+    (target) => ({ [logAfter(target.log, 6)]: jute(target.bytes.slice(0, target.bed.prng.below(16)), 0n) }),
     "without a complete entry",
   ],
   ["an unfinished snapshot", "tolerated", () => ({ "data/version-2/snapshot.1.tmp": "ZKSN" })],

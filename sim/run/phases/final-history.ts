@@ -21,7 +21,7 @@ const CONFIG_NODE = "/zookeeper/config";
 /** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
 export function checkFinalHistory(run: EnsembleRun): void {
   const stalled = run.violation;
-  if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.excused) return;
+  if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.waivedStall) return;
   run.violation = undefined;
   const first = run.databaseOf(run.ensemble.names[0]!);
   const tip = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;

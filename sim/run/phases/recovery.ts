@@ -6,14 +6,14 @@ import type { EnsembleRun } from "../ensemble-run.ts";
 
 /** All faults heal. One server leads, all follow, and the clients finish their steps. */
 export function recover(run: EnsembleRun): void {
-  const { ensemble, scenario, patience } = run;
+  const { ensemble, scenario, recoveryLimit } = run;
   ensemble.heal();
   if (run.has("quorum")) recoverQuorum(run);
   ensemble.start(...serversOf(scenario), ...clientsOf(scenario));
-  run.expect("L1", "no leader that all servers follow", patience, () => ensemble.united());
+  run.expect("L1", "no leader that all servers follow", recoveryLimit, () => ensemble.united());
   if (!mustHold(run.waivers, "L1")) return;
   const longest = Math.max(0, ...scenario.clients.map(({ sessionTimeout }) => sessionTimeout));
-  run.expect("L1", "clients do not finish", patience + 4 * longest + DONE_WITHIN, () => run.isServed());
+  run.expect("L1", "clients do not finish", recoveryLimit + 4 * longest + DONE_WITHIN, () => run.isServed());
 }
 
 /** One voter stays down until the others have a leader, because its return could hide a livelock among them. */
@@ -26,7 +26,7 @@ function recoverQuorum(run: EnsembleRun): void {
   if (absent === undefined || !isQuorum || scenario.config.reconfigEnabled === true) return;
   ensemble.start(...others, ...clientsOf(scenario));
   run.faulty = [absent];
-  run.expect("L3", `only ${absent} is down, and there is no leader`, run.patience, () => ensemble.united(others));
+  run.expect("L3", `only ${absent} is down, and there is no leader`, run.recoveryLimit, () => ensemble.united(others));
   run.faulty = [];
 }
 
@@ -34,11 +34,11 @@ function recoverQuorum(run: EnsembleRun): void {
 export function converge(run: EnsembleRun): void {
   const findObserving = (): string | undefined =>
     run.voters.current.voters.find((name) => run.ensemble.roles.of(name).code === ROLE_CODES.observing);
-  run.runUntil(run.patience, () => findObserving() === undefined);
+  run.runUntil(run.recoveryLimit, () => findObserving() === undefined);
   const observing = findObserving();
   if (observing !== undefined)
     run.report("L1", `${observing} is a voter of the committed configuration, but only observes`);
-  run.expect("L1", "servers do not converge", run.patience, () => {
+  run.expect("L1", "servers do not converge", run.recoveryLimit, () => {
     const zxids = run.ensemble.names.map((name) => run.databaseOf(name)?.tree.shownZxid);
     return (
       zxids.every((zxid) => zxid !== undefined && zxid === zxids[0]) &&

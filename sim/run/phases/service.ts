@@ -11,44 +11,44 @@ import type { EnsembleRun } from "../ensemble-run.ts";
 const PAUSED_FOR: Millis = 600;
 const PROMPTLY: Millis = 300;
 /** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
-const TOLD_WITHIN: Millis = 100;
+const EVENT_WITHIN: Millis = 100;
 
 /** Once half-open connections have timed out, every client writes and reads. */
 export function serveClients(run: EnsembleRun): void {
-  const { patience } = run;
+  const { recoveryLimit } = run;
   run.runTo(run.now + aftereffectsOf(run.scenario));
-  run.expect("L1", "a server with a half-open connection does not rejoin", patience, () => run.ensemble.united());
+  run.expect("L1", "a server with a half-open connection does not rejoin", recoveryLimit, () => run.ensemble.united());
   const all = run.clients.map((_, i) => i);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
-  const missed = ask(run, all, patience) && ask(run, all, patience);
-  run.expect("L1", "clients are not served", patience, () => run.isServed());
+  const missed = ask(run, all, recoveryLimit) && ask(run, all, recoveryLimit);
+  run.expect("L1", "clients are not served", recoveryLimit, () => run.isServed());
   if (missed !== undefined) run.report("L1", `a request of ${missed} gets no reply after all faults healed`);
 }
 
 /** All clients watch a node that the first one creates. Each gets its event without sending a request. */
 export function notifyWatchers(run: EnsembleRun): void {
-  const { patience } = run;
+  const { recoveryLimit } = run;
   const all = run.clients.map((_, i) => i);
   const path = "/calm0";
-  ask(run, all, patience, [{ at: 0, op: "exists", path, watch: true }]);
+  ask(run, all, recoveryLimit, [{ at: 0, op: "exists", path, watch: true }]);
   const term = termOf(run);
   const before = run.clients.map(({ eventsReceived }) => eventsReceived);
-  ask(run, [0], patience, [{ at: 0, op: "create", path }]);
+  ask(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
   // An ACL or a quota may have refused it.
   if (run.history.calls.at(-1)?.err !== Code.OK) return;
-  const isTold = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
-  run.runUntil(TOLD_WITHIN, () => all.every(isTold));
-  const late = all.find((i) => !isTold(i));
+  const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
+  run.runUntil(EVENT_WITHIN, () => all.every(isNotified));
+  const late = all.find((i) => !isNotified(i));
   if (late === undefined || termOf(run) !== term) return;
   run.report(
     "W11",
-    `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${TOLD_WITHIN} ms`,
+    `client${late + 1} watches ${path} (exists watch) and gets no NodeCreated within ${EVENT_WITHIN} ms`,
   );
 }
 
 /** A learner pauses during its synchronization. The clients of other servers are still served (ZOOKEEPER-2201). */
 export function pauseLearner(run: EnsembleRun): void {
-  const { patience } = run;
+  const { recoveryLimit } = run;
   const { world, names } = run.ensemble;
   const leader = run.ensemble.leader();
   if (run.isOver || leader === undefined) return;
@@ -60,17 +60,17 @@ export function pauseLearner(run: EnsembleRun): void {
   const asking = run.clients.flatMap((client, i) => (client.server === late ? [] : [i]));
   world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: PAUSED_FOR } });
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
-  run.runUntil(patience, () => run.ensemble.host(late).paused);
+  run.runUntil(recoveryLimit, () => run.ensemble.host(late).paused);
   const missed = ask(run, asking, PROMPTLY);
   if (missed !== undefined) run.report("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
-  run.expect("L1", `${late} does not rejoin`, patience, () => run.ensemble.united() && run.isServed());
+  run.expect("L1", `${late} does not rejoin`, recoveryLimit, () => run.ensemble.united() && run.isServed());
 }
 
 /** These clients send requests. Returns one that got no reply in time although the leader did not change. */
 function ask(run: EnsembleRun, asking: readonly number[], within: Millis, given?: readonly Step[]): string | undefined {
   if (run.isOver) return undefined;
   const term = termOf(run);
-  const owed = asking.map((i) => {
+  const expected = asking.map((i) => {
     const client = run.clients[i]!;
     const steps = given ?? livenessSteps(i, run.scenario.ensemble);
     client.setProgram(new Script(steps));
@@ -78,7 +78,7 @@ function ask(run: EnsembleRun, asking: readonly number[], within: Millis, given?
     return client.answered + steps.length;
   });
   run.runUntil(within, () => asking.every((i) => run.clients[i]!.settled));
-  const missed = asking.find((i, k) => run.clients[i]!.answered < owed[k]!);
+  const missed = asking.find((i, k) => run.clients[i]!.answered < expected[k]!);
   return missed === undefined || termOf(run) !== term ? undefined : `client${missed + 1}`;
 }
 

@@ -59,9 +59,9 @@ export class Histories {
     }
   }
 
-  checkServed(tree: DataTree, owed: Iterable<string>, server: string): void {
+  checkServed(tree: DataTree, required: Iterable<string>, server: string): void {
     const served = new Set(writesIn(tree));
-    const lost = [...owed].find((write) => this.acknowledged.has(write) && !served.has(write));
+    const lost = [...required].find((write) => this.acknowledged.has(write) && !served.has(write));
     if (lost !== undefined) this.#report("H4", `${server} serves a tree without the acknowledged write ${lost}`);
   }
 

@@ -20,7 +20,7 @@ import { Writers } from "./writers.ts";
 
 const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval. */
-const LOOK_MICROS = 1000;
+const POLL_MICROS = 1000;
 
 export class ProcedureRun {
   readonly scenario: Scenario;
@@ -90,7 +90,7 @@ export class ProcedureRun {
   };
 
   /** Adds what the operator does to the timeline. */
-  say(clause: string): void {
+  logAction(clause: string): void {
     this.world.note(OPERATOR, clause);
     for (const listener of this.#listeners) listener.log!(OPERATOR, "info", clause, undefined);
   }
@@ -111,11 +111,11 @@ export class ProcedureRun {
   }
 
   runTo(until: Millis, condition: () => boolean = () => false): boolean {
-    let look = 0;
+    let nextPoll = 0;
     const when = (): boolean => {
       if (this.violation !== undefined) return true;
-      if (this.world.now < look) return false;
-      look = this.world.now + LOOK_MICROS;
+      if (this.world.now < nextPoll) return false;
+      nextPoll = this.world.now + POLL_MICROS;
       return condition();
     };
     const end = this.world.run({ until, events: EVENTS_MAX, when });
@@ -125,11 +125,11 @@ export class ProcedureRun {
 
   /** Runs until `condition` holds. False after a violation, or if it still does not hold long after all faults healed. */
   waitFor(condition: () => boolean): boolean {
-    const patience = recoveryLimitOf(this.scenario);
-    if (!this.isHealed && this.runTo(this.now + patience, condition)) return true;
+    const recoveryLimit = recoveryLimitOf(this.scenario);
+    if (!this.isHealed && this.runTo(this.now + recoveryLimit, condition)) return true;
     if (this.violation !== undefined) return false;
     this.heal();
-    return this.runTo(this.now + patience, condition);
+    return this.runTo(this.now + recoveryLimit, condition);
   }
 
   toReport(): Report {

@@ -4,7 +4,7 @@ import type { SimHost } from "../../world/host/host.ts";
 import type { Report, RunOptions } from "../report.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
 import type { Step } from "../../workload/steps.ts";
-import { awaitLeader, awaitReason } from "./awaiting.ts";
+import { awaitLeader, awaitReason } from "./await-steps.ts";
 import type { Files } from "./files.ts";
 import { currentFiles, replaceData, withCorruptSnapshots } from "./files.ts";
 import { ProcedureRun } from "./procedure-run.ts";
@@ -22,14 +22,14 @@ export function runProcedure(scenario: Scenario, options: RunOptions): Report {
     if (at > run.now || after > 0) run.runTo(Math.max(at, run.now + after));
     if (run.violation !== undefined) break;
     const clause = formatStep(step);
-    if (clause !== undefined) run.say(clause);
-    take(run, step, backups);
+    if (clause !== undefined) run.logAction(clause);
+    runStep(run, step, backups);
   }
   checkBusyWaiting(run.deployment.ensemble, run.report);
   return run.toReport();
 }
 
-function take(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>): void {
+function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Files>): void {
   const { deployment, world } = run;
   const { servers } = step;
   const filesOf = (server: string): Files => currentFiles(world.host(server).disk);

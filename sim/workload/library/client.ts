@@ -130,7 +130,7 @@ export class LibraryClient implements ScenarioClient {
     }
     for (let step = this.#nextStep(); step !== undefined && step.at <= this.#now; step = this.#nextStep()) {
       this.#program.taken(this.#now);
-      this.#take(cx, session, step);
+      this.#runStep(cx, session, step);
     }
   }
 
@@ -144,7 +144,7 @@ export class LibraryClient implements ScenarioClient {
     return NEED_CONNECTION.has(step.op) || this.#program.onSession !== undefined ? undefined : step;
   }
 
-  #take(cx: Context, session: LibrarySession, act: Act): void {
+  #runStep(cx: Context, session: LibrarySession, act: Act): void {
     switch (act.op) {
       case "reconnect":
         return this.#reconnect(cx, session, this.#options.servers.get(act.to ?? ""));

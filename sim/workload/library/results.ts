@@ -25,7 +25,7 @@ export function explainOutcome(outcome: unknown, sent: Call | undefined): string
     return `gets ${error.code} with outcomeUnknown ${error.outcomeUnknown}, but the request was ${sent ? "" : "not "}sent`;
   }
   if (error?.outcomeUnknown === true) return `gets ${error.code} although the reply has arrived`;
-  const [found, expected] = [show(outcome), show(expectedOf(sent))];
+  const [found, expected] = [formatValue(outcome), formatValue(expectedOf(sent))];
   return found === expected ? undefined : `gets ${found}, but the reply says ${expected}`;
 }
 
@@ -88,12 +88,12 @@ function partOf(result: MultiResult): unknown {
 }
 
 /** Equal values have equal texts, whatever the order of their fields. */
-function show(value: unknown): string {
-  if (value instanceof TransactionError) return show({ error: value.code, index: value.index });
-  if (value instanceof ZooKeeperError) return show({ error: value.code });
+function formatValue(value: unknown): string {
+  if (value instanceof TransactionError) return formatValue({ error: value.code, index: value.index });
+  if (value instanceof ZooKeeperError) return formatValue({ error: value.code });
   if (value instanceof Uint8Array) return `<${value.join(" ")}>`;
-  if (Array.isArray(value)) return `[${value.map(show).join(", ")}]`;
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(", ")}]`;
   if (typeof value !== "object" || value === null) return typeof value === "string" ? `"${value}"` : String(value);
-  const fields = Object.entries(value).map(([key, field]) => `${key}: ${show(field)}`);
+  const fields = Object.entries(value).map(([key, field]) => `${key}: ${formatValue(field)}`);
   return `{ ${fields.sort((a, b) => (a < b ? -1 : 1)).join(", ")} }`;
 }

@@ -58,9 +58,9 @@ export class LibrarySession {
   #state: ClientState = "connecting";
   #isClosing = false;
   /** A call was rejected with SESSIONEXPIRED that no server sent. */
-  #saidExpired = false;
+  #rejectedAsExpired = false;
   #now: Millis = 0;
-  #heardAt: Millis = Infinity;
+  #receivedAt: Millis = Infinity;
 
   constructor(
     config: ClientConfig,
@@ -102,7 +102,7 @@ export class LibrarySession {
     const left = stuck ?? (isOver ? (this.#pending[0] ?? this.#local[0]) : undefined);
     if (left !== undefined) this.#reportCall(left.request, `the call hangs in the state ${this.#state}`);
     if (isOver) this.#listeners.checkAllEnded();
-    else if (this.#saidExpired) this.#caller.report("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
+    else if (this.#rejectedAsExpired) this.#caller.report("K3", `got SESSIONEXPIRED in the state ${this.#state}`);
     else if (this.traffic?.isExpired === true) this.#caller.report("K3", "was not told that its session has expired");
   }
 
@@ -110,7 +110,7 @@ export class LibrarySession {
     const { traffic } = this;
     if (traffic?.conn === conn) {
       traffic.decoder.received(bytes);
-      if (traffic.connection !== undefined) this.#heardAt = cx.now;
+      if (traffic.connection !== undefined) this.#receivedAt = cx.now;
     }
     this.run(cx, (tapped) => this.client.onReceived(tapped, conn, bytes));
     if (traffic?.conn !== conn || this.#state !== "connected") return;
@@ -126,7 +126,7 @@ export class LibrarySession {
     const before = this.#state;
     this.run(cx, (tapped) => this.client.onDeadline(tapped));
     if (this.#state === before && this.#isSilentFor(before === "connected" ? 2 : 4))
-      this.#caller.report("K3", `is still ${before} after ${cx.now - this.#heardAt} ms without a packet`);
+      this.#caller.report("K3", `is still ${before} after ${cx.now - this.#receivedAt} ms without a packet`);
   }
 
   call(cx: Context, request: Request): void {
@@ -180,7 +180,7 @@ export class LibrarySession {
       const wrong = explainOutcome(outcome, sent);
       if (wrong !== undefined) this.#reportCall(request, wrong);
       if (sent === undefined || sent.answered === Infinity) {
-        this.#saidExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
+        this.#rejectedAsExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;
         return;
       }
       if (sent.zxid > 0) this.#log.push({ kind: "result", at: sent.answered, zxid: sent.zxid });
@@ -236,7 +236,7 @@ export class LibrarySession {
       }
       case "expired":
         if (this.traffic?.isExpired === true || this.#isSilentFor(4)) return undefined;
-        return `, but no server said so, and one was heard ${this.#now - this.#heardAt} ms ago`;
+        return `, but no server said so, and one was heard ${this.#now - this.#receivedAt} ms ago`;
       case "closed":
         return this.#isClosing ? undefined : ", but was not closed";
       default:
@@ -246,7 +246,7 @@ export class LibrarySession {
 
   /** The library drops a connection after 2/3 of the session timeout without a packet, and the session after 4/3. */
   #isSilentFor(thirds: number): boolean {
-    return this.#now - this.#heardAt >= Math.floor((this.client.sessionTimeout * thirds) / 3);
+    return this.#now - this.#receivedAt >= Math.floor((this.client.sessionTimeout * thirds) / 3);
   }
 
   #checkExpected(result: StepResult): void {

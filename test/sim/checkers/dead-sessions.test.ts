@@ -9,7 +9,7 @@ test.each([
   "short-session-at-a-partitioned-follower",
   "short-session-at-a-deposed-leader",
   "global-session-at-a-read-only-server",
-])("in %s the client hears nothing after its session has expired", (name) => {
+])("in %s the client receives nothing after its session has expired", (name) => {
   const ended = new Set<bigint>();
   const heard = { before: 0, after: 0 };
   const { violation, missing } = runNamedScenario(findScenario(name)!, {
@@ -23,8 +23,8 @@ test.each([
   expect(heard.before).toBeGreaterThan(0);
 });
 
-test.each(DEAD_SESSIONS.map((story) => [story.mutant!, story] as const))("%s violates S1", (mutant, story) => {
-  expect(runNamedScenario(story, { mutants: new Set([mutant]) }).violation?.invariant).toBe("S1");
+test.each(DEAD_SESSIONS.map((entry) => [entry.mutant!, entry] as const))("%s violates S1", (mutant, entry) => {
+  expect(runNamedScenario(entry, { mutants: new Set([mutant]) }).violation?.invariant).toBe("S1");
 });
 
 test.each([

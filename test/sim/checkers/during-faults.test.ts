@@ -1,4 +1,4 @@
-/** Bugs that show only while faults last, and leave no trace once all has healed. Each replaces one method. */
+/** Bugs that show only while faults last, and leave no trace after the faults heal. Each replaces one method. */
 import { afterEach, expect, test, vi } from "vitest";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { DataTree } from "../../../core/tree/data-tree.ts";
@@ -37,7 +37,7 @@ test("a leader that stops committing while a minority is cut off violates L7", (
   });
 });
 
-test("a field outside the digest that a restart gets wrong is named, although the node is deleted later", () => {
+test("a wrong ACL after a restart violates D6, although the digest omits ACLs and the node is deleted later", () => {
   const plan = scenario({
     config: { snapCount: 2 },
     clients: [
@@ -50,7 +50,7 @@ test("a field outside the digest that a restart gets wrong is named, although th
     faults: [{ when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } }],
   });
   const violation = violationOf(plan, () => {
-    // The fast path declines, so every node of a snapshot comes this way.
+    // Disables the fast path, so that every node of a snapshot goes through insertRaw.
     vi.spyOn(DataTree.prototype, "insertRecord").mockReturnValue(false);
     const insertRaw = original(DataTree.prototype, "insertRaw");
     vi.spyOn(DataTree.prototype, "insertRaw").mockImplementation(function (this: DataTree, path, data, acl, stat) {

@@ -1,4 +1,4 @@
-/** What judges excuse and what they blame, in runs that have just that. */
+/** What the history checkers accept and what they report, each in a minimal run. */
 import { expect, test } from "vitest";
 import type { Peer } from "../../../core/server/peer.ts";
 import type { Scenario, Simulator, Violation } from "../../../sim/index.ts";
@@ -7,14 +7,14 @@ import { checkTimeliness } from "../../../sim/checkers/history/timeliness.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { Act, Step } from "../../../sim/workload/steps.ts";
 
-function oneAfterTheOther(...acts: readonly Act[]): Step[] {
+function inSequence(...acts: readonly Act[]): Step[] {
   return acts.map((act, i) => ({ ...act, at: 400 + 100 * i }));
 }
 function violationOf(acts: readonly Act[], config: Scenario["config"] = {}): Violation | undefined {
-  return runScenario(scenario({ clients: [{ steps: oneAfterTheOther(...acts) }], config }), { brief: true }).violation;
+  return runScenario(scenario({ clients: [{ steps: inSequence(...acts) }], config }), { brief: true }).violation;
 }
 
-test("where access lists are not looked at, nobody is refused, and everybody hears and sees everything", () => {
+test("the model agrees with the server on ACL checks, with and without skipAcl", () => {
   const acts: Act[] = [
     { op: "create", path: "/a", acl: "alice" },
     { op: "exists", path: "/a", watch: true },
@@ -29,7 +29,7 @@ test("where access lists are not looked at, nobody is refused, and everybody hea
   expect(violationOf(acts)).toBeUndefined();
 });
 
-test("paths that are none, and nodes that are ZooKeeper's own, are refused", () => {
+test("the model agrees with the server on invalid paths and reserved nodes", () => {
   const reserved = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
   const wrong = ["/a/", "/a//b", "/a/../b", "/a/.", "/a\u0001b", "/a\0b", "/a\uf000", "/a\u{1f600}"];
   const acts = wrong.flatMap((path): Act[] => [
@@ -44,7 +44,7 @@ test("paths that are none, and nodes that are ZooKeeper's own, are refused", () 
   expect(violationOf(acts)).toBeUndefined();
 });
 
-test("a superseded leader's sync may miss what its successors did, however late its answer comes", () => {
+test("C6: a deposed leader's sync may miss its successor's writes, even if its reply is delayed", () => {
   const others = ["server1", "server2"];
   const found = runScenario(
     scenario({
@@ -77,7 +77,7 @@ test("a superseded leader's sync may miss what its successors did, however late 
   expect(found.premises.get("C6")).toBeGreaterThan(0);
 });
 
-test("whatever a client reads must not be too old", () => {
+test("C8: the staleness check covers every type of read", () => {
   const path = "/a";
   const reads: Act[] = [
     { op: "getData", path },
@@ -90,7 +90,7 @@ test("whatever a client reads must not be too old", () => {
     { op: "multiRead", paths: [path] },
   ];
   let history!: ClientHistory;
-  const steps = oneAfterTheOther({ op: "create", path }, ...reads);
+  const steps = inSequence({ op: "create", path }, ...reads);
   runScenario(scenario({ clients: [{ steps }] }), { brief: true, attach: (_, clients) => (history = clients) });
   const [created, ...calls] = history.calls.slice(0, steps.length);
   const missed = created!.zxid + 1;
@@ -105,12 +105,12 @@ test("whatever a client reads must not be too old", () => {
   expect(violations).toEqual(reads.map(() => "C8"));
 });
 
-test("a session that its client has left ends, whoever the client was", () => {
-  const steps = oneAfterTheOther({ op: "create", path: "/a", mode: "ephemeral" }, { op: "abandon" });
+test("E2: reports an abandoned session that never expires, also of a client other than the first", () => {
+  const steps = inSequence({ op: "create", path: "/a", mode: "ephemeral" }, { op: "abandon" });
   const plan = scenario({ clients: [{}, { steps }] });
   expect(runScenario(plan).violation).toBeUndefined();
-  // Somebody keeps it alive, at every server.
-  const haunt = (world: Simulator, history: ClientHistory): void => {
+  // Keeps the abandoned session alive on every server.
+  const keepAlive = (world: Simulator, history: ClientHistory): void => {
     for (let at = 600; at < 60_000; at += 100) {
       world.at(at, () => {
         const left = history.connections.find(({ client }) => client === "client2")!.session;
@@ -121,5 +121,5 @@ test("a session that its client has left ends, whoever the client was", () => {
       });
     }
   };
-  expect(runScenario(plan, { attach: haunt }).violation).toMatchObject({ invariant: "E2" });
+  expect(runScenario(plan, { attach: keepAlive }).violation).toMatchObject({ invariant: "E2" });
 });

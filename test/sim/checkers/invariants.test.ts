@@ -1,4 +1,4 @@
-/** Reports explain every invariant that anybody can be blamed for. */
+/** The table of invariants matches the checkers and the manual. */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
@@ -10,7 +10,7 @@ const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter(
   (name) => name.endsWith(".ts") && !name.endsWith("standalone.ts"),
 );
 
-test("every invariant that somebody is blamed for has a sentence, and every sentence somebody to blame", () => {
+test("every invariant id that a checker reports is in the table, and every id in the table is reported", () => {
   const violations = new Set<string>();
   for (const file of files) {
     const text = readFileSync(SIM + file, "utf8");

@@ -1,11 +1,11 @@
-/** The search for an order sees through answers that cannot all be true, without looking at a single zxid. */
+/** The linearizability search finds contradictory replies without using zxids. */
 import { expect, test } from "vitest";
 import { Code } from "../../../core/protocol/codes.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { searchForOrder } from "../../../sim/checkers/history/linearizable.ts";
 import type { Call, ClientHistory } from "../../../sim/workload/history.ts";
 
-function lived(): ClientHistory {
+function recordHistory(): ClientHistory {
   let history!: ClientHistory;
   const report = runScenario(
     scenario({
@@ -31,22 +31,22 @@ function lived(): ClientHistory {
 }
 
 function violations(change: (calls: readonly Call[]) => void): string[] {
-  const history = lived();
+  const history = recordHistory();
   change(history.calls);
-  const complaints: string[] = [];
+  const reported: string[] = [];
   searchForOrder(
     history,
-    (invariant, what) => void complaints.push(`${invariant}: ${what}`),
+    (invariant, what) => void reported.push(`${invariant}: ${what}`),
     () => {},
   );
-  return complaints;
+  return reported;
 }
 
-test("a life has an order, and no longer when one answer is changed", () => {
+test("C1: a run's writes are linearizable, and no longer are when one reply is changed", () => {
   expect(violations(() => {})).toEqual([]);
   const second = ({ client, request }: Call): boolean => client === "client2" && request.op === "create";
-  const [complaint] = violations((calls) => void (calls.find(second)!.err = Code.OK));
-  expect(complaint).toMatch(/^C1: the writes are not linearizable/);
+  const [first] = violations((calls) => void (calls.find(second)!.err = Code.OK));
+  expect(first).toMatch(/^C1: the writes are not linearizable/);
   const set = ({ request }: Call): boolean => request.op === "setData";
   expect(violations((calls) => void (calls.find(set)!.err = Code.NONODE))).toHaveLength(1);
 });

@@ -3,7 +3,7 @@ import type { Scenario } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 
-test("containers that have emptied together may go one after the other, however many they are", () => {
+test("rate-limited removal of many empty containers is not a violation", () => {
   const steps = Array.from({ length: 28 }, (_, i): Step[] => [
     { at: 2500, op: "create", path: `/c${i}`, mode: "container" },
     { at: 2500, op: "create", path: `/c${i}/x` },
@@ -16,7 +16,7 @@ test("containers that have emptied together may go one after the other, however 
   expect(report.premises.get("removal by servers")).toBeLessThan(28);
 });
 
-test("containers go when the settings say so: never, or also those that nobody has used", () => {
+test("container removal follows containerCheckInterval and containerMaxNeverUsedInterval", () => {
   const steps: Step[] = [
     { at: 400, op: "create", path: "/used", mode: "container" },
     { at: 500, op: "create", path: "/used/x" },

@@ -12,7 +12,7 @@ import type { Fault } from "../../../sim/faults/table.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
-/** The servers of `joining` get a vote, or lose it. Then ten writes follow, and the faults strike at 800 ms. */
+/** A reconfig with the member lines `joining`, then ten writes, then the faults at 800 ms. */
 function reconfigured(shape: Partial<Scenario>, joining: readonly string[], faults: readonly Fault[]): Scenario {
   const writes = Array.from({ length: 10 }, (_, i): Step => ({ at: 600 + i, op: "create", path: `/n${i}` }));
   return scenario({
@@ -29,7 +29,7 @@ const crash = (host: string): Fault => ({ kind: "crash", host, seed: 0, down: 50
 const damage = (host: string): Fault[] => [{ kind: "rot", host, name: "/log.", offset: 40, mask: 1 }, crash(host)];
 const demoted = (...ids: number[]): string[] => ids.map((id) => memberLine(id, false));
 
-test("a leader that takes its own promise for a quorum of the new voters violates Q2", () => {
+test("a leader that counts its own epoch promise as a quorum of the new voters violates Q2", () => {
   // The two that stay up are a quorum of the new voters, but not of the first five.
   // The follower's promise must not reach its disk before the leader's epoch does by chance.
   const slow: Fault = { kind: "slowDisk", host: "server3", by: 20, lasts: 1000 };

@@ -5,13 +5,13 @@ import * as zk from "../../../core/client/operations.ts";
 import { plain } from "../../../sim/base/schema.ts";
 import type { Fault, ScheduledFault, When } from "../../../sim/index.ts";
 import { scheduledFaultSchema, formatFault } from "../../../sim/faults/table.ts";
-import { Scene } from "../../properties/scene.ts";
+import { TestCluster } from "../../properties/test-cluster.ts";
 
 const BREATH: Fault = { kind: "stepWall", host: "server1", by: 1 };
 
 /** What is said on the quorum port and to clients, with a line where the fault strikes. */
 function heardAround(when: When): string[] {
-  const scene = new Scene({ faults: [{ when, fault: BREATH }] });
+  const scene = new TestCluster({ faults: [{ when, fault: BREATH }] });
   const conversation = scene.listen("quorum", "client");
   scene.ensemble.world.hear({
     fact() {},
@@ -36,7 +36,7 @@ test("a fault strikes when something is on its way for the nth time, from and to
 
 /** A client of a follower asks for two nodes; what it hears of the second when `fault` strikes there. */
 function secondWrite(write: "committed" | "applied" | "answered", fault: (server: string) => Fault): string {
-  const scene = Scene.started();
+  const scene = TestCluster.started();
   const [server] = scene.followers;
   const client = scene.client(server!);
   scene.ensemble.world.arm({ when: { client: client.name, nth: 2, write }, fault: fault(server!) });

@@ -22,7 +22,7 @@ const at = (time: number, ...acts: readonly Act[]): Step[] => acts.map((act) => 
 const path = "/a";
 const STANDALONE = { standalone: true, voters: 1 };
 
-/** client1 uses the library and begins at server1. client2 takes the steps of `other` at server3. */
+/** client1 uses the library and starts at server1. client2 runs the steps `other` at server3. */
 function plan(steps: readonly Step[], other: readonly Step[] = [], more: Partial<Scenario> = {}): Scenario {
   const clients = [
     clientAt("server1", steps, { library: true, pipeline: 8 }),
@@ -51,7 +51,7 @@ test.each<[string, string, Scenario, () => unknown]>([
   ["does not set them again on a standalone server", "K2", missesChange(watchedRead, STANDALONE), forgetsWatches],
   ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "tellOfGap")],
   [
-    "does not tell watches of the session's end",
+    "does not notify watches of the session's end",
     "K2",
     plan(at(300, { op: "exists", path, watch: true }, { op: "closeSession" })),
     returning(Watching, "tellOfEnd"),
@@ -79,7 +79,7 @@ test.each<[string, string, Scenario, () => unknown]>([
   ["leaves calls unsettled when it loses its connection", "K1", interrupted, returning(Calls, "failInFlight")],
   ["returns a wrong path", "K1", plan(at(300, { op: "create", path })), returning(Chroot, "toClient", "/b")],
   [
-    "gives up a live session",
+    "expires a live session",
     "K3",
     interrupted,
     () => vi.spyOn(SessionTimes.prototype, "expireAt", "get").mockReturnValue(0),
@@ -108,11 +108,11 @@ describe("one-shot and persistent watches on one path", () => {
       [...at(300, create, persistent), ...at(350, watchedRead), ...at(400, remove, write, read)],
     ],
     [
-      "so does a watch that is set during the removal",
+      "a watch that is set during that removal fires before later results",
       [...at(300, create, persistent), ...at(400, remove, watchedRead, write, read)],
     ],
     [
-      "so does a watch that waits for a connection during the removal",
+      "a watch that waits for a connection during that removal fires before later results",
       [...at(300, create, persistent), ...at(400, { op: "reconnect" }, watchedRead, remove, write, read)],
     ],
   ])("%s", (_, steps) => {
@@ -163,7 +163,7 @@ test("a file is refused if a library client accepts read-only servers", () => {
   expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
 });
 
-test("withOwnClient keeps the steps that the library can take, and its result can be saved", () => {
+test("withOwnClient keeps only the steps that the library supports, and its result can be saved", () => {
   const steps = INEXPRESSIBLE.flatMap(([act]) => at(0, act));
   const converted = withOwnClient(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
   expect(converted.clients).toMatchObject([{ steps }, { library: true }]);

@@ -1,10 +1,10 @@
-/** Clients that play recipes get what the recipes promise, also when the server that serves them dies. */
+/** Clients that run recipes finish them, also when a server crashes. */
 import { expect, test } from "vitest";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import { RECIPE_NAMES } from "../../../sim/workload/recipes.ts";
 
-test.each(RECIPE_NAMES)("%s: everybody has as many turns as planned", (recipe) => {
+test.each(RECIPE_NAMES)("recipe %s: every client completes its rounds despite a leader crash", (recipe) => {
   const plan = scenario({
     clients: [1, 2, 3].map(() => ({ pipeline: 1, plays: { recipe, times: 4, holds: 50, from: 400 } })),
     faults: [{ when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 1, down: 500 } }],

@@ -7,16 +7,16 @@ import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { always, exclusive, noOrphans, simulate, SimulationError } from "../../../testing/index.ts";
 import { makeRunDirectory } from "../../../real/servers/run-directory.ts";
-import { misfortunes } from "../../support/misfortunes.ts";
+import { lostReplyAndCrashes } from "../../support/lost-reply-and-crashes.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
 test("answers are lost, servers and processes die: simulated ones", async () => {
-  await simulate({ runs: 5, faults: [] }, misfortunes);
+  await simulate({ runs: 5, faults: [] }, lostReplyAndCrashes);
 });
 
 test("and real ones", async () => {
-  await simulate({ real: "vivarium", faults: [] }, misfortunes);
+  await simulate({ real: "vivarium", faults: [] }, lostReplyAndCrashes);
 }, 60_000);
 
 test("processes call each other beside real servers, through the same faults", () =>

@@ -1,10 +1,10 @@
-/** A test as users of the testing kit write it, for whatever servers. */
+/** A sample test body for the testing kit, which runs with simulated and with real servers. */
 import { expect } from "vitest";
 import type { World } from "../../testing/index.ts";
 import { noOrphans } from "../../testing/index.ts";
 
-/** Ann's first write is carried out and she never hears of it; then the leader dies, and then she. */
-export async function misfortunes(world: World): Promise<void> {
+/** Ann loses the reply to her first write. Then the leader crashes, and then her process. */
+export async function lostReplyAndCrashes(world: World): Promise<void> {
   noOrphans(world, "/members");
   for (const server of world.servers) {
     world.arm({ client: "ann", nth: 1, write: "committed" }, { kind: "cut", from: "ann", to: server, how: "reset" });

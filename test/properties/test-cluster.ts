@@ -1,4 +1,4 @@
-/** An ensemble on a stage: servers that really run, clients that do what they are told, every checker listening. */
+/** A simulated ensemble that a test drives step by step, with library clients and all checkers attached. */
 import type { ServerConfig, EnsembleConfig } from "../../core/config.ts";
 import { counterOf } from "../../core/base/zxid.ts";
 import { Client } from "../../core/client/client.ts";
@@ -17,7 +17,7 @@ import { Ensemble, clientAddressOf } from "../../sim/ensemble/ensemble.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 
-export interface SceneOptions {
+export interface TestClusterOptions {
   readonly servers?: number;
   readonly observers?: number;
   readonly seed?: number;
@@ -27,25 +27,25 @@ export interface SceneOptions {
   readonly mutants?: Mutants;
 }
 
-/** What a client asked for; one of the two is set once it is settled. */
+/** A client's call. `value` or `error` is set once it has settled. */
 export class Pending<T> {
   settled = false;
   value: T | undefined;
   error: string | undefined;
 }
 
-/** Milliseconds of virtual time that anything on a stage may take. */
+/** The limit on any wait, in virtual milliseconds. */
 const PATIENCE = 10_000;
 
-export class Scene {
+export class TestCluster {
   readonly ensemble: Ensemble;
   readonly checkers: EnsembleCheckers;
   readonly violations: string[] = [];
-  /** What the servers said in their logs: host and message. */
-  readonly said: string[] = [];
+  /** The servers' log lines, as `host: message`. */
+  readonly logLines: string[] = [];
   #clients = 0;
 
-  constructor(options: SceneOptions = {}) {
+  constructor(options: TestClusterOptions = {}) {
     const { servers = 3, observers = 0, seed = 1, faults = [], mutants = NO_MUTANTS } = options;
     const names = Array.from({ length: servers + observers }, (_, i) => `server${i + 1}`);
     const voters = majorityOf(names.slice(0, servers));
@@ -65,23 +65,23 @@ export class Scene {
       ensemble: options.ensemble ?? {},
       listeners: [
         this.checkers.listener,
-        { fact() {}, log: (host, _, text) => void this.said.push(`${host}: ${text}`) },
+        { fact() {}, log: (host, _, text) => void this.logLines.push(`${host}: ${text}`) },
       ],
       boot: (config, bootSeed) => new Peer(config, bootSeed, { mutants }),
     });
   }
 
-  /** Starts everybody and waits until one leads and the others follow. */
-  static started(options: SceneOptions = {}): Scene {
-    const scene = new Scene(options);
-    scene.ensemble.start();
-    scene.settle();
-    return scene;
+  /** Starts all servers, and waits until one leads and the others follow. */
+  static started(options: TestClusterOptions = {}): TestCluster {
+    const cluster = new TestCluster(options);
+    cluster.ensemble.start();
+    cluster.settle();
+    return cluster;
   }
 
   get leader(): string {
     const leader = this.ensemble.leader();
-    if (leader === undefined) throw new Error("nobody leads");
+    if (leader === undefined) throw new Error("there is no leader");
     return leader;
   }
   get followers(): string[] {
@@ -89,7 +89,7 @@ export class Scene {
     return this.ensemble.voters.filter((name) => name !== leader);
   }
 
-  /** From here on what is said on these ports is written down. */
+  /** Starts to record the packets on these ports. */
   listen(...ports: readonly Port[]): PacketLog {
     return new PacketLog(ports).listen(this.ensemble.world.network);
   }
@@ -105,34 +105,34 @@ export class Scene {
   }
 
   /** A client of these servers, connected. */
-  client(...servers: readonly string[]): Player {
-    const player = this.caller(...servers);
-    this.until(() => player.client.state === "connected", "a connection");
-    return player;
+  client(...servers: readonly string[]): TestClient {
+    const testClient = this.caller(...servers);
+    this.until(() => testClient.client.state === "connected", "a connection");
+    return testClient;
   }
-  /** A client of these servers, which may not get through to them. */
-  caller(...servers: readonly string[]): Player {
-    return new Player(this, `client${++this.#clients}`, servers.length === 0 ? this.ensemble.names : servers);
+  /** A client of these servers, without waiting for a connection. */
+  caller(...servers: readonly string[]): TestClient {
+    return new TestClient(this, `client${++this.#clients}`, servers.length === 0 ? this.ensemble.names : servers);
   }
 
-  /** The answer, once it is there. */
+  /** Waits for a call's result. */
   wait<T>(pending: Pending<T>): T {
     this.until(() => pending.settled, "an answer");
     if (pending.error !== undefined) throw new Error(pending.error);
     return pending.value as T;
   }
-  do<T>(player: Player, operation: Operation<T>): T {
-    return this.wait(player.ask(operation));
+  do<T>(testClient: TestClient, operation: Operation<T>): T {
+    return this.wait(testClient.ask(operation));
   }
 
-  /** The data of a node as a server has it; undefined where there is none. */
+  /** A node's data on one server; undefined if the node does not exist. */
   dataOn(server: string, path: string): string | undefined {
     const tree = (this.ensemble.host(server).actor as Peer).database!.tree;
     const node = tree.find(path);
     return node < 0 ? undefined : String.fromCharCode(...(tree.data(node) ?? []));
   }
-  /** Whether all servers that run have the same tree and sessions. */
-  isOne(): boolean {
+  /** Whether all running servers have the same tree and sessions. */
+  hasConverged(): boolean {
     const states = this.ensemble.names
       .filter((name) => this.ensemble.host(name).running)
       .map((name) => {
@@ -140,31 +140,31 @@ export class Scene {
         const ids = [...sessions.committed()].map(([id]) => id).join();
         return { zxid: tree.lastProcessedZxid, what: `${tree.treeDigest.to53()} ${ids}` };
       });
-    // What an epoch begins with is its leader's alone.
+    // Only the leader has the epoch's first zxid, so that is not compared.
     const zxids = states.filter(({ zxid }) => counterOf(zxid) > 0).map(({ zxid }) => zxid);
     return new Set(zxids).size <= 1 && new Set(states.map(({ what }) => what)).size === 1;
   }
 }
 
-export class Player {
+export class TestClient {
   readonly name: string;
   readonly client: Client;
   readonly events: WatchEvent[] = [];
-  readonly #scene: Scene;
+  readonly #cluster: TestCluster;
 
-  constructor(scene: Scene, name: string, servers: readonly string[]) {
-    this.#scene = scene;
+  constructor(cluster: TestCluster, name: string, servers: readonly string[]) {
+    this.#cluster = cluster;
     this.name = name;
     const addresses = servers.map(clientAddressOf).join(",");
     const config = configOf(addresses, { sessionTimeout: 1000, reconnectDelayMax: 20, expireLocally: false });
     const sink = { stateChanged() {}, watchFired: (_: unknown, event: WatchEvent) => void this.events.push(event) };
-    this.client = new Client(config, scene.ensemble.world.fork(name).next(), sink);
-    scene.ensemble.world.addHost({ name, boot: () => this.client }).start();
+    this.client = new Client(config, cluster.ensemble.world.fork(name).next(), sink);
+    cluster.ensemble.world.addHost({ name, boot: () => this.client }).start();
   }
 
   ask<T>(operation: Operation<T>): Pending<T> {
     const pending = new Pending<T>();
-    this.#scene.ensemble.world.host(this.name).run((cx) =>
+    this.#cluster.ensemble.world.host(this.name).run((cx) =>
       this.client.submit(cx, operation, {
         resolve(value) {
           pending.settled = true;

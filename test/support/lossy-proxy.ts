@@ -1,20 +1,20 @@
-/** A way to a server on which requests can be lost, or their answers: then they are carried out, and the client never hears of it. */
+/** A TCP proxy that drops a chosen request, or the reply to it, and then closes the connection. */
 import net from "node:net";
 
-export class DeafLink {
+export class LossyProxy {
   readonly #server: net.Server;
   readonly #sockets: Set<net.Socket> = new Set();
-  #swallow: ((data: Uint8Array) => boolean) | undefined;
+  #dropReplyTo: ((data: Uint8Array) => boolean) | undefined;
   #refuse: ((data: Uint8Array) => boolean) | undefined;
-  /** Connections that were cut because of what was to be lost. */
+  /** How many connections it has closed that way. */
   cuts = 0;
 
   private constructor(target: number) {
     this.#server = net.createServer((near) => this.#connect(near, target));
   }
 
-  static async to(port: number): Promise<DeafLink> {
-    const link = new DeafLink(port);
+  static async to(port: number): Promise<LossyProxy> {
+    const link = new LossyProxy(port);
     await new Promise<void>((resolve) => link.#server.listen(0, "127.0.0.1", resolve));
     return link;
   }
@@ -23,12 +23,12 @@ export class DeafLink {
     return (this.#server.address() as net.AddressInfo).port;
   }
 
-  /** The next request with `text` in it is carried out, and the connection breaks instead of its answer. */
+  /** Forwards the next request that contains `text`, and closes the connection instead of forwarding the reply. */
   loseAnswerTo(text: string): void {
-    this.#swallow = (data) => Buffer.from(data).includes(text);
+    this.#dropReplyTo = (data) => Buffer.from(data).includes(text);
   }
 
-  /** The next request with `text` in it, or every one, does not arrive: the connection breaks instead. */
+  /** Closes the connection instead of forwarding the next request that contains `text`, or every such request. */
   loseRequest(text: string, every = false): void {
     this.#refuse = (data) => {
       const found = Buffer.from(data).includes(text);
@@ -44,7 +44,7 @@ export class DeafLink {
 
   #connect(near: net.Socket, target: number): void {
     const far = net.connect(target, "127.0.0.1");
-    let deaf = false;
+    let dropsReply = false;
     const end = (): void => {
       near.destroy();
       far.destroy();
@@ -58,14 +58,14 @@ export class DeafLink {
         this.cuts++;
         return end();
       }
-      if (this.#swallow?.(data) === true) {
-        this.#swallow = undefined;
-        deaf = true;
+      if (this.#dropReplyTo?.(data) === true) {
+        this.#dropReplyTo = undefined;
+        dropsReply = true;
       }
       far.write(data);
     });
     far.on("data", (data) => {
-      if (!deaf) return void near.write(data);
+      if (!dropsReply) return void near.write(data);
       this.cuts++;
       end();
     });

@@ -1,4 +1,4 @@
-/** Facts and disk operations of three servers in words, for tests of what the checkers make of them. */
+/** Builds a sequence of facts and disk operations of three servers, and feeds it to the checkers. */
 import type { DiskOp } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { packZxid } from "../../core/base/zxid.ts";
@@ -16,7 +16,7 @@ export type Name = (typeof SERVERS)[number];
 const DIRECTORY = "log/version-2";
 const LOG = `${DIRECTORY}/log.1`;
 
-export class Timeline {
+export class EventScript {
   readonly violations: string[] = [];
   readonly checkers: EnsembleCheckers;
   readonly #opened: Set<Name> = new Set();
@@ -63,7 +63,7 @@ export class Timeline {
   sync(host: Name): this {
     return this.did(host, "sync", LOG).did(host, "syncDirectory", DIRECTORY);
   }
-  /** Log, sync, and say so. */
+  /** Logs a txn, syncs it, and reports it as durable. */
   keep(host: Name, zxid: number): this {
     return this.log(host, zxid).sync(host).fact(host, "durable", zxid);
   }
@@ -86,7 +86,7 @@ export class Timeline {
     return this.epochFile(host, "currentEpoch", epoch).fact(host, "adopted", epoch);
   }
 
-  /** Discovery and synchronisation of `epoch` with nothing to bring anybody, led by `leader`. */
+  /** Discovery of `epoch` and synchronization by an empty DIFF, led by `leader`. */
   establish(leader: Name, epoch: number, zxid: number, followers: readonly Name[]): this {
     for (const host of [leader, ...followers]) this.promise(host, epoch);
     this.adopt(leader, epoch);
@@ -107,7 +107,7 @@ export class Timeline {
     return this;
   }
 
-  /** Power is lost; the disk keeps what `keeps` says of its log's bytes (default: all of them). */
+  /** A power loss. The first `keeps` bytes of the log survive (default: all). */
   crash(host: Name, keeps?: number): this {
     const disk = this.#disks.get(host);
     if (disk !== undefined && keeps !== undefined) disk.set(LOG, disk.get(LOG)!.slice(0, keeps));

@@ -25,7 +25,9 @@ export function awaitLeader(run: ProcedureRun, step: ProcedureStep & { readonly 
     for (const server of servers) run.readDisk(server);
     best = histories.bestCopy(servers);
     acceptedAt = run.isHealed || run.scenario.faults.length === 0 ? "after faults" : "during faults";
-    run.say(`runs "vivarium data accept-loss" on ${host.name}, which waits: ${waitingOf(run, host.name)!.reason}`);
+    run.logAction(
+      `runs "vivarium data accept-loss" on ${host.name}, which waits: ${waitingOf(run, host.name)!.reason}`,
+    );
     run.marks.mark("loss accepted");
     host.disk.put(ACCEPT_LOSS_REQUEST, encodeUtf8(`${Math.floor(host.clock.wall(run.world.now))}`));
   }
