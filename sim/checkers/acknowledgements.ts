@@ -81,6 +81,7 @@ export class Acknowledgements implements Checker {
       case "acknowledged":
         return this.#onAcknowledged(host, value);
       default:
+        name satisfies never;
     }
   }
 

@@ -123,6 +123,7 @@ export class Agreement implements Checker {
         return;
       }
       default:
+        name satisfies never;
     }
   }
 

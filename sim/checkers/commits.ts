@@ -72,6 +72,7 @@ export class Commits implements Checker {
       case "adopted":
         return this.#checkStillDurable(`when ${host} adopted epoch ${Number(a)}`);
       default:
+        name satisfies never;
     }
   }
 

@@ -39,6 +39,7 @@ export class MonotonicEpochs implements Checker {
       case "logged":
         return this.#onLogged(host, value);
       default:
+        name satisfies never;
     }
   }
 

@@ -60,6 +60,7 @@ export class CrashRecovery implements Checker {
       case "recovered":
         return this.#onRecovered(host, value);
       default:
+        name satisfies never;
     }
   }
 

@@ -17,6 +17,7 @@ import type { Rules } from "./request-model.ts";
 import { mayDo } from "./request-model.ts";
 import type { ModelNode, TreeModel } from "./tree-model.ts";
 import type { SubTxn } from "../../core/protocol/txns.ts";
+import { hasClass } from "../workload/steps.ts";
 
 type NodeRead = "getData" | "exists" | "getChildren" | "getChildren2" | "getACL" | "getAllChildrenNumber";
 
@@ -27,6 +28,7 @@ const PART_HEADER_BYTES = 9;
 /** Describes how a read's reply differs from the model; undefined if it does not. */
 export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "skipAcl">): string | undefined {
   const { request, users, err } = call;
+  if (!hasClass(request, "read")) return undefined;
   switch (request.op) {
     case "getData":
     case "exists":
@@ -66,7 +68,7 @@ export function explainRead(call: Call, model: TreeModel, rules: Pick<Rules, "sk
       return compareNames(readStringVector(new Reader(call.body)), own);
     }
     default:
-      return undefined;
+      return request satisfies never;
   }
 }
 
@@ -111,15 +113,28 @@ function explainNode(
 /** Describes how a write's reply differs from the model, to which its txn is already applied; else undefined. */
 export function explainWriteReply(call: Call, path: string | undefined, model: TreeModel): string | undefined {
   const { request, body, err } = call;
-  if (err !== Code.OK || path === undefined) return undefined;
+  if (err !== Code.OK || path === undefined || !hasClass(request, "write")) return undefined;
   const node = model.nodes.get(path);
   if (node === undefined && request.op !== "delete") return `returned OK, but ${path} does not exist`;
   const w = scratch.clear();
-  if (request.op === "create") {
-    w.string(path);
-    if (request.stat === true || hasStat(request.mode)) writeStat(w, statOf(path, node!, model));
-  } else if (request.op === "setData" || request.op === "setACL") writeStat(w, statOf(path, node!, model));
-  else if (request.op !== "delete") return undefined;
+  switch (request.op) {
+    case "create":
+      w.string(path);
+      if (request.stat === true || hasStat(request.mode)) writeStat(w, statOf(path, node!, model));
+      break;
+    case "setData":
+    case "setACL":
+      writeStat(w, statOf(path, node!, model));
+      break;
+    case "delete":
+      break;
+    case "multi":
+    case "reconfig":
+    case "closeSession":
+      return undefined;
+    default:
+      return request satisfies never;
+  }
   return equal(w, body, 0) ? undefined : `returned a stat that ${path} did not have`;
 }
 

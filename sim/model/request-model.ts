@@ -13,6 +13,7 @@ import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/st
 import { roomFor } from "./quota-model.ts";
 import type { ModelNode, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
+import { hasClass } from "../workload/steps.ts";
 
 /** Whether `acl` grants `perm` to any of `users`. */
 export function mayDo(
@@ -208,14 +209,10 @@ export function explainWrite(
 ): string | undefined {
   const { txn } = entry;
   const predictor = new RequestModel(model, users, rules);
-  if (request.op === "multi") {
-    if (txn.type !== OpCode.multi) return `is a ${opName(txn.type)} transaction`;
-    return explainMulti(request.ops, txn.txns, predictor, users);
-  }
-  if (request.op !== "create" && request.op !== "delete" && request.op !== "setData" && request.op !== "setACL") {
-    return undefined;
-  }
-  return explainPart(request, txn as SubTxn, predictor.expect(request), users);
+  if (!hasClass(request, "write") || request.op === "reconfig" || request.op === "closeSession") return undefined;
+  if (request.op !== "multi") return explainPart(request, txn as SubTxn, predictor.expect(request), users);
+  if (txn.type !== OpCode.multi) return `is a ${opName(txn.type)} transaction`;
+  return explainMulti(request.ops, txn.txns, predictor, users);
 }
 
 /** The first failed part aborts the multi. The parts before it appear in the txn as if they had succeeded. */

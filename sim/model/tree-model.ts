@@ -229,8 +229,11 @@ export class TreeModel {
         node.aversion = txn.version;
         return undefined;
       }
-      default:
+      case OpCode.check:
+      case OpCode.error:
         return undefined;
+      default:
+        return txn satisfies never;
     }
   }
 

@@ -10,6 +10,7 @@ import type { Rules } from "./request-model.ts";
 import { mayDo } from "./request-model.ts";
 import type { Change, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
+import type { Watch as ClientWatch } from "../workload/watches.ts";
 
 type Table = "data" | "child";
 type Mode = "standard" | "persistent" | "recursive";
@@ -48,13 +49,15 @@ export class WatchModel {
     return this.#watches.length === 0;
   }
 
-  add(table: Table, path: string, mode: Mode = "standard"): void {
+  #add(table: Table, path: string, mode: Mode = "standard"): void {
     if (this.#watches.some((one) => one.table === table && one.path === path && one.mode === mode)) return;
     this.#watches = [...this.#watches, { table, mode, path }];
   }
-  addPersistent(path: string, recursive: boolean): void {
-    this.add("data", path, recursive ? "recursive" : "persistent");
-    if (!recursive) this.add("child", path, "persistent");
+  add({ kind, path }: ClientWatch): void {
+    if (kind === "persistent recursive") return this.#add("data", path, "recursive");
+    if (kind !== "persistent") return this.#add(kind === "child" ? "child" : "data", path);
+    this.#add("data", path, "persistent");
+    this.#add("child", path, "persistent");
   }
   has(path: string, type: string): boolean {
     return this.#watches.some((watch) => watch.path === path && REMOVES[type]!(watch));
@@ -82,20 +85,20 @@ export class WatchModel {
       const node = model.nodes.get(path);
       if (node === undefined) queue(EventType.nodeDeleted, path);
       else if (node.mzxid > seen) queue(EventType.nodeDataChanged, path);
-      else this.add("data", path);
+      else this.#add("data", path);
     }
     for (const path of exist) {
       if (model.nodes.has(path)) queue(EventType.nodeCreated, path);
-      else this.add("data", path);
+      else this.#add("data", path);
     }
     for (const path of child) {
       const node = model.nodes.get(path);
       if (node === undefined) queue(EventType.nodeDeleted, path);
       else if (node.pzxid > seen) queue(EventType.nodeChildrenChanged, path);
-      else this.add("child", path);
+      else this.#add("child", path);
     }
-    for (const path of persistent) this.addPersistent(path, false);
-    for (const path of recursive) this.addPersistent(path, true);
+    for (const path of persistent) this.add({ kind: "persistent", path });
+    for (const path of recursive) this.add({ kind: "persistent recursive", path });
   }
 
   /**

@@ -122,6 +122,8 @@ export function writeBody(w: Writer, request: Request): void {
     case "whoAmI":
     case "closeSession":
       return;
+    default:
+      request satisfies never;
   }
 }
 

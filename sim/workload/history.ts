@@ -9,6 +9,7 @@ import type { Request } from "./steps.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
+import { hasClass } from "./steps.ts";
 
 /** One request. Without a reply the result fields keep their initial values, and it took effect at most once. */
 export interface Call {
@@ -176,18 +177,7 @@ export class ClientHistory {
 
 /** Whether a request becomes a txn. */
 export function isWrite(request: Request): boolean {
-  switch (request.op) {
-    case "create":
-    case "delete":
-    case "setData":
-    case "setACL":
-    case "multi":
-    case "reconfig":
-    case "closeSession":
-      return true;
-    default:
-      return false;
-  }
+  return hasClass(request, "write");
 }
 
 /** Why a request failed. A failed multi has OK in its header and the error in its body. */

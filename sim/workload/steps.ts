@@ -91,8 +91,47 @@ export type Act =
   | { readonly op: "backup" }
   | { readonly op: "restore" };
 
+/**
+ * How the checkers treat each op. A `write` becomes a txn. A `read` is compared with the model at its reply's zxid, and must
+ * not be stale. A `watch` op changes or queries the connection's watches. The reply to a `session` op does not depend on
+ * the tree. An `action` is not a request.
+ */
+const OP_CLASSES = {
+  create: "write",
+  delete: "write",
+  setData: "write",
+  setACL: "write",
+  multi: "write",
+  reconfig: "write",
+  closeSession: "write",
+  multiRead: "read",
+  getData: "read",
+  exists: "read",
+  getChildren: "read",
+  getChildren2: "read",
+  getACL: "read",
+  getAllChildrenNumber: "read",
+  getEphemerals: "read",
+  addWatch: "watch",
+  removeWatches: "watch",
+  checkWatches: "watch",
+  sync: "session",
+  whoAmI: "session",
+  addAuth: "session",
+  reconnect: "action",
+  abandon: "action",
+  backup: "action",
+  restore: "action",
+} as const;
+type OpClass = "write" | "read" | "watch" | "session" | "action";
+type OpOf<Class> = { [Op in Act["op"]]: (typeof OP_CLASSES)[Op] extends Class ? Op : never }[Act["op"]];
+
+export function hasClass<Class extends OpClass>(act: Act, name: Class): act is Act & { readonly op: OpOf<Class> } {
+  return (OP_CLASSES satisfies Record<Act["op"], OpClass>)[act.op] === name;
+}
+
 export function isRequest(act: Act): act is Request {
-  return act.op !== "reconnect" && act.op !== "abandon" && act.op !== "backup" && act.op !== "restore";
+  return !hasClass(act, "action");
 }
 
 /** Fields of a successful reply. Those that are left out may be anything. */

@@ -2,11 +2,23 @@
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
+import { WATCHER_TYPES } from "./steps.ts";
 
 export interface Watch {
   readonly kind: "data" | "exists" | "child" | "persistent" | "persistent recursive";
   readonly path: string;
 }
+
+/** The kinds of watch that each type of removeWatches removes. */
+export const REMOVES: Readonly<Record<(typeof WATCHER_TYPES)[number], readonly Watch["kind"][]>> = {
+  children: ["child"],
+  data: ["data", "exists"],
+  persistent: ["persistent"],
+  persistentRecursive: ["persistent recursive"],
+  any: ["data", "exists", "child", "persistent", "persistent recursive"],
+};
+
+const WATCH_KINDS = { getData: "data", exists: "data", getChildren: "child", getChildren2: "child" } as const;
 
 /** The watch that a request registered, if any. */
 export function watchOf({ request, err, answered }: Call): Watch | undefined {
@@ -16,7 +28,7 @@ export function watchOf({ request, err, answered }: Call): Watch | undefined {
     return { kind: request.recursive ? "persistent recursive" : "persistent", path };
   if (!("watch" in request) || request.watch !== true) return undefined;
   if (op === "exists" && err === Code.NONODE) return { kind: "exists", path };
-  return err === Code.OK ? { kind: op.startsWith("getChildren") ? "child" : "data", path } : undefined;
+  return err === Code.OK ? { kind: WATCH_KINDS[request.op], path } : undefined;
 }
 
 export function isPersistent({ kind }: Watch): boolean {
@@ -45,58 +57,36 @@ export function eventName(type: number): string {
 }
 
 export class ClientWatches {
-  readonly #data: Set<string> = new Set();
-  readonly #exist: Set<string> = new Set();
-  readonly #child: Set<string> = new Set();
-  readonly #persistent: Set<string> = new Set();
-  readonly #recursive: Set<string> = new Set();
+  readonly #paths: Readonly<Record<Watch["kind"], Set<string>>> = {
+    data: new Set(),
+    exists: new Set(),
+    child: new Set(),
+    persistent: new Set(),
+    "persistent recursive": new Set(),
+  };
 
-  onReply({ request, err }: Call): void {
-    switch (request.op) {
-      case "getData":
-      case "getChildren":
-      case "getChildren2":
-        if (request.watch !== true || err !== Code.OK) return;
-        (request.op === "getData" ? this.#data : this.#child).add(request.path);
-        return;
-      case "exists":
-        // On an existing node this sets a data watch, and on a missing node an exists watch.
-        if (request.watch !== true) return;
-        if (err === Code.OK) this.#data.add(request.path);
-        else if (err === Code.NONODE) this.#exist.add(request.path);
-        return;
-      case "addWatch":
-        if (err === Code.OK) (request.recursive === true ? this.#recursive : this.#persistent).add(request.path);
-        return;
-      case "removeWatches": {
-        if (err !== Code.OK) return;
-        const { type, path } = request;
-        if (type === "data" || type === "any") this.#forget([this.#data, this.#exist], path);
-        if (type === "children" || type === "any") this.#forget([this.#child], path);
-        if (type === "persistent" || type === "any") this.#forget([this.#persistent], path);
-        if (type === "persistentRecursive" || type === "any") this.#forget([this.#recursive], path);
-        return;
-      }
-      default:
-    }
+  onReply(call: Call): void {
+    const { request, err } = call;
+    const watch = watchOf(call);
+    if (watch !== undefined) this.#paths[watch.kind].add(watch.path);
+    if (request.op === "removeWatches" && err === Code.OK) this.#forget(REMOVES[request.type], request.path);
   }
 
-  /** One-shot watches are used up. */
+  /** An event consumes the one-shot watches that it matches. */
   onEvent(type: number, path: string): void {
-    if (type === EventType.nodeChildrenChanged) return this.#forget([this.#child], path);
-    this.#forget([this.#data, this.#exist], path);
-    if (type === EventType.nodeDeleted) this.#forget([this.#child], path);
+    if (type !== EventType.nodeChildrenChanged) this.#forget(["data", "exists"], path);
+    if (type === EventType.nodeChildrenChanged || type === EventType.nodeDeleted) this.#forget(["child"], path);
   }
 
-  /** Undefined when there is none. */
+  /** Undefined if there are no watches. */
   toRearm(seen: number): Rearmed | undefined {
-    const all = [this.#data, this.#exist, this.#child, this.#persistent, this.#recursive];
-    if (all.every((set) => set.size === 0)) return undefined;
-    const [data, exist, child, persistent, recursive] = all.map((set) => [...set]);
-    return { seen, data: data!, exist: exist!, child: child!, persistent: persistent!, recursive: recursive! };
+    if (Object.values(this.#paths).every((paths) => paths.size === 0)) return undefined;
+    const of = (kind: Watch["kind"]): string[] => [...this.#paths[kind]];
+    const [data, exist, child] = [of("data"), of("exists"), of("child")];
+    return { seen, data, exist, child, persistent: of("persistent"), recursive: of("persistent recursive") };
   }
 
-  #forget(sets: readonly Set<string>[], path: string): void {
-    for (const set of sets) set.delete(path);
+  #forget(kinds: readonly Watch["kind"][], path: string): void {
+    for (const kind of kinds) this.#paths[kind].delete(path);
   }
 }

@@ -14,6 +14,7 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Call, ClientHistory } from "../../workload/history.ts";
 import type { MultiStep } from "../../workload/steps.ts";
 import type { Count } from "./txns.ts";
+import { hasClass } from "../../workload/steps.ts";
 
 type Calls = Pick<ClientHistory, "calls" | "connections">;
 type Write = Operation<ZooKeeperInput, ZooKeeperOutput>;
@@ -63,6 +64,7 @@ function hexOf(session: bigint): string {
 }
 
 function inputOf({ request, session }: Call): ZooKeeperInput | undefined {
+  if (!hasClass(request, "write")) return undefined;
   const owner = hexOf(session);
   switch (request.op) {
     case "create":
@@ -73,8 +75,12 @@ function inputOf({ request, session }: Call): ZooKeeperInput | undefined {
       return { f: "multi", operations: request.ops.map((part) => partOf(part, owner)) };
     case "closeSession":
       return { f: "closeSession", session: owner };
-    default:
+    // The model of check/ has no ACLs and no configuration.
+    case "setACL":
+    case "reconfig":
       return undefined;
+    default:
+      return request satisfies never;
   }
 }
 

@@ -20,6 +20,7 @@ import type { Watch } from "../../workload/watches.ts";
 import { covers, eventName, isPersistent, formatWatch, triggers, watchOf } from "../../workload/watches.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
+import { hasClass } from "../../workload/steps.ts";
 
 /** The checker's position in one client's history. */
 interface ClientCursor {
@@ -95,19 +96,11 @@ export class ReadsAndWatches {
     if (isWrite(call.request)) return;
     this.#checkRead(cursor, call);
     const { request, err } = call;
+    const set = watchOf(call);
+    if (set !== undefined) watches.add(set);
+    if (!hasClass(request, "watch")) return;
     switch (request.op) {
-      case "getData":
-        if (request.watch === true && err === Code.OK) watches.add("data", request.path);
-        return;
-      case "exists":
-        if (request.watch === true && (err === Code.OK || err === Code.NONODE)) watches.add("data", request.path);
-        return;
-      case "getChildren":
-      case "getChildren2":
-        if (request.watch === true && err === Code.OK) watches.add("child", request.path);
-        return;
       case "addWatch":
-        if (err === Code.OK) watches.addPersistent(request.path, request.recursive ?? false);
         return;
       case "removeWatches":
       case "checkWatches": {
@@ -126,12 +119,13 @@ export class ReadsAndWatches {
         return;
       }
       default:
+        request satisfies never;
     }
   }
 
   #checkRead({ client }: ClientCursor, call: Call): void {
     const { request, zxid, server, err } = call;
-    if (request.op === "sync" || request.op === "addAuth" || request.op === "whoAmI") return;
+    if (hasClass(request, "session")) return;
     // Other errors do not depend on the tree: the session has ended, or the server is not serving.
     if (err !== Code.OK && err !== Code.NONODE && err !== Code.NOAUTH) return;
     this.#count("C4");

@@ -10,7 +10,7 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { FactName } from "../../world/host/facts.ts";
 import type { Call } from "../../workload/history.ts";
-import type { Request } from "../../workload/steps.ts";
+import { hasClass } from "../../workload/steps.ts";
 
 /** When each txn was first committed. */
 export class CommitTimes implements FactListener {
@@ -26,17 +26,6 @@ export class CommitTimes implements FactListener {
   }
 }
 
-const READS: ReadonlySet<string> = new Set<Request["op"]>([
-  "getData",
-  "exists",
-  "getChildren",
-  "getChildren2",
-  "getACL",
-  "getAllChildrenNumber",
-  "getEphemerals",
-  "multiRead",
-]);
-
 /** `history`: the zxids of all txns, in order. Returns how many reads were stale. */
 export function checkTimeliness(
   calls: readonly Call[],
@@ -47,7 +36,7 @@ export function checkTimeliness(
 ): number {
   let missing = 0;
   for (const { request, client, server, asked, answered, zxid } of calls) {
-    if (answered === Infinity || zxid <= 0 || !READS.has(request.op)) continue;
+    if (answered === Infinity || zxid <= 0 || !hasClass(request, "read")) continue;
     const missed = firstAfter(history, zxid);
     const since = missed === undefined ? undefined : committed.get(missed);
     if (since === undefined || since >= asked) continue;

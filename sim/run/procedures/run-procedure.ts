@@ -62,6 +62,8 @@ function runStep(run: ProcedureRun, step: ProcedureStep, backups: Map<string, Fi
       return awaitLeader(run, step);
     case "awaitReason":
       return awaitReason(run, servers);
+    default:
+      step satisfies never;
   }
 }
 

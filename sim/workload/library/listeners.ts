@@ -5,18 +5,9 @@
 import type { WatchEvent, WatcherType } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
-import type { Watch } from "../watches.ts";
-import { isPersistent, formatWatch } from "../watches.ts";
+import { formatWatch, isPersistent, REMOVES } from "../watches.ts";
 import type { Listener, Observation } from "./caller-log.ts";
 import type { Caller } from "./traffic.ts";
-
-const REMOVES: Readonly<Record<WatcherType, readonly Watch["kind"][]>> = {
-  children: ["child"],
-  data: ["data", "exists"],
-  persistent: ["persistent"],
-  persistentRecursive: ["persistent recursive"],
-  any: ["data", "exists", "child", "persistent", "persistent recursive"],
-};
 
 export class Listeners {
   readonly #caller: Caller;

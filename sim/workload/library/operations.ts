@@ -81,7 +81,10 @@ export function operationOf(request: Request, listener: WatchListener): Operatio
     }
     case "whoAmI":
       return operations.whoAmI();
-    default:
+    case "addAuth":
+    case "closeSession":
+    case "removeWatches":
+    case "checkWatches":
       throw new Error(`the client library has no operation ${request.op}`);
   }
 }

@@ -62,8 +62,16 @@ function expectedOf({ request, err, body }: Call): unknown {
       const failed = results[index];
       return failed?.type === OpCode.error ? { error: codeName(failed.err), index } : results.map(partOf);
     }
-    default:
+    case "delete":
+    case "sync":
+    case "addWatch":
+    case "removeWatches":
+    case "checkWatches":
+    case "addAuth":
+    case "closeSession":
       return undefined;
+    default:
+      return request satisfies never;
   }
 }
 
@@ -84,6 +92,8 @@ function partOf(result: MultiResult): unknown {
       return { ...result, type: "getChildren" };
     case OpCode.error:
       return { type: "error", error: { error: codeName(result.err) } };
+    default:
+      return result satisfies never;
   }
 }
 
