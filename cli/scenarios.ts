@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { SCENARIOS, findScenario, THEMES } from "../scenarios/catalogue.ts";
 import type { NamedScenario } from "../scenarios/catalogue.ts";
-import { writeScenario } from "../sim/scenario/scenario.ts";
+import { writeScenario } from "../sim/scenario/file.ts";
 import { wrap } from "../sim/base/text.ts";
 import { nearest } from "./options/nearest.ts";
 import { differencesOf } from "../real/world.ts";

@@ -20,7 +20,7 @@ import { clientsOf, DONE_WITHIN } from "../sim/scenario/scenario.ts";
 import { formatSession } from "../sim/base/names.ts";
 import { EventLog } from "../sim/timeline/event-log.ts";
 import type { ClientEvents } from "../sim/timeline/event-log.ts";
-import type { Stage } from "../sim/timeline/transcript.ts";
+import type { TranscriptSource } from "../sim/timeline/transcript.ts";
 import type { Timeline } from "../sim/timeline/timeline.ts";
 import { buildTimeline } from "../sim/timeline/timeline.ts";
 import { SimClient } from "../sim/workload/client.ts";
@@ -48,7 +48,7 @@ export interface RealOptions {
   /** Leave nothing out of the story. */
   readonly full?: boolean;
   /** Gets what there is to see before anything happens. */
-  readonly attach?: (stage: Stage) => void;
+  readonly attach?: (stage: TranscriptSource) => void;
   /** Ends it all at once; the promise is rejected with the signal's reason. */
   readonly signal?: AbortSignal;
 }

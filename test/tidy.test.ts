@@ -78,7 +78,7 @@ const CLIENT_MAY_IMPORT = ["base", "jute", "protocol", "client"];
 /** Where promises begin, and the asynchronous iterations over them. */
 const PROMISES_ALLOWED = ["core/client/zookeeper.ts", "core/client/following.ts"];
 
-test("every import points down the table of folders", () => {
+test("top-level folders import only the folders that the table allows", () => {
   const wrong: string[] = [];
   for (const file of SOURCES) {
     const from = file.split("/")[0]!;
@@ -90,7 +90,7 @@ test("every import points down the table of folders", () => {
   expect(wrong).toEqual([]);
 });
 
-test("inside core every import points to an earlier row", () => {
+test("the folders of core import only lower layers", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => name.startsWith("core/"))) {
     const from = coreFolder(file);
@@ -105,7 +105,7 @@ test("inside core every import points to an earlier row", () => {
   expect(wrong).toEqual([]);
 });
 
-test("inside sim every import points to an earlier row", () => {
+test("the folders of sim import only lower layers, types included", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => name.startsWith("sim/") && name !== "sim/index.ts")) {
     const from = simLayer(file);
@@ -137,7 +137,7 @@ test("no module imports itself through others at run time", () => {
   expect(cycles).toEqual([]);
 });
 
-test("recipes know the client, and nothing else of core", () => {
+test("recipes import nothing of core but the client", () => {
   const targets = SOURCES.filter((name) => name.startsWith("recipes/")).flatMap((file) => resolvedImports(file));
   expect(targets.filter((name) => !name.startsWith("recipes/") && name !== "core/client/index.ts")).toEqual([]);
 });
@@ -153,7 +153,7 @@ test("core, recipes, sim and check import nothing of Node, and only pure package
   expect(wrong).toEqual([]);
 });
 
-test("core, sim and check use no hidden time, chance, locale or concurrency", () => {
+test("core, sim and check use no real clock, unseeded randomness, locale or promise", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => /^(core|sim|check|scenarios)\//.test(name))) {
     // The tripwires name what they guard against.
@@ -181,7 +181,7 @@ test("every folder of tests mirrors a folder of the source, or is one of the sui
 /** What not every machine has: zombies under /proc, and an address that is called localhost. */
 const CONDITIONAL = ["test/net/data-directory.test.ts", "test/net/tls/quorum-tls.test.ts"];
 
-test("nothing is left half done: no skipped or exclusive tests, no leftovers", () => {
+test("no test is skipped or exclusive, and no file has a FIXME", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => name !== "test/tidy.test.ts")) {
     const text = read(file);
@@ -213,7 +213,7 @@ test("every page of documentation has one title", () => {
   expect(wrong).toEqual([]);
 });
 
-test("links lead somewhere, and those of the package's pages stay inside the package", () => {
+test("links in the docs resolve, and those of packed pages stay inside the package", () => {
   const patterns: string[] = [...JSON.parse(read("package.json")).files, "README.md", "LICENSE"];
   const isPacked = (file: string): boolean =>
     patterns.findLast((pattern) => `${file}/`.startsWith(`${pattern.replace(/^!/, "")}/`))?.startsWith("!") === false;
@@ -236,7 +236,7 @@ test("the lock file records no download addresses", () => {
 
 // The rules themselves can fail:
 
-test("a hidden clock, chance or promise is named", () => {
+test("the tidy check finds a real clock, unseeded randomness and promises", () => {
   expect(bannedNames("const t = Date.now();", false)).toEqual(["Date"]);
   expect(bannedNames("const r = Math.random();", false)).toEqual(["Math.random"]);
   expect(bannedNames("async function f() { await g(); }", false)).toContain("async");
@@ -245,7 +245,7 @@ test("a hidden clock, chance or promise is named", () => {
   expect(bannedNames("// Date.now() in a comment is fine\nlist.sort((a, b) => a - b);", false)).toEqual([]);
 });
 
-test("imports of every form are seen", () => {
+test("the tidy check finds static, type-only and dynamic imports", () => {
   const text = `import { a } from "./a.ts";\nimport type { B } from "./b.ts";\nexport { c } from "./c.ts";\nawait import("./d.ts");`;
   expect(importsOf(text)).toEqual(["./a.ts", "./b.ts", "./c.ts", "./d.ts"]);
 });

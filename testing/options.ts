@@ -5,7 +5,7 @@ import * as v from "valibot";
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAULT_KINDS, faultSchema, scheduledFaultSchema } from "../sim/faults/table.ts";
-import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../sim/scenario/scenario.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../sim/scenario/settings.ts";
 import type { Schema } from "../sim/base/schema.ts";
 import { count, exactly, lasting, natural, oneOf, plain, read, text } from "../sim/base/schema.ts";
 import { scaled } from "./faults.ts";

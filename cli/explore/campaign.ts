@@ -2,7 +2,7 @@
 import type { Choices, Outcome } from "../../sim/explore/explore-seed.ts";
 import type { Failure, Seeds } from "../../sim/explore/report.ts";
 import type { Tally } from "../../sim/explore/tally.ts";
-import { lostOutcome } from "../../sim/explore/explore-seed.ts";
+import { abortedOutcome } from "../../sim/explore/explore-seed.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import type { SeedTask } from "./worker.ts";
 
@@ -86,7 +86,7 @@ export class Campaign {
       this.#running++;
       void this.#pool
         .run([seed, this.#choices])
-        .catch((error: unknown) => lostOutcome(seed, String(error)))
+        .catch((error: unknown) => abortedOutcome(seed, String(error)))
         .then((outcome) => this.#take(outcome));
     }
     if (this.#running === 0) this.#finish();

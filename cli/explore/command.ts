@@ -6,7 +6,7 @@ import type { Choices } from "../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../sim/explore/join-reports.ts";
 import type { CampaignReport, Seeds } from "../../sim/explore/report.ts";
 import { changeSince, newReport, ReportError } from "../../sim/explore/report.ts";
-import { tellCampaign, tellChoices } from "../../sim/explore/format-campaign.ts";
+import { formatCampaign, formatChoices } from "../../sim/explore/format-campaign.ts";
 import { scenario } from "../../sim/scenario/scenario.ts";
 import { ignoredSettings } from "../../sim/timeline/ineffective.ts";
 import { CampaignDirectory, readReportOf } from "./directory.ts";
@@ -60,7 +60,7 @@ function merge(directories: readonly string[], out: string | undefined): number 
   }
   const open = parts.filter((part) => !part.report.finished).map(({ name }) => name);
   const more = open.length === 0 ? [] : [`not finished: ${list(open)}; rerun the original command to resume`];
-  process.stdout.write(`${[...more, ...tellCampaign(report)].join("\n")}\n`);
+  process.stdout.write(`${[...more, ...formatCampaign(report)].join("\n")}\n`);
   return report.failures.length === 0 ? 0 : 1;
 }
 
@@ -87,10 +87,10 @@ function requireSameCampaign(out: string, report: CampaignReport, choices: Choic
   const [seeds, more] = report.seeds;
   if (more !== undefined) refuse("a merged report");
   const isSame =
-    seeds!.first === first && seeds!.every === every && tellChoices(report.choices) === tellChoices(choices);
+    seeds!.first === first && seeds!.every === every && formatChoices(report.choices) === formatChoices(choices);
   if (!isSame) {
     const shown = [0, 1, 2].map((index) => seeds!.first + index * seeds!.every);
-    refuse(`another campaign, of seeds ${shown.join(", ")}, … with ${tellChoices(report.choices)}`);
+    refuse(`another campaign, of seeds ${shown.join(", ")}, … with ${formatChoices(report.choices)}`);
   }
   const change = changeSince(report);
   if (change !== undefined) refuse(`a campaign of another version of the code: ${change}`);

@@ -2,7 +2,7 @@
 import path from "node:path";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Failure } from "../../sim/explore/report.ts";
-import { tellChoices, tellFailure } from "../../sim/explore/format-campaign.ts";
+import { formatChoices, formatFailure } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { writeFailure } from "../../sim/explore/failure-file.ts";
 import { invariantOf } from "../../sim/checkers/invariants.ts";
@@ -31,7 +31,7 @@ export function reportFailure(
   const { seed, invariant, what, at, hash } = failure;
   const mutants = new Set(choices.mutant && [choices.mutant]);
   if (found === undefined) {
-    const flags = tellChoices(choices).replace("the defaults", "");
+    const flags = formatChoices(choices).replace("the defaults", "");
     print(`seed ${seed} did not finish: ${what}\n  npx vivarium explore --from ${seed} --seeds 1 ${flags}\n`);
     return () => Promise.resolve();
   }
@@ -43,7 +43,7 @@ export function reportFailure(
       print(`The scenario cannot be saved: ${(error as Error).message}`);
     }
   };
-  print(tellFailure(failure, found).join("\n"));
+  print(formatFailure(failure, found).join("\n"));
   save(
     name,
     writeFailure(found, mutants, { violation: { invariant, what, at }, hash: Number.parseInt(hash, 16) }, VERSION),

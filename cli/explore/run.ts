@@ -3,7 +3,7 @@ import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
 import { Tally } from "../../sim/explore/tally.ts";
-import { tellCampaign } from "../../sim/explore/format-campaign.ts";
+import { formatCampaign } from "../../sim/explore/format-campaign.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import { Campaign } from "./campaign.ts";
 import type { CampaignDirectory } from "./directory.ts";
@@ -66,7 +66,7 @@ export class Exploration {
     const report = this.#report();
     await this.#explainFailures();
     if (hadNothingToDo) say(["this campaign is already complete; ask for more seeds to extend it"]);
-    say(tellCampaign(report));
+    say(formatCampaign(report));
     if (this.#stopping && !report.finished) say([this.#tellRest()]);
     if (this.#complaint !== undefined) throw new StartError(this.#complaint, ExitCode.invocation);
     return report.failures.length === 0 ? 0 : 1;

@@ -12,8 +12,9 @@ import { namesRole } from "../../sim/faults/roles.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
-import type { Stage } from "../../sim/timeline/transcript.ts";
+import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
+import { writeScenario } from "../../sim/scenario/file.ts";
+import type { TranscriptSource } from "../../sim/timeline/transcript.ts";
 import { Transcript } from "../../sim/timeline/transcript.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatLine, formatTimeline } from "../../sim/timeline/timeline.ts";
@@ -235,7 +236,7 @@ async function playWithProcesses(
     throw new UsageError("--mutant is for the simulator: real servers have no planted bugs");
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ packets, from, until, ...(hosts.length > 0 && { hosts }) });
-  const attach = (stage: Stage): void => recorded.attach(stage);
+  const attach = (stage: TranscriptSource): void => recorded.attach(stage);
   const full = options.full ?? options.step ?? false;
   const { replayForReal } = await import("./real.ts");
   return replayForReal({ scenario, entry, slower, keep, full, attach, page: options }, print, (story) =>

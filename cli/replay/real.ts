@@ -6,7 +6,7 @@ import type { NamedScenario as CatalogueEntry } from "../../scenarios/catalogue.
 import { missingOf, missingResultOf } from "../../scenarios/named-scenario.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
-import { tellIneffective } from "../../sim/timeline/ineffective.ts";
+import { formatIneffective } from "../../sim/timeline/ineffective.ts";
 import type { RealOptions, RealReport } from "../../real/play.ts";
 import { playForReal } from "../../real/play.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
@@ -40,7 +40,7 @@ export async function replayForReal(
   show: (story: Omit<Timeline, "report">) => Promise<void>,
 ): Promise<number> {
   const { scenario } = replay;
-  print(["Replayed with real processes.", ...differencesOf(scenario), ...tellIneffective(scenario), ""].join("\n"));
+  print(["Replayed with real processes.", ...differencesOf(scenario), ...formatIneffective(scenario), ""].join("\n"));
   const interrupted = new AbortController();
   const interrupt = (): void => interrupted.abort(new Interrupted());
   for (const signal of SIGNALS) process.once(signal, interrupt);

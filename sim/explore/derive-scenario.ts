@@ -1,4 +1,7 @@
-/** Turns the planner's placement into an ordinary scenario, which is the same as its parent up to the point. */
+/**
+ * Builds a scenario from a parent scenario and the faults that the planner placed at a point of the parent's run. Both
+ * runs are identical up to that point.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
@@ -9,7 +12,7 @@ import type { ServerPoint } from "../search/server-points.ts";
 import { isRequest } from "../workload/steps.ts";
 import { withPhases } from "./draw-phases.ts";
 
-/** The rest of the parent is kept if it makes the run longer by no more than this. */
+/** The parent's `calmAt` is kept if it makes the run longer by no more than this. */
 const KEPT_TICKS = 10;
 
 /**
@@ -20,11 +23,11 @@ export function deriveScenario(
   parent: Scenario,
   point: ServerPoint,
   { placed, more, mayRestart }: { placed: readonly ScheduledFault[]; more: number; mayRestart: boolean },
-  random: Prng,
+  prng: Prng,
 ): Scenario {
   const { tickTime = FAST_ENSEMBLE.tickTime } = parent.config;
   const { syncLimit = 5 } = parent.ensemble;
-  // Long enough for a silent server to be noticed.
+  // Long enough for the other servers to notice an unresponsive one.
   const least = point.at + (syncLimit + 3 + more) * tickTime;
   const calmAt = parent.calmAt < least + KEPT_TICKS * tickTime ? Math.max(least, parent.calmAt) : least;
   const restart: ScheduledFault = {
@@ -33,29 +36,29 @@ export function deriveScenario(
   };
   // Some bugs show only if no later write hides them.
   const bursts = Array.from(
-    { length: random.chance(1, 3) ? random.below(2) : 2 + more },
-    (_, i) => point.at + 1 + random.below(1 + i * tickTime),
+    { length: prng.chance(1, 3) ? prng.below(2) : 2 + more },
+    (_, i) => point.at + 1 + prng.below(1 + i * tickTime),
   );
   const scenario: Scenario = {
     ...parent,
-    clients: parent.clients.map((client) => withRequestsAt(client, bursts, calmAt, random)),
+    clients: parent.clients.map((client) => withRequestsAt(client, bursts, calmAt, prng)),
     faults: [
       ...parent.faults.filter(({ when, fault }) => ("at" in when ? when.at < calmAt : point.follows(fault))),
       ...placed,
-      ...(mayRestart && random.chance(1, 2) ? [restart] : []),
+      ...(mayRestart && prng.chance(1, 2) ? [restart] : []),
     ],
     calmAt,
   };
-  return scenario.procedure !== undefined ? scenario : withPhases(scenario, random, "few");
+  return scenario.procedure !== undefined ? scenario : withPhases(scenario, prng, "few");
 }
 
 /** Repeats some of the client's requests just after each moment, and drops its steps after `calmAt`. */
-function withRequestsAt(client: ClientPlan, moments: readonly Millis[], calmAt: Millis, random: Prng): ClientPlan {
+function withRequestsAt(client: ClientPlan, moments: readonly Millis[], calmAt: Millis, prng: Prng): ClientPlan {
   const requests = client.steps.filter((step) => isRequest(step) && step.op !== "addAuth");
   const added = moments.flatMap((moment) => {
-    const spread = pick(random, [4, 20, 80]);
-    const length = requests.length === 0 ? 0 : random.below(4);
-    return Array.from({ length }, () => ({ ...pick(random, requests), at: moment + random.below(spread) }));
+    const spread = pick(prng, [4, 20, 80]);
+    const length = requests.length === 0 ? 0 : prng.below(4);
+    return Array.from({ length }, () => ({ ...pick(prng, requests), at: moment + prng.below(spread) }));
   });
   const steps = [...client.steps.filter(({ at }) => at < calmAt), ...added].sort((a, b) => a.at - b.at);
   return { ...client, steps };

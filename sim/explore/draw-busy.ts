@@ -13,9 +13,9 @@ const LEAVES_AT: Millis = 60;
 export const BUSY_FROM: Millis = 150;
 
 export function drawBusy(seed: number): Scenario {
-  const random = new Prng(seed).fork("busy");
-  const isSnap = random.chance(1, 2);
-  const nodes = isSnap ? 25 + random.below(30) : 38 + random.below(5);
+  const prng = new Prng(seed).fork("busy");
+  const isSnap = prng.chance(1, 2);
+  const nodes = isSnap ? 25 + prng.below(30) : 38 + prng.below(5);
   const [writes, every] = isSnap ? [75, 2] : [50, 1];
   const lasts = writes * every;
   const away = (host: string, at: Millis, until: Millis = BUSY_FROM): ScheduledFault => ({
@@ -26,27 +26,27 @@ export function drawBusy(seed: number): Scenario {
     when: { at: BUSY_FROM },
     fault: { kind: "slow", from, to, by, lasts },
   });
-  const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + random.below(isSnap ? 10 : 2))];
+  const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + prng.below(isSnap ? 10 : 2))];
   // The other follower's return establishes the next epoch in the middle of the SNAP.
-  if (isSnap && random.chance(1, 2))
-    faults.push(away(LEADER, BUSY_FROM - 10), away(OTHER, BUSY_FROM - 10, BUSY_FROM + 40 + random.below(40)));
+  if (isSnap && prng.chance(1, 2))
+    faults.push(away(LEADER, BUSY_FROM - 10), away(OTHER, BUSY_FROM - 10, BUSY_FROM + 40 + prng.below(40)));
   // With slow ACKs the leader's log is ahead of its commits.
-  else faults.push(slow(OTHER, LEADER, 1 + random.below(3)));
-  if (isSnap || random.chance(1, 3)) {
-    const when = { host: LEARNER, disk: "sync", name: "/log.", nth: 2 + random.below(4) } as const;
-    faults.push({ when, fault: { kind: "crash", host: LEARNER, seed: 0, down: 1 + random.below(20) } });
+  else faults.push(slow(OTHER, LEADER, 1 + prng.below(3)));
+  if (isSnap || prng.chance(1, 3)) {
+    const when = { host: LEARNER, disk: "sync", name: "/log.", nth: 2 + prng.below(4) } as const;
+    faults.push({ when, fault: { kind: "crash", host: LEARNER, seed: 0, down: 1 + prng.below(20) } });
   }
   const steps: Step[] = [{ at: 0, op: "reconnect", to: LEADER }];
   for (let i = 0; i < nodes; i++) steps.push({ at: LEAVES_AT + i, op: "create", path: `/n${i}`, data: 100 });
   for (let i = 0; i < writes; i++)
-    steps.push({ at: BUSY_FROM + i * every, op: "setData", path: `/n${random.below(nodes)}` });
+    steps.push({ at: BUSY_FROM + i * every, op: "setData", path: `/n${prng.below(nodes)}` });
   return scenario({
     name: `seed-${seed}`,
     about: `A ${isSnap ? "SNAP" : "DIFF from disk"} under steady writes.`,
     seed,
     ensemble: { finalizeWait: 5, snapshotSizeFactor: isSnap ? -1 : 100 },
-    oneVolume: random.chance(1, 2),
-    sizes: { bytes: pick(random, isSnap ? [128, 200] : [1000, 2000]), nodes: 3, txns: 1 },
+    oneVolume: prng.chance(1, 2),
+    sizes: { bytes: pick(prng, isSnap ? [128, 200] : [1000, 2000]), nodes: 3, txns: 1 },
     clients: [{ pipeline: 8, steps }],
     faults,
     calmAt: BUSY_FROM + lasts + 200,

@@ -1,4 +1,4 @@
-/** The conformance probes are example tests, which more runs do not improve. Each has one seed in every 5,000. */
+/** Assigns seeds to the conformance probes. They are fixed tests, so one run of each in every 5,000 seeds is enough. */
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 import { conformanceFits } from "../probes/conformance/table.ts";
 import { allowsProbes, scenario } from "../scenario/scenario.ts";

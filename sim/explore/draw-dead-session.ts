@@ -1,4 +1,7 @@
-/** Generates a client whose session expires while its server has reason to keep sending to it (S1). */
+/**
+ * Generates a scenario in which a session expires while its server still has data to send to the client. The client
+ * must learn of the expiry in time (invariant S1).
+ */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { drawFrom, pick } from "../base/random.ts";
@@ -9,13 +12,13 @@ import { tickOf } from "../scenario/bounds.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { withOwnClient } from "./draw-own-client.ts";
+import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawConfig, drawDisk, drawEnsembleConfig, drawNetwork } from "./draw-scenario.ts";
 
 const FAULT_AT: Millis = 600;
-/** A member without a leader serves reads after so long. */
+/** A member without a leader becomes read-only after this time. */
 const READ_ONLY_AFTER: Millis = 2000;
 const WRITES = 30;
 const STANDALONE_ONE_IN = 8;
@@ -23,7 +26,7 @@ const STANDALONE_ONE_IN = 8;
 interface Hosts {
   readonly client: string;
   /** The client's server, and all others. */
-  readonly home: string;
+  readonly server: string;
   readonly others: readonly string[];
   /** How long the faults last. */
   readonly lasts: Millis;
@@ -33,14 +36,14 @@ interface Cause {
   readonly faults: (hosts: Hosts) => readonly Fault[];
   /** The client's server. Absent: any. */
   readonly at?: "leader" | "learner";
-  /** What another client's writes pile up as: watch events for the client, or proposals for its server. */
+  /** What another client's writes queue up: watch events for the client, or proposals for its server. */
   readonly backlog?: "events" | "proposals";
   readonly readOnly?: true;
   readonly syncLimit?: Range;
 }
 
 const LOST_PINGS: Cause = {
-  faults: ({ client, home, lasts }) => [{ kind: "block", from: client, to: home, lasts }],
+  faults: ({ client, server, lasts }) => [{ kind: "block", from: client, to: server, lasts }],
   backlog: "events",
 };
 
@@ -51,20 +54,22 @@ const CAUSES: readonly Cause[] = [
   { faults: (hosts) => isolate(hosts, "half"), at: "learner", syncLimit: [14, 20] },
   { faults: (hosts) => isolate(hosts, "half"), at: "leader", syncLimit: [14, 20] },
   {
-    faults: ({ home, lasts }) => [{ kind: "slowReader", host: home, bytesPerMilli: 2, lasts }],
+    faults: ({ server, lasts }) => [{ kind: "slowReader", host: server, bytesPerMilli: 2, lasts }],
     at: "learner",
     backlog: "proposals",
     syncLimit: [2, 3],
   },
 ];
 
-/** The others are reset, and so notice at once. With `half` the client's server is not told. */
-function isolate({ home, others, lasts }: Hosts, how: "reset" | "half"): Fault[] {
-  const cuts = others.map((from): Fault => ({ kind: "cut", from, to: home, how }));
-  return [{ kind: "partition", groups: [[home], others], oneWay: false, lasts }, ...cuts];
+/**
+ * The other servers' connections are reset, so they notice at once. With `half` the client's server does not notice.
+ */
+function isolate({ server, others, lasts }: Hosts, how: "reset" | "half"): Fault[] {
+  const cuts = others.map((from): Fault => ({ kind: "cut", from, to: server, how }));
+  return [{ kind: "partition", groups: [[server], others], oneWay: false, lasts }, ...cuts];
 }
 
-/** The causes take turns by `nth`, so a short campaign has them all. Undefined if the options rule it out. */
+/** `nth` selects the cause, so that a short campaign has them all. Undefined if the options rule the scenario out. */
 export function drawDeadSession(seed: number, nth: number, options: DrawOptions): Scenario | undefined {
   const prng = new Prng(seed).fork("dead session");
   const cause = CAUSES[nth % CAUSES.length]!;
@@ -85,7 +90,7 @@ export function drawDeadSession(seed: number, nth: number, options: DrawOptions)
       ...(cause.syncLimit !== undefined && { syncLimit: drawFrom(prng, cause.syncLimit) }),
       ...options.ensemble,
     },
-    // The client has to get back to its server soon, past those that it cannot reach.
+    // A short connect timeout gets the client past the unreachable servers, and back to its own.
     network: { ...drawNetwork(prng.fork("network")), connectTimeout: [20_000, 80_000] },
     disk: drawDisk(prng.fork("disk")),
     calmAt: 0,
@@ -93,12 +98,12 @@ export function drawDeadSession(seed: number, nth: number, options: DrawOptions)
   // The voter with the highest id leads first.
   const servers = serversOf(base);
   const leader = servers[voters - 1]!;
-  const homes = servers.filter((name) => cause.at === undefined || (name === leader) === (cause.at === "leader"));
-  const drawn = withCause(base, cause, pick(prng, homes), prng, options);
-  return drawn && withPhases(prng.chance(1, 3) ? withOwnClient(drawn, prng) : drawn, prng, "few");
+  const candidates = servers.filter((name) => cause.at === undefined || (name === leader) === (cause.at === "leader"));
+  const drawn = withCause(base, cause, pick(prng, candidates), prng, options);
+  return drawn && withPhases(prng.chance(1, 3) ? withLibraryClients(drawn, prng) : drawn, prng, "few");
 }
 
-/** For a standalone server. Most scenarios are returned as they are. */
+/** Adds such a client to one in eight scenarios of a standalone server. */
 export function withDeadSession(base: Scenario, options: DrawOptions): Scenario {
   const prng = new Prng(base.seed).fork("dead session");
   if (!prng.chance(1, STANDALONE_ONE_IN)) return base;
@@ -108,16 +113,16 @@ export function withDeadSession(base: Scenario, options: DrawOptions): Scenario 
 function withCause(
   base: Scenario,
   cause: Cause,
-  home: string,
+  server: string,
   prng: Prng,
   { only }: DrawOptions,
 ): Scenario | undefined {
   const { backlog, readOnly } = cause;
   const tick = tickOf(base.config);
-  const others = serversOf(base).filter((name) => name !== home);
+  const others = serversOf(base).filter((name) => name !== server);
   const client = `client${base.clients.length + 1}`;
   const lasts = readOnly ? READ_ONLY_AFTER + 30 * tick : 36 * tick;
-  const faults = cause.faults({ client, home, others, lasts }).map((fault) => ({ when: { at: FAULT_AT }, fault }));
+  const faults = cause.faults({ client, server, others, lasts }).map((fault) => ({ when: { at: FAULT_AT }, fault }));
   // A client that found another server would keep its session.
   if (readOnly) {
     faults.push({ when: { at: FAULT_AT }, fault: { kind: "partition", groups: [[client], others], lasts } });
@@ -127,7 +132,7 @@ function withCause(
   }
   if (faults.some(({ fault }) => only?.includes(fault.kind) === false)) return undefined;
 
-  // The events take the slow client some thirty ticks, and the proposals come three times as fast as they are read.
+  // The slow client needs about thirty ticks to read the events. Proposals come three times as fast as they are read.
   const path = backlog === "events" ? `/${"e".repeat(Math.ceil(0.7 * tick))}` : "/busy";
   const write = (i: number): Step =>
     backlog === "events"
@@ -138,7 +143,7 @@ function withCause(
     pipeline: 8,
     steps: [
       { at: 200, op: "create", path },
-      { at: 300, op: "reconnect", to: others.length > 0 ? pick(prng, others) : home },
+      { at: 300, op: "reconnect", to: others.length > 0 ? pick(prng, others) : server },
       ...Array.from({ length: WRITES }, (_, i) => write(i)),
     ],
   };
@@ -147,7 +152,7 @@ function withCause(
     pipeline: 1,
     steps: [
       { at: 200, op: "create", path: "/held", mode: "ephemeral" },
-      { at: 300, op: "reconnect", to: home },
+      { at: 300, op: "reconnect", to: server },
       { at: 400, op: "addWatch", path: backlog === "events" ? path : "/held" },
     ],
     ...(readOnly && { readOnly }),

@@ -6,15 +6,15 @@ import { pick } from "../base/random.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { withOwnClient } from "./draw-own-client.ts";
+import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 
 /** Invalid paths, and valid ones that look invalid or need several bytes per character. */
 const ODD_SUFFIXES = ["/", "/.", "/..", "\0", "\u0001", "\u007f", "\uf8ff", "/...", "/.x", "é", "木"];
 
 const RESTORES_ONE_IN = 8;
-/** Larger than anything in a generated run. */
-export const USUAL_SLICES = { bytes: 65_536, nodes: 1000 };
+/** Snapshot slices that are larger than any tree of a generated run. */
+export const LARGE_SLICES = { bytes: 65_536, nodes: 1000 };
 
 export function withFeatures(base: Scenario): Scenario {
   const prng = new Prng(base.seed).fork("features");
@@ -30,7 +30,7 @@ export function withFeatures(base: Scenario): Scenario {
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
   // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
   const maySlice = isFast && config.closeSessionTxnEnabled !== false;
-  const slices = maySlice && !rarely(4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : USUAL_SLICES;
+  const slices = maySlice && !rarely(4) ? { bytes: 128 + prng.below(900), nodes: 1 + prng.below(6) } : LARGE_SLICES;
   const mayWeigh =
     !standalone &&
     config.reconfigEnabled !== true &&
@@ -47,10 +47,13 @@ export function withFeatures(base: Scenario): Scenario {
   };
   const restored = withRestores(withPhases(drawn, prng, "many"), new Prng(base.seed).fork("restores"));
   const own = new Prng(base.seed).fork("own client");
-  return own.chance(1, 4) ? withOwnClient(restored, own) : restored;
+  return own.chance(1, 4) ? withLibraryClients(restored, own) : restored;
 }
 
-/** A backup and one or two restores, often just before a fault. A restore would break what recipes promise. */
+/**
+ * Adds a backup and one or two restores, often just before a fault. Not with recipes, whose guarantees a restore
+ * breaks.
+ */
 function withRestores(base: Scenario, prng: Prng): Scenario {
   if (!prng.chance(1, RESTORES_ONE_IN) || base.clients.some(({ plays }) => plays !== undefined)) return base;
   const faultTimes = base.faults.flatMap(({ when }) => ("at" in when ? [when.at] : []));

@@ -1,4 +1,7 @@
-/** Draws the optional phases of a generated run. Most runs have only `quorum`, which costs nothing unless a server is down. */
+/**
+ * Draws the optional checks that run after the faults heal. Most runs have only `quorum`, which is free unless a server
+ * is down.
+ */
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
@@ -7,13 +10,13 @@ import { CLIENT_PROBE_NAMES } from "../scenario/probe-names.ts";
 import type { PhaseName, Scenario } from "../scenario/scenario.ts";
 import { TROUBLE_NAMES } from "../scenario/troubles.ts";
 
-/** One run in so many has optional phases. They would be most of the cost of a short run. */
+/** One run in this many has optional phases. They would be most of the cost of a short run. */
 const ONE_IN = { few: 12, many: 2 };
 
 /** Replaces the scenario's `phases`, `trouble` and `probes`. */
-export function withPhases(base: Scenario, random: Prng, share: keyof typeof ONE_IN): Scenario {
+export function withPhases(base: Scenario, prng: Prng, share: keyof typeof ONE_IN): Scenario {
   const { phases: _phases, trouble: _trouble, probes: _probes, ...scenario } = base;
-  const rarely = (of: number): boolean => random.chance(1, of);
+  const rarely = (of: number): boolean => prng.chance(1, of);
   const { network, standalone = false } = scenario;
   if (!rarely(ONE_IN[share])) return standalone ? scenario : { ...scenario, phases: ["quorum"] };
   const isFast = network.latency === FAST_NETWORK.latency && network.segmentation !== "bytes";
@@ -24,5 +27,5 @@ export function withPhases(base: Scenario, random: Prng, share: keyof typeof ONE
   const phases: PhaseName[] = ["quorum", "service"];
   for (const name of ["watches", "pausedLearner", "expiry"] as const) if (rarely(2)) phases.push(name);
   if (rarely(16)) phases.push("idle");
-  return { ...scenario, ...probes, phases, ...(rarely(2) && { trouble: pick(random, TROUBLE_NAMES) }) };
+  return { ...scenario, ...probes, phases, ...(rarely(2) && { trouble: pick(prng, TROUBLE_NAMES) }) };
 }

@@ -13,10 +13,10 @@ import { PROCEDURES } from "./procedures.ts";
 const CALM_AT: Millis = 60_000;
 
 export function drawProcedure(seed: number): Scenario {
-  const random = new Prng(seed).fork("procedure");
-  const rarely = (of: number): boolean => random.chance(1, of);
-  const kind = pick(random, Object.keys(PROCEDURES));
-  const draft = new ProcedureDraft(random);
+  const prng = new Prng(seed).fork("procedure");
+  const rarely = (of: number): boolean => prng.chance(1, of);
+  const kind = pick(prng, Object.keys(PROCEDURES));
+  const draft = new ProcedureDraft(prng);
   const { servers, clones } = PROCEDURES[kind]!(draft);
   draft.finish(servers);
   const { steps } = draft;
@@ -27,23 +27,23 @@ export function drawProcedure(seed: number): Scenario {
     seed,
     voters: Math.max(...steps.flatMap((step) => step.servers.map((name) => Number(/\d+/.exec(name)![0])))),
     config: {
-      snapCount: rarely(2) ? 2 + random.below(10) : 1000,
+      snapCount: rarely(2) ? 2 + prng.below(10) : 1000,
       ...(rarely(3) && { digestEnabled: false }),
       ...(rarely(4) && { serializeLastProcessedZxid: false }),
-      ...(rarely(5) && { purgeInterval: 50 + random.below(500) }),
+      ...(rarely(5) && { purgeInterval: 50 + prng.below(500) }),
       ...((draft.reconfigEnabled ?? rarely(3)) && { reconfigEnabled: true, skipAcl: true }),
     },
     ensemble: {
       initLimit: 5,
       syncLimit: 2,
-      ...(rarely(3) && { snapshotSizeFactor: pick(random, [-1, 100]) }),
+      ...(rarely(3) && { snapshotSizeFactor: pick(prng, [-1, 100]) }),
       ...draft.ensemble,
     },
     oneVolume: rarely(2),
     network: { ...FAST_NETWORK, connectTimeout: [100_000, 400_000], ...(isSlow && { latency: [50, 2000] }) },
-    disk: drawDisk(random),
+    disk: drawDisk(prng),
     ...(rarely(3) && {
-      sizes: { bytes: pick(random, [200, 4000]), nodes: pick(random, [2, 1000]), txns: pick(random, [1, 4]) },
+      sizes: { bytes: pick(prng, [200, 4000]), nodes: pick(prng, [2, 1000]), txns: pick(prng, [1, 4]) },
     }),
     calmAt: CALM_AT,
     procedure: { kind, ...(clones && { clones }), steps },

@@ -1,7 +1,7 @@
 /**
- * Everything about one life of an ensemble, drawn up front from its seed. Swarm: most kinds of fault are off in most
- * scenarios, and most knobs stand at their defaults, so that a failure has few suspects. What happens, happens around a
- * few moments; between them time is cheap.
+ * Generates a whole scenario from a seed, by swarm testing: most kinds of fault are off and most settings have their
+ * defaults, so a failure has few possible causes. Requests and faults cluster around a few times, since idle virtual
+ * time is cheap.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -21,7 +21,7 @@ import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { canOwnEphemerals } from "../workload/liveness-steps.ts";
 import { RECIPE_NAMES } from "../workload/recipes.ts";
-import { drawSteps, drawTaste } from "./draw-steps.ts";
+import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import type { Settings } from "./settings.ts";
 import { withFeatures } from "./draw-features.ts";
 
@@ -33,7 +33,7 @@ export interface DrawOptions extends Settings {
   readonly only?: readonly string[];
 }
 
-/** Ticks in a run: short ones make more happen, long ones are what people have. */
+/** Short ticks give more events per run; long ones are closer to production. */
 const TICKS: readonly Millis[] = [100, 200, 200, 500, 500, 1000];
 
 /** Generates a random scenario. The same seed and options give the same one. */
@@ -55,25 +55,25 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   const faults = drawFaults(prng.fork("faults"), stage, options.only).filter(
     (one, _, drawn) =>
       (!("at" in one.when) || one.when.at < calmAt) &&
-      // Whose vote it is that a twin gives, nobody can tell who goes by the names of machines. And a server that forgets may
-      // be all that is left of a quorum, when others were voted out.
+      // With reconfig, the checkers, which identify voters by host, cannot attribute a twin's vote. And a server that
+      // loses data may be all that is left of a quorum after the others were removed.
       (config.reconfigEnabled !== true || (one.fault.kind !== "twin" && !losesDurableData(one, drawn))),
   );
-  // Drawn last and apart: other seeds live as they did before there were any.
-  const onlookers = prng.fork("onlookers");
-  if (onlookers.chance(1, 6) && servers.length > 1 && (options.only?.includes("partition") ?? true)) {
-    const late = pick(onlookers, servers);
+  // A separate random stream, so that these clients do not change the rest of the scenario.
+  const staleReads = prng.fork("onlookers");
+  if (staleReads.chance(1, 6) && servers.length > 1 && (options.only?.includes("partition") ?? true)) {
+    const late = pick(staleReads, servers);
     const others = servers.filter((name) => name !== late);
-    const at = 1000 + onlookers.below(calmAt - 1000);
-    const lasts = (8 + onlookers.below(20)) * tick;
-    clients.push(...drawOnlookers(onlookers, tick, calmAt, { late, at }, others));
+    const at = 1000 + staleReads.below(calmAt - 1000);
+    const lasts = (8 + staleReads.below(20)) * tick;
+    clients.push(...drawStaleReaders(staleReads, tick, calmAt, { late, at }, others));
     faults.push({ when: { at }, fault: { kind: "partition", groups: [[late], others], oneWay: false, lasts } });
   }
   if (config.readOnlyModeEnabled === true) {
     const readers = prng.fork("readers");
     for (const [i, client] of clients.entries()) if (readers.chance(1, 2)) clients[i] = { ...client, readOnly: true };
   }
-  // Two machines that run with one id give the same sessions, unless their clocks differ.
+  // Two servers with one id issue the same session ids, unless their clocks differ.
   const clocksDiffer = rarely(3) || faults.some(({ fault }) => fault.kind === "twin");
   return withFeatures({
     name: `seed-${seed}`,
@@ -91,7 +91,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   });
 }
 
-/** Around which things happen. */
+/** The times around which requests and faults cluster. */
 function drawMoments(prng: Prng, calmAt: Millis): Millis[] {
   return Array.from({ length: 1 + prng.below(4) }, () => 300 + prng.below(calmAt - 800));
 }
@@ -111,7 +111,7 @@ function drawClients(
   const { tickTime: tick = 0, extendedTypesEnabled = false, reconfigEnabled = false } = settings;
   const count = 1 + prng.below(4);
   const timeout = (): Millis => 3 * tick + prng.below(17 * tick);
-  // Every recipe has ephemerals.
+  // Every recipe needs ephemeral nodes.
   if (prng.chance(1, 10) && canOwnEphemerals(settings)) {
     const recipe = pick(prng, RECIPE_NAMES);
     return Array.from({ length: count }, () => ({
@@ -121,7 +121,7 @@ function drawClients(
       plays: { recipe, times: 1 + prng.below(8), holds: prng.below(600), from: moment(prng) },
     }));
   }
-  const taste = drawTaste(prng, extendedTypesEnabled, reconfigEnabled);
+  const mix = drawRequestMix(prng, extendedTypesEnabled, reconfigEnabled);
   const names = serversOf({ voters: servers, observers: 0 });
   return Array.from({ length: count }, () => {
     const steps = 5 + prng.below(prng.chance(1, 4) ? 80 : 25);
@@ -129,13 +129,16 @@ function drawClients(
     return {
       sessionTimeout: timeout(),
       pipeline: 1 + prng.below(prng.chance(1, 3) ? 10 : 3),
-      steps: drawSteps(prng, taste, moments, names),
+      steps: drawSteps(prng, mix, moments, names),
     };
   });
 }
 
-/** One writes all the time and two look, one of them at a server that will be left behind: it must not go on for long. */
-function drawOnlookers(
+/**
+ * One client writes all the time and two read, one of them from a server that is then partitioned. Its stale reads must
+ * end soon.
+ */
+function drawStaleReaders(
   prng: Prng,
   tick: Millis,
   calmAt: Millis,
@@ -146,7 +149,7 @@ function drawOnlookers(
   const plan = (op: "setData" | "getData", to: string): ClientPlan => {
     const steps: Step[] = [{ at: 0, op: "create", path }];
     for (let at = 200; at < calmAt; at += 50 + prng.below(100)) steps.push({ at, op, path });
-    // Whoever went elsewhere before is back in time.
+    // A client that has moved to another server returns before the partition.
     const goes = steps.findIndex(({ at }) => at >= leftAt - 400);
     steps.splice(goes, 0, { at: steps[goes]!.at, op: "reconnect", to });
     return { sessionTimeout: 20 * tick, pipeline: 2, steps };
@@ -174,10 +177,10 @@ export function drawConfig(prng: Prng, drawnTick: Millis, fixed: Partial<ServerC
     ...(rarely(6) && { extendedTypesEnabled: true }),
     ...(rarely(2) && { enforceQuota: true }),
     ...(rarely(8) && { readOnlyModeEnabled: true }),
-    // Only a superuser may change who belongs to an ensemble.
+    // Only a superuser may reconfigure, unless ACLs are skipped.
     ...((rarely(8) || reconfigEnabled === true) && { reconfigEnabled: true, skipAcl: true }),
     containerCheckInterval: 300 + prng.below(3000),
-    // One after the other, so that a client may come first.
+    // Containers are deleted one by one, so a client's write can come in between.
     ...(rarely(3) && { containerMaxPerMinute: 60 + prng.below(1000) }),
     ...fixed,
   };
@@ -191,7 +194,7 @@ export function drawEnsembleConfig(prng: Prng, { reconfigEnabled }: Partial<Serv
     ...(rarely(2) && { finalizeWait: rarely(4) ? 200 : 5 + prng.below(40) }),
     ...(rarely(12) && { forceSnapshotSync: true }),
     ...(rarely(8) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }),
-    // The last zxids of an epoch, which is then over (ZOOKEEPER-1277).
+    // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
     ...(rarely(25) && { initialCounter: 0xffff_ffff - 2 - prng.below(40) }),
     ...(rarely(2) && { snapshotSizeFactor: rarely(2) ? -1 : 10 }),
     ...(rarely(4) && { observerLogs: false }),
@@ -204,7 +207,7 @@ export function drawNetwork(prng: Prng): NetworkProfile {
   return {
     ...FAST_NETWORK,
     ...(prng.chance(1, 4) && { latency: [20, 6000] }),
-    // Crumbs make ten events of one.
+    // Tiny segments cost ten times the events, so they are rare.
     segmentation: prng.chance(1, 40) ? "bytes" : prng.chance(1, 2) ? "whole" : "some",
     connectTimeout: [100_000, 400_000],
   };

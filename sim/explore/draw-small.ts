@@ -9,17 +9,17 @@ import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { scenario, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { USUAL_SLICES } from "./draw-features.ts";
-import { withOwnClient } from "./draw-own-client.ts";
+import { LARGE_SLICES } from "./draw-features.ts";
+import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawConfig, drawEnsembleConfig } from "./draw-scenario.ts";
-import type { Taste } from "./draw-steps.ts";
-import { drawSteps, drawTaste, REQUEST_KINDS } from "./draw-steps.ts";
+import type { RequestMix } from "./draw-steps.ts";
+import { drawSteps, drawRequestMix, REQUEST_KINDS } from "./draw-steps.ts";
 import type { Operation } from "./operations.ts";
 import { drawOperations, OPERATIONS } from "./operations.ts";
 
-/** By then the first leader serves. */
+/** The first leader serves by this time. */
 const WARM_UP: Millis = 120;
 /** The planner places faults from here on. */
 export const OPERATION_FROM: Millis = 180;
@@ -32,19 +32,19 @@ const DISKS: readonly DiskProfile[] = [
 
 /** Undefined if the options rule out the operation that the seed draws. */
 export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | undefined {
-  const random = new Prng(seed).fork("small");
-  const rarely = (of: number): boolean => random.chance(1, of);
-  const name = pick(random, Object.keys(OPERATIONS));
-  const voters = options.servers ?? (rarely(name === "reconfig" ? 2 : 10) ? 4 + random.below(2) : 3);
+  const prng = new Prng(seed).fork("small");
+  const rarely = (of: number): boolean => prng.chance(1, of);
+  const name = pick(prng, Object.keys(OPERATIONS));
+  const voters = options.servers ?? (rarely(name === "reconfig" ? 2 : 10) ? 4 + prng.below(2) : 3);
   const observers = rarely(4) ? 1 : 0;
   const servers = serversOf({ voters, observers });
   const tickTime = options.config?.tickTime ?? FAST_ENSEMBLE.tickTime;
   if (voters < 2) return undefined;
   const leader = servers[voters - 1]!;
-  const learner = observers > 0 && rarely(2) ? servers.at(-1)! : servers[random.below(voters - 1)]!;
+  const learner = observers > 0 && rarely(2) ? servers.at(-1)! : servers[prng.below(voters - 1)]!;
   const timeout = ((options.ensemble?.syncLimit ?? SYNC_LIMIT) + 1) * tickTime;
   const operation = drawOperations(name, {
-    random,
+    prng,
     servers,
     voters: servers.slice(0, voters),
     leader,
@@ -55,27 +55,27 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
   const { faults = [] } = operation;
   if (options.only !== undefined && faults.some(({ fault }) => !options.only!.includes(fault.kind))) return undefined;
 
-  const config = drawConfig(random.fork("config"), tickTime, {
-    snapCount: 2 + random.below(rarely(2) ? 20 : 200),
-    purgeInterval: rarely(4) ? 20 + random.below(200) : 0,
+  const config = drawConfig(prng.fork("config"), tickTime, {
+    snapCount: 2 + prng.below(rarely(2) ? 20 : 200),
+    purgeInterval: rarely(4) ? 20 + prng.below(200) : 0,
     ...operation.config,
     ...options.config,
   });
   const ensemble = {
-    ...drawEnsembleConfig(random.fork("ensemble"), config),
+    ...drawEnsembleConfig(prng.fork("ensemble"), config),
     syncLimit: SYNC_LIMIT,
-    finalizeWait: 5 + random.below(20),
+    finalizeWait: 5 + prng.below(20),
     ...operation.ensemble,
     ...options.ensemble,
   };
-  const taste = drawTaste(random, config.extendedTypesEnabled === true, config.reconfigEnabled === true);
+  const mix = drawRequestMix(prng, config.extendedTypesEnabled === true, config.reconfigEnabled === true);
   const isQuiet = rarely(3);
   const isSlow = rarely(2);
-  const homes = [leader, learner, pick(random, servers)].slice(0, rarely(3) ? 3 : 2);
+  const homes = [leader, learner, pick(prng, servers)].slice(0, rarely(3) ? 3 : 2);
   const sizes = {
-    bytes: (isSlow ? 2000 : 128) + random.below(4000),
-    nodes: 1 + random.below(6),
-    txns: pick(random, [1, 4, 20, 500]),
+    bytes: (isSlow ? 2000 : 128) + prng.below(4000),
+    nodes: 1 + prng.below(6),
+    txns: pick(prng, [1, 4, 20, 500]),
     ...operation.sizes,
   };
   const small = scenario({
@@ -87,44 +87,44 @@ export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | u
     config,
     ensemble,
     oneVolume: rarely(2),
-    // Slow links and disks make an operation last, so that requests and faults meet it.
+    // Slow links and disks make an operation last longer, so that more requests and faults overlap with it.
     network: isSlow ? { ...FAST_NETWORK, latency: [50, 2000], segmentation: "whole" } : FAST_NETWORK,
-    disk: pick(random, DISKS),
+    disk: pick(prng, DISKS),
     clients: homes.map((home, i) => ({
       ...drawClient(
-        random,
-        taste,
+        prng,
+        mix,
         isQuiet ? { ...operation, moments: operation.moments.filter(() => rarely(3)) } : operation,
         home,
         servers,
         i === 0,
       ),
-      sessionTimeout: ((operation.sessionTimeout ?? 600 + random.below(1400)) * tickTime) / FAST_ENSEMBLE.tickTime,
+      sessionTimeout: ((operation.sessionTimeout ?? 600 + prng.below(1400)) * tickTime) / FAST_ENSEMBLE.tickTime,
       ...(config.readOnlyModeEnabled === true && rarely(2) && { readOnly: true }),
     })),
     faults,
     calmAt: Math.max(...operation.moments) + 80,
     ...(config.commitLogCount === undefined && {
       // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
-      sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...USUAL_SLICES } : sizes,
+      sizes: config.closeSessionTxnEnabled === false ? { ...sizes, ...LARGE_SLICES } : sizes,
     }),
   });
-  return withPhases(rarely(4) ? withOwnClient(small, random) : small, random, "few");
+  return withPhases(rarely(4) ? withLibraryClients(small, prng) : small, prng, "few");
 }
 
 function drawClient(
-  random: Prng,
-  drawn: Taste,
+  prng: Prng,
+  drawn: RequestMix,
   { moments, acts = [], modes = [], steps: own = [] }: Operation,
   home: string,
   servers: readonly string[],
   isFirst: boolean,
 ): Pick<ClientPlan, "pipeline" | "steps"> {
-  const taste: Taste = {
+  const mix: RequestMix = {
     ...drawn,
     directories: Math.min(drawn.directories, 2),
     acts: [
-      ...(random.chance(1, 2) ? drawn.acts : REQUEST_KINDS),
+      ...(prng.chance(1, 2) ? drawn.acts : REQUEST_KINDS),
       "create",
       "create",
       "setData",
@@ -135,11 +135,11 @@ function drawClient(
     modes: [...drawn.modes, ...modes],
   };
   const burst = (moment: Millis): Millis[] => {
-    const spread = pick(random, [3, 10, 30]);
-    return Array.from({ length: 1 + random.below(4) }, () => Math.floor(moment - spread / 3 + random.below(spread)));
+    const spread = pick(prng, [3, 10, 30]);
+    return Array.from({ length: 1 + prng.below(4) }, () => Math.floor(moment - spread / 3 + prng.below(spread)));
   };
   const times = [WARM_UP, WARM_UP, ...moments].flatMap(burst).sort((a, b) => a - b);
   const goHome: Step = { at: 0, op: "reconnect", to: home };
-  const steps = [goHome, ...(isFirst ? own : []), ...drawSteps(random, taste, times, servers)];
-  return { pipeline: 1 + random.below(8), steps: steps.sort((a, b) => a.at - b.at) };
+  const steps = [goHome, ...(isFirst ? own : []), ...drawSteps(prng, mix, times, servers)];
+  return { pipeline: 1 + prng.below(8), steps: steps.sort((a, b) => a.at - b.at) };
 }

@@ -9,12 +9,12 @@ import type { Step } from "../workload/steps.ts";
 import { withDeadSession } from "./draw-dead-session.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawClock, drawDisk, drawNetwork } from "./draw-scenario.ts";
-import type { Taste } from "./draw-steps.ts";
-import { drawSteps, drawTaste } from "./draw-steps.ts";
+import type { RequestMix } from "./draw-steps.ts";
+import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import { withFeatures } from "./draw-features.ts";
 
 const SERVER = "server1";
-const WRITES: Taste["acts"] = [
+const WRITES: RequestMix["acts"] = [
   "create",
   "create",
   "create",
@@ -27,7 +27,7 @@ const WRITES: Taste["acts"] = [
 ];
 /** Virtual milliseconds for one restart and the clients' reconnects. */
 const RESTART_TIME = 200;
-/** Events of the server between two crashes, at most. */
+/** Upper bounds for the number of the server's events between two crashes. */
 const GAPS = [12, 90, 400, 900];
 const SURVIVALS: readonly Survival[] = ["nothing", "everything", "prefix", "suffix", "sectors", "mixed", "mixed"];
 
@@ -35,8 +35,8 @@ export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" |
   const prng = new Prng(seed).fork("plan");
   const config = { ...drawConfig(prng.fork("config")), ...options.config };
   const faults = drawFaults(prng.fork("faults")).filter(({ fault }) => options.only?.includes(fault.kind) ?? true);
-  const drawn = drawTaste(prng, config.extendedTypesEnabled === true, false);
-  const taste = { ...drawn, acts: [...drawn.acts, ...WRITES, ...WRITES], dataMax: 4000 };
+  const drawn = drawRequestMix(prng, config.extendedTypesEnabled === true, false);
+  const mix = { ...drawn, acts: [...drawn.acts, ...WRITES, ...WRITES], dataMax: 4000 };
   // Enough requests to keep the server busy until the last fault's event.
   const requests = 20 + Math.max(0, ...faults.map(({ when }) => ("nth" in when ? when.nth : 0))) / 3;
   const busyFor = Math.ceil(requests * (1 + prng.below(3)));
@@ -46,7 +46,7 @@ export function drawStandalone(seed: number, options: Pick<DrawOptions, "only" |
     return {
       pipeline: 1 + prng.below(prng.chance(1, 3) ? 20 : 4),
       sessionTimeout: 100 + prng.below(400),
-      steps: [...(i === 0 && prng.chance(1, 40) ? largeTree() : []), ...drawSteps(prng, taste, times, [SERVER])],
+      steps: [...(i === 0 && prng.chance(1, 40) ? largeTree() : []), ...drawSteps(prng, mix, times, [SERVER])],
     };
   });
   const base = scenario({
@@ -100,12 +100,12 @@ function drawConfig(prng: Prng): Partial<ServerConfig> {
   };
 }
 
-/** Crashes so close that some fall into the recovery from the one before, and a few other faults. */
+/** Crashes so close together that some interrupt a recovery, and a few other faults. */
 function drawFaults(prng: Prng): ScheduledFault[] {
   const faults: ScheduledFault[] = [];
   const crashes = 1 + prng.below(6);
   let nth = 0;
-  // What a killed process leaves with the kernel is lost only if power fails soon after.
+  // A killed process's unsynced writes are lost only if power fails soon after.
   let killed = false;
   for (let i = 0; i < crashes; i++) {
     nth += 1 + prng.below(GAPS[killed ? prng.below(2) : prng.below(GAPS.length)]!);

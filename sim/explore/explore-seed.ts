@@ -22,11 +22,11 @@ import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 
-/** What a campaign asks of all its scenarios. */
+/** The options of a campaign, which apply to all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
-  /** Voters, at least and at most; absent: as the seed has it. */
+  /** The range of the number of voters. Absent: the seed decides. */
   readonly servers?: readonly [least: number, most: number];
-  /** A bug that is put back into the core. */
+  /** A bug to plant in the servers. */
   readonly mutant?: MutantName;
   /** A standalone server instead of an ensemble. Absent: in some seeds, unless servers, faults or settings are chosen. */
   readonly standalone?: boolean;
@@ -34,7 +34,7 @@ export interface Choices extends Omit<DrawOptions, "servers"> {
   readonly planner?: boolean;
 }
 
-/** Plain data: it goes from thread to thread. */
+/** Plain data, so that it can be posted between threads. */
 export interface Outcome {
   readonly seed: number;
   readonly runs: readonly Omit<Report, "violation" | "conformance">[];
@@ -50,12 +50,12 @@ export interface Outcome {
 const TWICE_EVERY = 100;
 /** A prime, so that shards and the determinism check get their share. */
 const STANDALONE_EVERY = 13;
-/** As often, and never in the same seed. */
+/** The seeds with this remainder, modulo `STANDALONE_EVERY`, have a dead-session scenario. */
 const DEAD_SESSION_AT = 4;
 /** Also a prime. `--shard 7/7` has these seeds. */
 const PROCEDURE_EVERY = 7;
 const BUSY_EVERY = 19;
-/** The other seeds have small scenarios. */
+/** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
 /** About four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
@@ -70,8 +70,8 @@ function generate(
   choices: Choices,
 ): Pick<SearchOptions, "from" | "events" | "only"> & { scenario: Scenario } {
   const { servers, planner = true, ...rest } = choices;
-  const random = new Prng(seed).fork("servers");
-  const options = { ...rest, ...(servers && { servers: servers[0] + random.below(servers[1] - servers[0] + 1) }) };
+  const prng = new Prng(seed).fork("servers");
+  const options = { ...rest, ...(servers && { servers: servers[0] + prng.below(servers[1] - servers[0] + 1) }) };
   const probe = drawConformance(seed, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
   const events = planner ? EVENTS_PER_SEED : 0;
@@ -85,10 +85,10 @@ function generate(
   if (isFree && seed % PROCEDURE_EVERY === 0)
     return { scenario: drawProcedure(seed), from: PROCEDURE_FROM, events, only: PROCEDURE_FAULTS };
   if (isFree && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed), from: BUSY_FROM, events };
-  const small = planner && !random.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
+  const small = planner && !prng.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
   // A random schedule is long, so a derived run spends most of its time before its fault.
-  const isDerived = random.chance(1, 4);
+  const isDerived = prng.chance(1, 4);
   return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
 }
 
@@ -113,7 +113,7 @@ export function exploreSeed(
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =
-      (seed % TWICE_EVERY === 0 ? findStray(scenario, runScenario(scenario, options), options) : undefined) ??
+      (seed % TWICE_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
       last.violation;
     const runs = reports.map(({ hash, events, lasted, premises, marks, waived }) => ({
       hash,
@@ -125,20 +125,20 @@ export function exploreSeed(
     }));
     return { seed, runs, hash: last.hash, violation, coverage, triggered, ...(violation && { scenario }) };
   } catch (error) {
-    // What an actor throws is judged in the run; this is the simulator's own.
+    // An actor's exception is a violation within the run. This one comes from the simulator itself.
     const what = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    return { ...lostOutcome(seed, what), ...(search && { scenario: search.scenario }) };
+    return { ...abortedOutcome(seed, what), ...(search && { scenario: search.scenario }) };
   }
 }
 
 /** The outcome of a seed that threw or hung. */
-export function lostOutcome(seed: number, what: string): Outcome {
+export function abortedOutcome(seed: number, what: string): Outcome {
   const violation = { invariant: "the simulator", what, at: 0 };
   return { seed, runs: [], hash: 0, violation, coverage: {}, triggered: { generated: 0, struck: 0 } };
 }
 
 /** Repeats a run. If the two differ, the violation says where. */
-export function findStray(scenario: Scenario, first: Report, options: RunOptions): Violation | undefined {
+export function findNondeterminism(scenario: Scenario, first: Report, options: RunOptions): Violation | undefined {
   const { hash, lasted } = runScenario(scenario, options);
   if (hash === first.hash) return undefined;
   const found = findDivergence((attach) => {
@@ -150,9 +150,9 @@ export function findStray(scenario: Scenario, first: Report, options: RunOptions
       },
     });
   });
-  const parted =
+  const what =
     found === undefined
       ? "the same seed gave two different runs, but the difference did not recur"
       : formatDivergence(found);
-  return { invariant: "determinism", what: parted, at: lasted };
+  return { invariant: "determinism", what: what, at: lasted };
 }

@@ -8,7 +8,8 @@ import { parseJson } from "../base/json.ts";
 import type { Report, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { FORMAT_VERSION, readScenario, ScenarioError, writeScenario } from "../scenario/scenario.ts";
+import { FORMAT_VERSION, readScenario, writeScenario } from "../scenario/file.ts";
+import { ScenarioError } from "../scenario/scenario.ts";
 import { exactly, millis, oneOf, read, text } from "../base/schema.ts";
 import { Trace } from "../world/kernel/trace.ts";
 

@@ -1,4 +1,4 @@
-/** Campaigns and their failures in English, and as JUnit's XML for programs that know nothing else. */
+/** Formats a campaign's report and failures, as text and as JUnit XML. */
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";
@@ -11,9 +11,11 @@ import type { Choices } from "./explore-seed.ts";
 import { formatJunit } from "./junit.ts";
 import type { CampaignReport, Failure } from "./report.ts";
 import { writeSettings } from "./settings.ts";
+import { WAIVER_NAMES } from "../faults/waivers.ts";
+import type { Waiver } from "../faults/waivers.ts";
 
-/** Lines. What was never seen is told of campaigns that no failure ended before their time. */
-export function tellCampaign(report: CampaignReport): string[] {
+/** The summary, as lines. Coverage is left out if a failure ended the campaign early. */
+export function formatCampaign(report: CampaignReport): string[] {
   const { seeds, finished, seconds, events, simulatedSeconds, marks, premises, failures, hash } = report;
   const done = seeds.reduce((sum, { count }) => sum + count, 0);
   const first = Math.min(...seeds.map((part) => part.first));
@@ -29,7 +31,10 @@ export function tellCampaign(report: CampaignReport): string[] {
   const { search } = report;
   const runs = search?.runs ?? done;
   const waivers = Object.entries(report.waivers ?? {})
-    .map(([name, times]) => `${name} ${times} (${((100 * times) / runs).toFixed(1)} %)`)
+    .map(
+      ([name, times]) =>
+        `${WAIVER_NAMES[name as Waiver["what"]] ?? name} ${times} (${((100 * times) / runs).toFixed(1)} %)`,
+    )
     .sort();
   return [
     `${plural(done, "seed")}${done > 1 ? ` from ${first} to ${last}` : ""} in ${grouped(seconds)} s: ` +
@@ -47,13 +52,13 @@ export function tellCampaign(report: CampaignReport): string[] {
           ...idle.map((name) => `never exercised: ${[name, meaningOf(name)].filter(Boolean).join(": ")}`),
         ]
       : []),
-    failures.length === 0 ? tellPass(report) : `violated: ${failures.map(tellTimes).join("; ")}`,
+    failures.length === 0 ? formatPass(report) : `violated: ${failures.map(formatFailureCount).join("; ")}`,
     `hash ${hash}`,
   ];
 }
 
-/** A waiver of uptime lets a server exit, and waives no invariant. */
-function tellPass({ waivers = {}, search }: CampaignReport): string {
+/** The `uptime` waiver lets a server exit, and suspends no invariant. */
+function formatPass({ waivers = {}, search }: CampaignReport): string {
   if (Object.keys(waivers).every((name) => name === "uptime")) return "All invariants held";
   const excused = Object.entries(search?.excused ?? {})
     .map(([id, runs]) => `${labelOf(id)} in ${plural(runs, "run")}`)
@@ -62,19 +67,19 @@ function tellPass({ waivers = {}, search }: CampaignReport): string {
   return `No violation of an invariant that was not waived${rest}`;
 }
 
-/** A checker may look after several invariants, and is named after all of them. */
+/** A checker of several invariants is named by all their ids. */
 function meaningOf(name: string): string {
   const ids = invariantOf(name) === undefined ? name.split(" ") : [name];
   return ids.flatMap((id) => invariantOf(id)?.holds ?? []).join(" ");
 }
 
-function tellTimes({ invariant, seed, times, also }: Failure): string {
+function formatFailureCount({ invariant, seed, times, also }: Failure): string {
   const more = times > 1 + also.length ? ", …" : "";
   return `${labelOf(invariant)} in ${times === 1 ? "seed" : `${plural(times, "seed")}:`} ${[seed, ...also].join(", ")}${more}`;
 }
 
-/** Lines. What was to happen is told in full: it is what there is to look at first. */
-export function tellFailure({ seed, invariant, what, at }: Failure, scenario: Scenario): string[] {
+/** A failure and its complete fault schedule, as lines. */
+export function formatFailure({ seed, invariant, what, at }: Failure, scenario: Scenario): string[] {
   const { voters, observers, faults, calmAt, procedure } = scenario;
   const who = [
     ...(procedure === undefined ? [] : [`procedure ${procedure.kind}`]),
@@ -91,10 +96,10 @@ export function tellFailure({ seed, invariant, what, at }: Failure, scenario: Sc
   ];
 }
 
-/** The options that a campaign was given: equal ones read equal. */
-export function tellChoices({ servers, only, mutant, standalone, planner, ...settings }: Choices): string {
+/** A campaign's options as flags. Equal options give equal text. */
+export function formatChoices({ servers, only, mutant, standalone, planner, ...settings }: Choices): string {
   const set = writeSettings(settings);
-  const said = [
+  const parts = [
     standalone && "--standalone",
     planner === false && "--no-planner",
     servers && `--servers ${servers.join("..")}`,
@@ -102,10 +107,10 @@ export function tellChoices({ servers, only, mutant, standalone, planner, ...set
     set && `--set ${set}`,
     mutant && `--mutant ${mutant}`,
   ];
-  return said.filter(Boolean).join(" ") || "the defaults";
+  return parts.filter(Boolean).join(" ") || "the defaults";
 }
 
-/** One case for all seeds that went well, and one for each kind of failure. */
+/** One test case for all seeds that passed, and one for each kind of failure. */
 export function writeJunit(report: CampaignReport): string {
   const { seeds, seconds, failures, hash } = report;
   const done = seeds.reduce((sum, { count }) => sum + count, 0);

@@ -1,15 +1,15 @@
-/** Reports of parts of a campaign as one. */
+/** Merges the reports of a campaign's shards. */
 import type { CampaignReport, Failure, Seeds } from "./report.ts";
 import { ReportError } from "./report.ts";
-import { addHash, addSearch, causeOf, formatHash, together } from "./tally.ts";
-import { tellChoices } from "./format-campaign.ts";
+import { addHash, addSearch, causeOf, formatHash, mergeFailures } from "./tally.ts";
+import { formatChoices } from "./format-campaign.ts";
 
 export interface NamedReport {
   readonly name: string;
   readonly report: CampaignReport;
 }
 
-/** At least one. Throws a {@link ReportError} that names two that do not belong together, and says why. */
+/** Needs at least one. Throws a {@link ReportError} if two are not parts of one campaign. */
 export function joinReports(parts: readonly NamedReport[]): CampaignReport {
   parts.forEach((part, i) => {
     for (const before of parts.slice(0, i)) requireOneCampaign(before, part);
@@ -23,7 +23,7 @@ function join(one: CampaignReport, other: CampaignReport): CampaignReport {
     seeds: [...one.seeds, ...other.seeds].sort((a, b) => a.first - b.first),
     finished: one.finished && other.finished,
     hash: formatHash(addHash(BigInt(`0x${one.hash}`), BigInt(`0x${other.hash}`))),
-    // Shards ran side by side: this is what they took together, not how long one waited.
+    // The sum over all shards, not the elapsed time.
     seconds: addSeconds(one.seconds, other.seconds),
     events: one.events + other.events,
     simulatedSeconds: addSeconds(one.simulatedSeconds, other.simulatedSeconds),
@@ -35,7 +35,7 @@ function join(one: CampaignReport, other: CampaignReport): CampaignReport {
   };
 }
 
-/** Down to a millisecond, so that sums look like sums. */
+/** Rounds to a millisecond, to hide floating-point error. */
 function addSeconds(one: number, other: number): number {
   return Math.round((one + other) * 1000) / 1000;
 }
@@ -50,7 +50,7 @@ function joinFailures(failures: readonly Failure[]): Failure[] {
   const kinds = new Map<string, Failure>();
   for (const failure of failures.toSorted((a, b) => a.seed - b.seed)) {
     const known = kinds.get(causeOf(failure));
-    kinds.set(causeOf(failure), known === undefined ? failure : together(known, failure));
+    kinds.set(causeOf(failure), known === undefined ? failure : mergeFailures(known, failure));
   }
   return [...kinds.values()];
 }
@@ -60,8 +60,8 @@ function requireOneCampaign(one: NamedReport, other: NamedReport): void {
     throw new ReportError(`${one.name} and ${other.name} are not parts of one campaign: ${why}`);
   };
   const [a, b] = [one.report, other.report];
-  if (tellChoices(a.choices) !== tellChoices(b.choices)) {
-    refuse(`one was explored with ${tellChoices(a.choices)}, the other with ${tellChoices(b.choices)}`);
+  if (formatChoices(a.choices) !== formatChoices(b.choices)) {
+    refuse(`one was explored with ${formatChoices(a.choices)}, the other with ${formatChoices(b.choices)}`);
   }
   if (a.build !== b.build) refuse("they are of different versions of the code, whose runs cannot be compared");
   for (const seeds of a.seeds) {

@@ -49,7 +49,7 @@ function formatCase(command: string, { name, seconds, problem }: TestCase): stri
   ];
 }
 
-/** XML has no way at all to write most control characters. */
+/** XML cannot represent most control characters, so they are replaced. */
 function escaped(text: string): string {
   const known: Readonly<Record<string, string>> = {
     "&": "&amp;",

@@ -6,10 +6,10 @@ import { pickOther } from "../faults/fault-kind.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import type { Taste } from "./draw-steps.ts";
+import type { RequestMix } from "./draw-steps.ts";
 
-export interface Cast {
-  readonly random: Prng;
+export interface Setup {
+  readonly prng: Prng;
   readonly servers: readonly string[];
   readonly voters: readonly string[];
   /** Of voters with equal histories, the one with the highest id leads. */
@@ -18,32 +18,32 @@ export interface Cast {
   readonly learner: string;
   /** When the operation begins. */
   readonly at: Millis;
-  /** After this long a server gives up on a silent peer. */
+  /** The time after which a server drops an unresponsive peer. */
   readonly timeout: Millis;
 }
 
 export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" | "faults">> {
   readonly sizes?: Partial<NonNullable<Scenario["sizes"]>>;
-  /** Requests are in flight at each of these. */
+  /** Requests are in flight at each of these times. */
   readonly moments: readonly Millis[];
-  /** Kinds of request that the clients add to their others. */
-  readonly acts?: Taste["acts"];
-  readonly modes?: Taste["modes"];
-  /** Of the first client. */
+  /** Kinds of request that the clients add to their mix. */
+  readonly acts?: RequestMix["acts"];
+  readonly modes?: RequestMix["modes"];
+  /** Steps for the first client. */
   readonly steps?: readonly Step[];
   readonly sessionTimeout?: Millis;
   /** Another server probably leads afterwards. */
   readonly deposes?: true;
 }
 
-export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
-  diff: (cast) => ({ ...missTxns(cast), sizes: { txns: 500 } }),
-  "diff-from-disk": (cast) => ({
-    ...missTxns(cast),
-    sizes: { txns: 1 + cast.random.below(3) },
+export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> = {
+  diff: (setup) => ({ ...missTxns(setup), sizes: { txns: 500 } }),
+  "diff-from-disk": (setup) => ({
+    ...missTxns(setup),
+    sizes: { txns: 1 + setup.prng.below(3) },
     ensemble: { snapshotSizeFactor: 100 },
   }),
-  snap: (cast) => ({ ...missTxns(cast), sizes: { txns: 1, nodes: 1 }, ensemble: { snapshotSizeFactor: -1 } }),
+  snap: (setup) => ({ ...missTxns(setup), sizes: { txns: 1, nodes: 1 }, ensemble: { snapshotSizeFactor: -1 } }),
   "snap-for-all": ({ servers, leader, at }) => ({
     sizes: { nodes: 1 },
     ensemble: { forceSnapshotSync: true },
@@ -51,47 +51,48 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     moments: [at, at + 40],
   }),
   join: ({ learner, at }) => ({ faults: [crash(learner, 0, at)], moments: [at, at + 10] }),
-  trunc: strandLeader,
+  trunc: isolateLeader,
   succession,
-  failover: ({ random, leader, at }) => {
-    const down = 1 + random.below(200);
+  failover: ({ prng, leader, at }) => {
+    const down = 1 + prng.below(200);
     const stop: ScheduledFault = { when: { at }, fault: { kind: "stop", host: leader } };
     return {
-      faults: [random.chance(1, 4) ? stop : crash(leader, at, down, random)],
+      faults: [prng.chance(1, 4) ? stop : crash(leader, at, down, prng)],
       moments: [at, at + 40, at + down],
       deposes: true,
     };
   },
-  restart: ({ random, servers, at }) => ({
-    faults: servers.map((host) => crash(host, at, 1 + random.below(100), random)),
+  restart: ({ prng, servers, at }) => ({
+    faults: servers.map((host) => crash(host, at, 1 + prng.below(100), prng)),
     moments: [at, at + 100],
   }),
-  snapshot: ({ random, servers, at }) => ({
-    config: { snapCount: 2 + random.below(12) },
+  snapshot: ({ prng, servers, at }) => ({
+    config: { snapCount: 2 + prng.below(12) },
     sizes: { nodes: 1 },
-    faults: servers.map((host) => crash(host, at + 50, 1 + random.below(10), random)),
+    faults: servers.map((host) => crash(host, at + 50, 1 + prng.below(10), prng)),
     moments: [at, at + 10, at + 20, at + 30],
     acts: ["delete", "multi", "setACL", "visit"],
   }),
-  reconfig: (cast) => ({
-    ...(cast.random.chance(1, 2) ? missTxns(cast) : { moments: [cast.at, cast.at + 100] }),
+  reconfig: (setup) => ({
+    ...(setup.prng.chance(1, 2) ? missTxns(setup) : { moments: [setup.at, setup.at + 100] }),
     config: { reconfigEnabled: true, skipAcl: true },
     acts: ["reconfig", "reconfig"],
   }),
-  "session-move": ({ random, leader, learner, at }) => {
-    const [from, to] = random.chance(1, 2) ? [leader, learner] : [learner, leader];
-    const slow: Fault = { kind: "slow", from, to, by: 5 + random.below(60), lasts: 150 };
+  "session-move": ({ prng, leader, learner, at }) => {
+    const [from, to] = prng.chance(1, 2) ? [leader, learner] : [learner, leader];
+    const slow: Fault = { kind: "slow", from, to, by: 5 + prng.below(60), lasts: 150 };
     return {
       faults: [{ when: { at }, fault: slow }],
       moments: [at, at + 50, at + 100],
       acts: ["moveOn", "reconnect", "reconnect", "watch", "watch", "addWatch", "sync"],
     };
   },
-  "session-end": ({ random, leader, learner, at }) => {
+  "session-end": ({ prng, leader, learner, at }) => {
     const sessionTimeout = 300;
-    const lasts = sessionTimeout - 50 + random.below(200);
-    // The leader does not hear of a session for about its timeout, and keeps its learners meanwhile.
-    const fault = pick<Fault>(random, [
+    const lasts = sessionTimeout - 50 + prng.below(200);
+    // No touch of a session reaches the leader for about its timeout. `syncLimit` keeps the learners connected
+    // meanwhile.
+    const fault = pick<Fault>(prng, [
       { kind: "pause", host: "client1", lasts },
       { kind: "pause", host: "client2", lasts },
       { kind: "slow", from: learner, to: leader, by: lasts, lasts },
@@ -111,19 +112,19 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
     acts: ["abandon", "visit", "multi", "multi", "moveOn"],
     modes: ["ephemeral", "ephemeral"],
   }),
-  reaping: ({ random, at }) => ({
+  reaping: ({ prng, at }) => ({
     config: {
       extendedTypesEnabled: true,
-      containerCheckInterval: 20 + random.below(60),
-      containerMaxPerMinute: pick(random, [2000, 10_000]),
-      ...(random.chance(1, 2) && { containerMaxNeverUsedInterval: 10 + random.below(100) }),
+      containerCheckInterval: 20 + prng.below(60),
+      containerMaxPerMinute: pick(prng, [2000, 10_000]),
+      ...(prng.chance(1, 2) && { containerMaxNeverUsedInterval: 10 + prng.below(100) }),
     },
     moments: [at, at + 40, at + 80, at + 120],
     acts: ["emptied", "emptied", "create"],
     modes: ["container"],
   }),
-  rollover: ({ random, at }) => ({
-    ensemble: { initialCounter: 0xffff_ffff - 6 - random.below(20) },
+  rollover: ({ prng, at }) => ({
+    ensemble: { initialCounter: 0xffff_ffff - 6 - prng.below(20) },
     moments: [at, at + 40, at + 80],
   }),
   "read-only": ({ servers, learner, at, timeout }) => {
@@ -144,19 +145,19 @@ export const OPERATIONS: Readonly<Record<string, (cast: Cast) => Operation>> = {
   }),
 };
 
-/** What may follow an operation, to show what that one left behind. */
-const SEQUELS = ["failover", "failover", "trunc", "trunc", "diff", "restart"];
+/** Operations that may follow the first, to expose any wrong state that it left behind. */
+const FOLLOW_UPS = ["failover", "failover", "trunc", "trunc", "diff", "restart"];
 
 /** The named operation, and up to two more after it. The settings of the first one prevail. */
-export function drawOperations(name: string, first: Cast): Operation {
-  const { random, servers, voters } = first;
-  let cast = first;
-  let last = OPERATIONS[name]!(cast);
+export function drawOperations(name: string, first: Setup): Operation {
+  const { prng, servers, voters } = first;
+  let setup = first;
+  let last = OPERATIONS[name]!(setup);
   let all = last;
-  for (let more = pick(random, [0, 0, 1, 2]); more > 0; more--) {
-    const leader = last.deposes ? voters.findLast((voter) => voter !== cast.leader)! : cast.leader;
-    cast = { ...cast, leader, learner: pickOther(random, servers, leader), at: Math.max(...last.moments) + 60 };
-    last = OPERATIONS[pick(random, SEQUELS)]!(cast);
+  for (let more = pick(prng, [0, 0, 1, 2]); more > 0; more--) {
+    const leader = last.deposes ? voters.findLast((voter) => voter !== setup.leader)! : setup.leader;
+    setup = { ...setup, leader, learner: pickOther(prng, servers, leader), at: Math.max(...last.moments) + 60 };
+    last = OPERATIONS[pick(prng, FOLLOW_UPS)]!(setup);
     all = {
       ...all,
       faults: [...(all.faults ?? []), ...(last.faults ?? [])],
@@ -168,25 +169,25 @@ export function drawOperations(name: string, first: Cast): Operation {
 }
 
 /** A learner is away while txns commit, and more are in flight when it returns. */
-function missTxns({ random, learner, at }: Cast): Operation {
-  const down = 2 * (15 + random.below(30));
-  return { faults: [crash(learner, at, down, random)], moments: [at, at + down / 2, at + down, at + down + 10] };
+function missTxns({ prng, learner, at }: Setup): Operation {
+  const down = 2 * (15 + prng.below(30));
+  return { faults: [crash(learner, at, down, prng)], moments: [at, at + down / 2, at + down, at + down + 10] };
 }
 
 /** A server joins late, leads with the snapshot that it was sent, and is cut off as it proposes its first txns. */
-function succession(cast: Cast): Operation {
-  const { random, voters, leader: heir, at } = cast;
-  const alone = strandLeader({ ...cast, at: at + 200 });
+function succession(setup: Setup): Operation {
+  const { prng, voters, leader: successor, at } = setup;
+  const alone = isolateLeader({ ...setup, at: at + 200 });
   return {
     ...alone,
     // While the voter with the highest id is down, the next one leads.
-    faults: [crash(heir, 0, at), crash(voters.at(-2)!, at + 60, 1 + random.below(40)), ...alone.faults!],
+    faults: [crash(successor, 0, at), crash(voters.at(-2)!, at + 60, 1 + prng.below(40)), ...alone.faults!],
   };
 }
 
 /** The leader logs txns that no other server gets, and returns as a follower. */
-function strandLeader({ random, servers, leader, at, timeout }: Cast): Operation {
-  const steps = Array.from({ length: 1 + random.below(3) }, (_, i): Step => ({
+function isolateLeader({ prng, servers, leader, at, timeout }: Setup): Operation {
+  const steps = Array.from({ length: 1 + prng.below(3) }, (_, i): Step => ({
     at: at + 1,
     op: "create",
     path: `/lost${i}`,
@@ -199,17 +200,17 @@ function strandLeader({ random, servers, leader, at, timeout }: Cast): Operation
     deposes: true,
     faults: [
       isolate(leader, servers, at, back - at),
-      // After a restart it has applied them.
-      ...(random.chance(1, 2) ? [crash(leader, at + 30, 1 + random.below(100))] : []),
+      // After a restart, the uncommitted txns are in its tree.
+      ...(prng.chance(1, 2) ? [crash(leader, at + 30, 1 + prng.below(100))] : []),
     ],
-    moments: random.chance(1, 2) ? [at, back] : [at, back - 50, back],
+    moments: prng.chance(1, 2) ? [at, back] : [at, back - 50, back],
   };
 }
 
-/** With `random`, it may be a power loss. */
-function crash(host: string, at: Millis, down: Millis, random?: Prng): ScheduledFault {
-  const power = random?.chance(1, 2) === true && { power: pick(random, ["nothing", "mixed"] as const) };
-  return { when: { at }, fault: { kind: "crash", host, seed: random?.next() ?? 0, down, ...power } };
+/** With `prng`, it may be a power loss. */
+function crash(host: string, at: Millis, down: Millis, prng?: Prng): ScheduledFault {
+  const power = prng?.chance(1, 2) === true && { power: pick(prng, ["nothing", "mixed"] as const) };
+  return { when: { at }, fault: { kind: "crash", host, seed: prng?.next() ?? 0, down, ...power } };
 }
 
 function isolate(host: string, servers: readonly string[], at: Millis, lasts: Millis): ScheduledFault {

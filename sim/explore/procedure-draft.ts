@@ -8,29 +8,32 @@ import type { ProcedureStep } from "../scenario/procedure.ts";
 type Servers = readonly string[];
 export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acceptLoss">;
 
-/** The steps that give the servers their first history are over by then. The planner places faults from here on. */
+/**
+ * The setup steps, which give the servers their first history, end by this time. The planner places faults from here
+ * on.
+ */
 export const PROCEDURE_FROM: Millis = 400;
-/** Between two starts: from none to more than an election takes. */
+/** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
 
 export class ProcedureDraft {
-  readonly random: Prng;
+  readonly prng: Prng;
   readonly steps: ProcedureStep[] = [];
   ensemble: Partial<EnsembleConfig> = {};
   /** Undefined: the procedure works either way. */
   reconfigEnabled: boolean | undefined;
   #at: Millis | undefined;
 
-  constructor(random: Prng) {
-    this.random = random;
+  constructor(prng: Prng) {
+    this.prng = prng;
   }
 
   rarely(of: number): boolean {
-    return this.random.chance(1, of);
+    return this.prng.chance(1, of);
   }
   shuffled(servers: Servers): string[] {
     const left = [...servers];
-    return servers.map(() => left.splice(this.random.below(left.length), 1)[0]!);
+    return servers.map(() => left.splice(this.prng.below(left.length), 1)[0]!);
   }
 
   add(step: ProcedureStep): void {
@@ -38,7 +41,7 @@ export class ProcedureDraft {
     this.steps.push(this.#at === undefined ? step : { ...step, at: this.#at });
     this.#at = undefined;
   }
-  /** The next step is the first of the procedure itself. */
+  /** Ends the setup: the next step is the first of the procedure itself. */
   begin(): void {
     this.#at = PROCEDURE_FROM;
   }
@@ -63,11 +66,14 @@ export class ProcedureDraft {
   }
   startInAnyOrder(servers: Servers): void {
     for (const [i, server] of this.shuffled(servers).entries()) {
-      const after = i === 0 ? 0 : pick(this.random, START_GAPS);
+      const after = i === 0 ? 0 : pick(this.prng, START_GAPS);
       this.add({ op: "start", servers: [server], ...(after > 0 && { after }) });
     }
   }
-  /** Starts `first` with as few others as a quorum needs, so that no quorum is without one of `first`. Then the rest. */
+  /**
+   * Starts `first` and just enough others for a quorum, so that every quorum includes one of `first`. Then starts the
+   * rest.
+   */
   startQuorumFirst(first: Servers, all: Servers, outcome: Outcome): void {
     const order = [...first, ...this.shuffled(all.filter((server) => !first.includes(server)))];
     const quorum = order.splice(0, Math.max(first.length, (all.length >> 1) + 1));
@@ -79,18 +85,18 @@ export class ProcedureDraft {
   }
 
   /** Ends when all of `servers` have the writes. */
-  write(servers: Servers, count: number = 1 + this.random.below(8)): void {
+  write(servers: Servers, count: number = 1 + this.prng.below(8)): void {
     this.add({ op: "write", servers, count });
     this.awaitLeader(servers);
   }
   /** In half of the procedures, a client writes during the next steps. */
   keepWriting(servers: Servers): void {
-    if (this.rarely(2)) this.add({ op: "write", servers, count: 20, every: pick(this.random, [3, 10, 40]) });
+    if (this.rarely(2)) this.add({ op: "write", servers, count: 20, every: pick(this.prng, [3, 10, 40]) });
   }
-  /** A new ensemble with some writes, and as many epochs. */
+  /** Creates an ensemble, and writes to it in each of `epochs` epochs. */
   create(
     servers: Servers,
-    epochs: number = pick(this.random, [1, 1, 2]),
+    epochs: number = pick(this.prng, [1, 1, 2]),
     writes?: number,
     members: Servers = servers,
   ): void {

@@ -1,4 +1,7 @@
-/** The procedures that `explore` draws. Each gives its servers a history, calls `begin`, and does what an operator would. */
+/**
+ * The operator's procedures that `explore` draws. Each gives its servers a history, calls `begin`, and adds the
+ * operator's steps.
+ */
 import { pick } from "../base/random.ts";
 import { BACKUP_PARTS } from "../scenario/procedure.ts";
 import { nameOf } from "../base/names.ts";
@@ -27,9 +30,9 @@ export const PROCEDURES: Readonly<Record<string, (draft: ProcedureDraft) => Resu
 function seed(draft: ProcedureDraft): Result {
   const source = drawServers(draft);
   const servers = source.length > 3 && draft.rarely(2) ? draft.shuffled(source).slice(0, 3) : source;
-  const from = pick(draft.random, servers);
-  const part = pick(draft.random, BACKUP_PARTS);
-  const seeded = draft.rarely(3) ? servers : [pick(draft.random, servers)];
+  const from = pick(draft.prng, servers);
+  const part = pick(draft.prng, BACKUP_PARTS);
+  const seeded = draft.rarely(3) ? servers : [pick(draft.prng, servers)];
   createMaybeByReconfig(draft, source);
   draft.add({ op: "backup", servers: [from] });
   draft.empty(source);
@@ -57,14 +60,14 @@ function startSeeded(
 /** One member of a running ensemble is given a backup without epochs. */
 function seedRunning(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
-  const [from, member] = [pick(draft.random, servers), [pick(draft.random, servers)]];
+  const [from, member] = [pick(draft.prng, servers), [pick(draft.prng, servers)]];
   draft.create(servers);
   draft.add({ op: "backup", servers: [from] });
   if (draft.rarely(2)) draft.write(servers);
   draft.begin();
   draft.keepWriting(servers);
   draft.stop(member);
-  draft.add({ op: "restore", servers: member, part: pick(draft.random, ["snapshot", "history"] as const), from });
+  draft.add({ op: "restore", servers: member, part: pick(draft.prng, ["snapshot", "history"] as const), from });
   draft.start(member, servers, { keeps: "all" });
   return { servers };
 }
@@ -72,7 +75,7 @@ function seedRunning(draft: ProcedureDraft): Result {
 /** All members, or all but one that has later writes, go back to a backup. */
 function restoreFiles(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
-  const survivors = draft.rarely(3) ? [] : [pick(draft.random, servers)];
+  const survivors = draft.rarely(3) ? [] : [pick(draft.prng, servers)];
   const restored = without(servers, survivors);
   createMaybeByReconfig(draft, servers);
   draft.add({ op: "backup", servers });
@@ -83,12 +86,12 @@ function restoreFiles(draft: ProcedureDraft): Result {
   draft.write(servers);
   draft.begin();
   draft.stop(servers);
-  const part = pick(draft.random, BACKUP_PARTS);
+  const part = pick(draft.prng, BACKUP_PARTS);
   draft.add({ op: "restore", servers: restored, part, ...(draft.rarely(2) && { from: restored[0]! }) });
   if (survivors.length === 0 || draft.rarely(2)) {
     draft.startInAnyOrder(restored);
     draft.awaitLeader(restored, { keeps: "best" });
-    if (draft.rarely(2)) draft.write(restored, 1 + draft.random.below(12));
+    if (draft.rarely(2)) draft.write(restored, 1 + draft.prng.below(12));
     if (survivors.length > 0) draft.start(survivors, servers, { acceptLoss: true });
   } else {
     draft.startInAnyOrder(servers);
@@ -106,8 +109,8 @@ function clone(draft: ProcedureDraft): Result {
   draft.begin();
   draft.keepWriting(source);
   draft.configure(clones);
-  const part = pick(draft.random, BACKUP_PARTS);
-  const seeded = draft.rarely(2) ? clones : [pick(draft.random, clones)];
+  const part = pick(draft.prng, BACKUP_PARTS);
+  const seeded = draft.rarely(2) ? clones : [pick(draft.prng, clones)];
   for (const server of seeded)
     draft.add({ op: "restore", servers: [server], part, from: source[clones.indexOf(server)]! });
   startSeeded(draft, clones, seeded, false);
@@ -124,7 +127,7 @@ function replace(draft: ProcedureDraft): Result {
   if (draft.rarely(2)) {
     const added = hosts(servers.length + 1, 1);
     draft.growByReconfig(servers, added);
-    const removed = [pick(draft.random, servers)];
+    const removed = [pick(draft.prng, servers)];
     servers = without([...servers, ...added], removed);
     draft.reconfig(servers);
     draft.stop(removed);
@@ -194,7 +197,7 @@ function resizeByReconfig(draft: ProcedureDraft): Result {
   return { servers };
 }
 
-/** A majority, or all, lose their data. The command or the setting ends the wait. */
+/** A majority, or all, lose their data. `accept-loss` or `recoverFromBestCopy` ends the survivors' wait. */
 function lostQuorum(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
   const order = draft.shuffled(servers);
@@ -264,19 +267,14 @@ function oldMember(draft: ProcedureDraft): Result {
   const servers = drawServers(draft);
   const old = draft.shuffled(servers).slice(0, servers.length > 3 && draft.rarely(2) ? 2 : 1);
   const others = without(servers, old);
-  const [epochs, writes] = [1 + draft.random.below(2), 3 + draft.random.below(6)];
+  const [epochs, writes] = [1 + draft.prng.below(2), 3 + draft.prng.below(6)];
   draft.create(servers, epochs, writes);
   draft.stop(old);
   draft.empty(others);
   if (draft.rarely(6)) {
     draft.start(others);
   } else
-    draft.create(
-      others,
-      pick(draft.random, [epochs, epochs, 1, 3]),
-      writes + pick(draft.random, [-2, 0, 0, 3]),
-      servers,
-    );
+    draft.create(others, pick(draft.prng, [epochs, epochs, 1, 3]), writes + pick(draft.prng, [-2, 0, 0, 3]), servers);
   draft.begin();
   if (draft.rarely(3)) {
     draft.stop(others);
@@ -299,7 +297,7 @@ function drawServers(draft: ProcedureDraft): string[] {
 
 /** The members before and after. The smaller ensemble is any part of the larger one. */
 function drawSizes(draft: ProcedureDraft): [string[], string[]] {
-  const [few, many] = pick(draft.random, [
+  const [few, many] = pick(draft.prng, [
     [1, 3],
     [1, 3],
     [3, 5],

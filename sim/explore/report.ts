@@ -1,10 +1,10 @@
-/** What a campaign writes down: `report.json`. docs/simulator.md describes it field by field. */
+/** The format of a campaign's `report.json`. docs/simulator.md describes each field. */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
 import { FAULT_KINDS } from "../faults/table.ts";
-import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/scenario.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/settings.ts";
 import { parseJson } from "../base/json.ts";
 import type { Schema } from "../base/schema.ts";
 import { count, flag, millis, oneOf, text, whole } from "../base/schema.ts";
@@ -19,7 +19,7 @@ export interface Seeds {
   readonly count: number;
 }
 
-/** What looks the same need not be: a few more seeds tell. */
+/** Failures that look alike may be different bugs, so a few more seeds are kept. */
 export const ALSO_MAX = 9;
 
 export interface Failure {
@@ -33,7 +33,7 @@ export interface Failure {
   readonly hash: string;
   /** How many seeds failed like this. */
   readonly times: number;
-  /** The next of them, up to {@link ALSO_MAX}. */
+  /** The next such seeds, up to {@link ALSO_MAX}. */
   readonly also: readonly number[];
 }
 
@@ -50,7 +50,7 @@ export interface SearchSums {
 
 export interface CampaignReport {
   readonly choices: Choices;
-  /** Hexadecimal; equal for builds that do the same. */
+  /** The build's {@link fingerprint}. */
   readonly build: string;
   /** One entry, or one for each report that was joined. */
   readonly seeds: readonly Seeds[];
@@ -71,7 +71,7 @@ export interface CampaignReport {
   readonly failures: readonly Failure[];
 }
 
-/** The message says what is wrong with a report, without its name. */
+/** The message says what is wrong with a report. The caller puts the file's name before it. */
 export class ReportError extends Error {
   override readonly name = "ReportError";
 }
@@ -138,7 +138,7 @@ export function readReport(json: string): CampaignReport {
   throw new ReportError(`is not a report of a campaign: ${v.getDotPath(issue) ?? "as a whole"}: ${issue.message}`);
 }
 
-/** A campaign of which nothing is done yet. */
+/** The report of a campaign that has not started. */
 export function newReport(choices: Choices, first: number, every: number): CampaignReport {
   return {
     choices,
@@ -155,7 +155,7 @@ export function newReport(choices: Choices, first: number, every: number): Campa
   };
 }
 
-/** Why this build cannot go on with a report; undefined if it can. What failed once must still fail. */
+/** Why this build cannot resume a campaign; undefined if it can. Every recorded failure must still occur. */
 export function changeSince({ build, choices, failures }: CampaignReport): string | undefined {
   if (build !== fingerprint()) return "the same seeds now give different runs";
   for (const { seed, hash, invariant } of failures) {
@@ -170,7 +170,10 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
 export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
 let cachedFingerprint: string | undefined;
 
-/** A few runs stand for all: a change of the protocol, of the generators, of the planner or of a latency changes them. */
+/**
+ * A hash of a few runs, which identifies a build's behaviour: a change of the protocol, the generators, the planner or
+ * a latency changes it.
+ */
 export function fingerprint(): string {
   cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed) => exploreSeed(seed, {}).runs)
     .reduce((sum, { hash }) => BigInt.asUintN(64, sum + BigInt(hash)), 0n)

@@ -20,7 +20,7 @@ import { deriveScenario } from "./derive-scenario.ts";
 export interface SearchOptions extends Pick<RunOptions, "mutants"> {
   /** Kinds of fault; all if absent. */
   readonly only?: readonly string[] | undefined;
-  /** Faults are placed from this time on. The kinds of point before it are the common ones. */
+  /** Faults are placed from this time on. The kinds of point that occur before it count as common. */
   readonly from: Millis;
   /** No run is derived once the seed's runs have had this many events. */
   readonly events: number;
@@ -32,10 +32,10 @@ export interface Triggered {
   struck: number;
 }
 
-/** How many faults may follow the one that a derived run is made for. */
+/** How many more faults may follow the first one of a derived run. */
 const FOLLOWING = [0, 2, 4, 6, 8];
 
-/** Invariants whose checks use `aftereffectsOf` or `staleReadLimitOf`, or a phase that waits for them. */
+/** Invariants whose time limits depend on the fault schedule. */
 const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
 
 export class SeedSearch {
@@ -44,14 +44,14 @@ export class SeedSearch {
   /** The scenario of the latest run. If a run has failed or thrown, it is that one. */
   scenario: Scenario;
   readonly #options: SearchOptions;
-  readonly #random: Prng;
+  readonly #prng: Prng;
   readonly #planner: Planner<Scenario, ServerPoint>;
 
   constructor(scenario: Scenario, options: SearchOptions) {
     this.scenario = scenario;
     this.#options = options;
-    this.#random = new Prng(scenario.seed).fork("planner");
-    this.#planner = new Planner(this.#random);
+    this.#prng = new Prng(scenario.seed).fork("planner");
+    this.#planner = new Planner(this.#prng);
   }
 
   get coverage(): Coverage {
@@ -62,7 +62,7 @@ export class SeedSearch {
   run(): void {
     const { reports } = this;
     this.#runFirst();
-    // One more fault could make the schedule's data loss one that no ensemble survives, and waive most invariants.
+    // A schedule that loses data is not extended: one more fault could waive most invariants.
     if (mayLoseData(this.scenario)) return;
     const spent = (): number => reports.reduce((sum, { events }) => sum + events, 0);
     while (reports.at(-1)!.violation === undefined && spent() < this.#options.events) {
@@ -84,10 +84,10 @@ export class SeedSearch {
   }
 
   #runDerived({ schedule: parent, point: first, fault: firstFault }: Placement<Scenario, ServerPoint>): void {
-    const placed = faultsAt(first, firstFault, parent, this.#random);
-    const more = pick(this.#random, FOLLOWING);
+    const placed = faultsAt(first, firstFault, parent, this.#prng);
+    const more = pick(this.#prng, FOLLOWING);
     const mayRestart = this.#options.only?.includes("crash") ?? true;
-    const derived = deriveScenario(parent, first, { placed, more, mayRestart }, this.#random);
+    const derived = deriveScenario(parent, first, { placed, more, mayRestart }, this.#prng);
     this.scenario = derived;
     const choose = this.#planner.follow(more);
     const points: ServerPoint[] = [];
@@ -98,7 +98,7 @@ export class SeedSearch {
       const fault = choose(point);
       // It is too late to fail an operation that has taken effect.
       if (fault === undefined || fault === DISK_ERROR) return;
-      const added = faultsAt(point, fault, derived, this.#random);
+      const added = faultsAt(point, fault, derived, this.#prng);
       for (const one of added) world.strikeAfterEvent(one.fault);
       this.scenario = { ...this.scenario, faults: [...this.scenario.faults, ...added] };
       tried.push([point, fault]);
@@ -110,8 +110,8 @@ export class SeedSearch {
   }
 
   /**
-   * Some time bounds depend on the schedule, and the run's did not allow for the faults that were added. So the complete
-   * scenario decides about those. It must repeat any other violation.
+   * Repeats a failed run from its complete scenario. The run's time limits did not allow for the faults that were added
+   * during it, so the repetition decides about `TIMED` invariants. Any other violation must recur.
    */
   #confirm(): void {
     const { violation } = this.reports.at(-1)!;

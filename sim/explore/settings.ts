@@ -1,10 +1,13 @@
-/** Settings that every scenario of a campaign has, in a line: `localSessionsEnabled=true,tickTime=2000`. */
+/**
+ * Parses and formats `explore --set`: settings for all scenarios, such as `localSessionsEnabled=true,tickTime=2000`.
+ */
 import * as v from "valibot";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
-import type { SettingsKind } from "../scenario/scenario.ts";
-import { ENSEMBLE_SETTINGS, ScenarioError, SERVER_SETTINGS } from "../scenario/scenario.ts";
+import type { SettingsKind } from "../scenario/settings.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/settings.ts";
+import { ScenarioError } from "../scenario/scenario.ts";
 
-/** As in a scenario. */
+/** Settings, as in a scenario. */
 export interface Settings {
   /** Overrides of the server settings. */
   readonly config?: Partial<ServerConfig>;
@@ -14,8 +17,8 @@ export interface Settings {
 
 /** Throws a {@link ScenarioError}. */
 export function readSettings(line: string): Settings {
-  const pairs = line.split(",").map((said): [name: string, value: string] => {
-    const [name, value = ""] = said.split("=") as [string, string?];
+  const pairs = line.split(",").map((pair): [name: string, value: string] => {
+    const [name, value = ""] = pair.split("=") as [string, string?];
     return [name.trim(), value.trim()];
   });
   const names = [...SERVER_SETTINGS.names, ...ENSEMBLE_SETTINGS.names];
@@ -26,13 +29,13 @@ export function readSettings(line: string): Settings {
   return { ...(config && { config }), ...(ensemble && { ensemble }) };
 }
 
-/** The inverse, in the order of names: equal settings read equal. */
+/** The inverse of `readSettings`. It sorts by name, so equal settings give equal text. */
 export function writeSettings({ config, ensemble }: Settings): string {
-  const said = Object.entries({ ...config, ...ensemble }).sort(([one], [other]) => (one < other ? -1 : 1));
-  return said.map(([name, value]) => `${name}=${value as string}`).join(",");
+  const parts = Object.entries({ ...config, ...ensemble }).sort(([one], [other]) => (one < other ? -1 : 1));
+  return parts.map(([name, value]) => `${name}=${value as string}`).join(",");
 }
 
-/** Those of one kind; undefined: there are none. */
+/** The server settings or the ensemble settings among `pairs`; undefined if there are none. */
 function settingsOf<T>(
   { names, schema }: SettingsKind<T>,
   pairs: readonly (readonly [string, string])[],

@@ -1,13 +1,13 @@
 /**
- * What a campaign came to, outcome by outcome. Sums only, so that it stays small however long a campaign is, and so that
- * shards of one can be joined: also the hash is a sum, over every seed with the hash of its run.
+ * Accumulates the outcomes of a campaign's seeds. It keeps only sums, so it stays small and shards can be merged. The
+ * hash is a sum too, over each seed and the hashes of its runs.
  */
 import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";
 import type { CampaignReport, Failure, SearchSums, Seeds } from "./report.ts";
 import { ALSO_MAX } from "./report.ts";
 
-/** So many different failures are enough to work on. */
+/** The most kinds of failure that a campaign collects. */
 const FAILURES_MAX = 30;
 
 export class Tally {
@@ -23,7 +23,7 @@ export class Tally {
   #events: number;
   #simulated: number;
 
-  /** Goes on where `report` ends; what it says of one run of seeds grows. */
+  /** Continues `report`, which must have one range of seeds. */
   constructor(report: CampaignReport) {
     this.#report = report;
     [this.#seeds] = report.seeds as [Seeds];
@@ -59,7 +59,7 @@ export class Tally {
     return this.#simulated;
   }
 
-  /** Outcomes come in the order of their seeds. Returns the failure if it is one; `times` counts those like it. */
+  /** Call it in the order of the seeds. Returns the failure, if any; `times` counts the failures of its kind. */
   add(outcome: Outcome): Failure | undefined {
     const { seed, hash, violation, runs, coverage, triggered } = outcome;
     this.#count++;
@@ -72,7 +72,7 @@ export class Tally {
     const failure: Failure = { seed, ...violation, hash: hash.toString(16), times: 1, also: [] };
     const cause = causeOf(failure);
     const known = this.#failures.get(cause);
-    const all = known === undefined ? failure : together(known, failure);
+    const all = known === undefined ? failure : mergeFailures(known, failure);
     this.#failures.set(cause, all);
     return { ...failure, times: all.times };
   }
@@ -89,7 +89,7 @@ export class Tally {
       this.#search.excused[id] = (this.#search.excused[id] ?? 0) + 1;
   }
 
-  /** `seconds`: of real time, all in all. */
+  /** `seconds`: the total real time. */
   report(seconds: number, finished: boolean): CampaignReport {
     return {
       ...this.#report,
@@ -108,7 +108,7 @@ export class Tally {
   }
 }
 
-/** A new object with the sums of the given ones. */
+/** A new object with the sums of `parts`. */
 export function addSearch(...parts: readonly (SearchSums | undefined)[]): SearchSums {
   const sum: SearchSums = { runs: 0, triggers: 0, struck: 0, excused: {}, faultPoints: {} };
   for (const part of parts) {
@@ -120,13 +120,13 @@ export function addSearch(...parts: readonly (SearchSums | undefined)[]): Search
   return sum;
 }
 
-/** What is the same for failures that are likely to be one bug: everything but who and which. */
+/** The key by which failures are grouped: the invariant and the message, without numbers. */
 export function causeOf({ invariant, what }: Pick<Failure, "invariant" | "what">): string {
   return `${invariant} ${what.replace(/\b[0-9a-f]+:[0-9a-f]+\b|0x[0-9a-f]+|\d+/g, "#")}`;
 }
 
-/** Two that are likely to be one, as one. */
-export function together(known: Failure, failure: Failure): Failure {
+/** Merges two failures of one kind. */
+export function mergeFailures(known: Failure, failure: Failure): Failure {
   const also = [...known.also, failure.seed, ...failure.also].sort((a, b) => a - b);
   return { ...known, times: known.times + failure.times, also: also.slice(0, ALSO_MAX) };
 }

@@ -30,6 +30,14 @@ export interface Waivers {
 /** With a tick of 100 ms. */
 const AGREED_WITHIN: Millis = 2000;
 
+/** The names that people read. Reports and campaigns store the keys. */
+export const WAIVER_NAMES: Readonly<Record<Waiver["what"], string>> = {
+  uptime: "server exit",
+  memory: "data loss",
+  agreement: "history gap",
+  durability: "lost commits",
+  truth: "corrupt messages",
+};
 const BECAUSE: Readonly<Record<Waivable, string>> = {
   uptime: "a server may exit",
   memory: "a server may lose durable data",

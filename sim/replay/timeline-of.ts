@@ -9,7 +9,7 @@ import type { Timeline, TimelineOptions } from "../timeline/timeline.ts";
 import { buildTimeline, missedOf } from "../timeline/timeline.ts";
 import { runScenario } from "./run-scenario.ts";
 import { seconds } from "../base/text.ts";
-import { tellIneffective } from "../timeline/ineffective.ts";
+import { formatIneffective } from "../timeline/ineffective.ts";
 export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
   const log = new EventLog();
   const report = runScenario(scenario, {
@@ -24,11 +24,11 @@ export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): T
   const end = `${events} events in ${seconds(lasted * MICROS_PER_MILLI)} s of virtual time`;
   const missed = missedOf(scenario.faults, log);
   const stalled = report.marks.has("too many damaged to repair");
-  const story = buildTimeline(
+  const timeline = buildTimeline(
     scenario,
     log,
     { violation, end, missed, conformance, stalled },
     { ...options, ...(report.waived && { budget: scenario.strict === true ? { givesUp: [] } : report.waived }) },
   );
-  return { report, ...story, opening: [...story.opening, ...tellIneffective(scenario)] };
+  return { report, ...timeline, opening: [...timeline.opening, ...formatIneffective(scenario)] };
 }

@@ -5,7 +5,7 @@ import type { Schema } from "../base/schema.ts";
 import { atMost, count, exactly, flag, millis, oneOf, text } from "../base/schema.ts";
 import { list, plural } from "../base/text.ts";
 
-/** The kinds of fault that a procedure may meet. None of them loses durable data. */
+/** The kinds of fault that a procedure may be combined with. None of them loses durable data. */
 export const PROCEDURE_FAULTS: readonly string[] = ["crash", "stop", "pause", "partition", "cut", "slow", "slowDisk"];
 
 export const BACKUP_PARTS = ["snapshot", "history", "directory"] as const;
@@ -20,7 +20,7 @@ type Action =
   | { readonly op: "restore"; readonly part: BackupPart; readonly from?: string }
   /** Makes `servers` the voters. */
   | { readonly op: "reconfig" }
-  /** Creates nodes. `every`: one in so many milliseconds, while the next steps run. */
+  /** Creates nodes. `every`: one per this many milliseconds, while the next steps run. */
   | { readonly op: "write"; readonly count: number; readonly every?: Millis }
   | {
       readonly op: "awaitLeader";
@@ -34,7 +34,7 @@ export type ProcedureStep = Action & {
   readonly servers: readonly string[];
   /** No earlier than this time. */
   readonly at?: Millis;
-  /** So long after the previous step. */
+  /** The delay after the previous step. */
   readonly after?: Millis;
 };
 
@@ -49,7 +49,7 @@ export interface Procedure {
 }
 
 const hosts = v.pipe(v.array(text), v.minLength(1, "expected one server or more"));
-/** Of `at`, `after` and `every`: half an hour. */
+/** The limit of `at`, `after` and `every` is half an hour. */
 const time = v.exactOptional(atMost(millis, 1_800_000));
 const COMMON = { servers: hosts, at: time, after: time };
 
@@ -75,8 +75,8 @@ export const procedureSchema: Schema<Procedure> = exactly({
   ),
 });
 
-/** Steps that cannot be taken, each with its place in the file. */
-export function* complaintsAboutSteps({ steps, clones = [] }: Procedure, all: readonly string[]): Iterable<string> {
+/** Problems with the steps, each with its place in the file. */
+export function* problemsOfSteps({ steps, clones = [] }: Procedure, all: readonly string[]): Iterable<string> {
   const unknown = (names: readonly string[]): string | undefined => names.find((name) => !all.includes(name));
   if (unknown(clones) !== undefined)
     yield `procedure.clones: there is no ${unknown(clones)}; there are ${all.join(", ")}`;
@@ -84,8 +84,8 @@ export function* complaintsAboutSteps({ steps, clones = [] }: Procedure, all: re
   for (const [i, step] of steps.entries()) {
     const { op, servers } = step;
     const where = `procedure.steps.${i}`;
-    const stranger = unknown([...servers, ...(step.op === "configure" ? step.members : [])]);
-    if (stranger !== undefined) yield `${where}: there is no ${stranger}; there are ${all.join(", ")}`;
+    const unknownHost = unknown([...servers, ...(step.op === "configure" ? step.members : [])]);
+    if (unknownHost !== undefined) yield `${where}: there is no ${unknownHost}; there are ${all.join(", ")}`;
     for (const name of servers) {
       if (op === "start" && !last.configure.has(name)) yield `${where}: "configure" ${name} before it starts`;
       if (step.op === "restore" && !last.backup.has(step.from ?? name))

@@ -1,48 +1,65 @@
 /**
- * What may be wrong with one server for as long as anybody likes, while the others do without it. Liveness that is judged
- * only when everything is well again forgives whoever stands still until then.
+ * The values of a scenario's `trouble`: permanent faults of some servers, despite which the others must elect a leader.
+ * A liveness check after all faults have healed would miss an ensemble that only waits for the healing.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import type { Fault } from "../faults/table.ts";
 
-/** Each leaves the server alive enough to take part in something, an election above all. */
+/** Each leaves the server able to take part in an election. */
 export const TROUBLE_NAMES = [
-  "mute",
-  "deaf",
-  "refuses followers",
-  "ignores followers",
-  "refuses votes",
-  "cannot promise",
+  "outbound partition",
+  "inbound partition",
+  "quorum port refused",
+  "quorum port unreachable",
+  "election port refused",
+  "epoch write fails",
   "slow disk",
-  "far away",
-  "bad lines",
+  "high latency",
+  "partial partition",
 ] as const;
 export type TroubleName = (typeof TROUBLE_NAMES)[number];
 
+export const EARLIER_TROUBLE_NAMES = {
+  mute: "outbound partition",
+  deaf: "inbound partition",
+  "refuses followers": "quorum port refused",
+  "ignores followers": "quorum port unreachable",
+  "refuses votes": "election port refused",
+  "cannot promise": "epoch write fails",
+  "far away": "high latency",
+  "bad lines": "partial partition",
+} as const;
+/** A name from an earlier release, which scenarios may still use. */
+export type EarlierTroubleName = keyof typeof EARLIER_TROUBLE_NAMES;
+
+export function currentTroubleName(name: TroubleName | EarlierTroubleName): TroubleName {
+  return name in EARLIER_TROUBLE_NAMES ? EARLIER_TROUBLE_NAMES[name as EarlierTroubleName] : (name as TroubleName);
+}
+
 const lasts = Infinity;
-/** The longest that anything takes because of them. */
-export const TROUBLE_TAKES = 5000;
+/** The longest delay that any of them causes. */
+export const TROUBLE_DELAY = 5000;
 
 const TROUBLES: Readonly<
   Record<TroubleName, (host: string, others: readonly string[], prng: Prng) => readonly Fault[]>
 > = {
-  mute: (host, others) => [{ kind: "partition", groups: [[host], others], oneWay: true, lasts }],
-  deaf: (host, others) => [{ kind: "partition", groups: [others, [host]], oneWay: true, lasts }],
-  "refuses followers": (host) => [{ kind: "refuse", host, port: "quorum", how: "refused", lasts }],
-  "ignores followers": (host) => [{ kind: "refuse", host, port: "quorum", how: "unreachable", lasts }],
-  "refuses votes": (host) => [{ kind: "refuse", host, port: "election", how: "refused", lasts }],
-  "cannot promise": (host) => [
+  "outbound partition": (host, others) => [{ kind: "partition", groups: [[host], others], oneWay: true, lasts }],
+  "inbound partition": (host, others) => [{ kind: "partition", groups: [others, [host]], oneWay: true, lasts }],
+  "quorum port refused": (host) => [{ kind: "refuse", host, port: "quorum", how: "refused", lasts }],
+  "quorum port unreachable": (host) => [{ kind: "refuse", host, port: "quorum", how: "unreachable", lasts }],
+  "election port refused": (host) => [{ kind: "refuse", host, port: "election", how: "refused", lasts }],
+  "epoch write fails": (host) => [
     { kind: "diskError", host, verb: "append", name: "Epoch", error: "io", times: Infinity },
   ],
-  "slow disk": (host) => [{ kind: "slowDisk", host, by: TROUBLE_TAKES, lasts }],
-  "far away": (host, others) =>
+  "slow disk": (host) => [{ kind: "slowDisk", host, by: TROUBLE_DELAY, lasts }],
+  "high latency": (host, others) =>
     others.flatMap((other): Fault[] => [
       { kind: "slow", from: host, to: other, by: 3000, lasts },
       { kind: "slow", from: other, to: host, by: 3000, lasts },
     ]),
-  // A quorum may go on with it, or without somebody who misses only it.
-  "bad lines": (host, others, prng) => {
+  // Only some links are cut, so a quorum may include this server or not.
+  "partial partition": (host, others, prng) => {
     if (prng.chance(1, 4)) return [{ kind: "pause", host, lasts }];
     return others.flatMap((other): Fault[] => {
       if (prng.chance(1, 2)) return [];
@@ -52,14 +69,14 @@ const TROUBLES: Readonly<
   },
 };
 
-/** To be struck at once. */
+/** The faults of one faulty server. */
 export function faultsOf(trouble: TroubleName, host: string, others: readonly string[], prng: Prng): readonly Fault[] {
   return TROUBLES[trouble](host, others, prng);
 }
 
 /**
- * The leader, and as many more of `names` as a quorum can do without; bad lines may be anybody's. Nobody when there is no quorum
- * without the leader.
+ * The leader, and as many more of `names` as a quorum can spare. A partial partition may leave out the leader. Empty if
+ * there is no quorum without the leader.
  */
 export function chooseFaulty(
   trouble: TroubleName,
@@ -68,12 +85,12 @@ export function chooseFaulty(
   leader: string,
   prng: Prng,
 ): readonly string[] {
-  const isPartial = trouble === "bad lines";
+  const isPartial = trouble === "partial partition";
   const first = isPartial ? electorate.voters.filter(() => prng.chance(1, 2)) : [leader];
-  const unwell = new Set<string>();
+  const faulty = new Set<string>();
   for (const name of [...first, ...electorate.voters.toReversed()]) {
-    const well = names.filter((other) => other !== name && !unwell.has(other));
-    if (names.includes(name) && electorate.isQuorum(new Set(well))) unwell.add(name);
+    const healthy = names.filter((other) => other !== name && !faulty.has(other));
+    if (names.includes(name) && electorate.isQuorum(new Set(healthy))) faulty.add(name);
   }
-  return isPartial || unwell.has(leader) ? [...unwell] : [];
+  return isPartial || faulty.has(leader) ? [...faulty] : [];
 }

@@ -1,4 +1,4 @@
-/** The kind of a line of the transcript. Requests that servers treat alike are one kind. */
+/** Classifies the lines of a `PacketLog` for the planner. Requests that servers treat alike are one kind. */
 import { FIRST_WORDS } from "../faults/when.ts";
 
 const SPECIAL = ["createSession", "closeSession", "reconfig", "multi", "sync", "setWatches2", "auth"];

@@ -1,6 +1,6 @@
 /**
- * Places faults while a run lasts, at the pairs of fault and kind of point that earlier runs tried least. Unlike `Planner`
- * it repeats no run, so every run can have a seed and data of its own. See docs/internals/search.md.
+ * Places faults during a run, at the pairs of fault and kind of point that earlier runs tried least. Unlike `Planner`
+ * it repeats no run, so every run can have its own seed and data. See docs/internals/search.md.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";
@@ -11,51 +11,51 @@ import type { FaultPoint } from "./planner.ts";
  * may strike any more, and the point only counts as seen.
  */
 export type RunState = "fresh" | "recovering" | "recovered" | "closed";
-/** Takes every point as it is passed. Returns the fault that is to strike there, if any. */
+/** Called at every point that the run passes. Returns the fault to inject there, if any. */
 export type Chooser = (point: FaultPoint, state: RunState) => string | undefined;
 
 interface Pair {
   readonly kind: string;
   readonly fault: string;
   readonly weight: number;
-  /** Strikes, and fractions for runs that aimed at it in vain. */
+  /** How often it was injected, plus `MISS` for each run that targeted it and never reached it. */
   attempts: number;
-  /** The most times that one run passed it before any fault. Zero for a point of the recovery. */
+  /** The most times that one run passed it before any fault. Zero for a point that occurs only after a fault. */
   passes: number;
 }
 
-/** A run aims at several pairs, because it may not pass the first, or may have time for more. */
+/** A run targets several pairs, because it may not reach the first, or may have time for more. */
 const TARGETS = 6;
 const MISS = 0.5;
 const RECOVERY_FAULTS_MAX = 2;
 
 export class OnlinePlanner {
   readonly coverage: Coverage = Object.create(null) as Coverage;
-  readonly #random: Prng;
+  readonly #prng: Prng;
   /** By kind, then by fault. */
   readonly #pairs = new Map<string, Map<string, Pair>>();
 
-  constructor(random: Prng) {
-    this.#random = random;
+  constructor(prng: Prng) {
+    this.#prng = prng;
   }
 
-  /** For a run that places nothing: learns its points. */
+  /** For a run without faults: only records its points. */
   observe(): Chooser {
     const passed = new Map<Pair, number>();
     return (point, state) => void this.#count(point, state, passed);
   }
 
-  /** For one run. Some runs place further faults in the recovery from the first. */
+  /** For a run with faults. Some runs place further faults during the recovery from the first. */
   aim(): Chooser {
     const passed = new Map<Pair, number>();
     const targets = this.#chooseTargets();
     const [first] = targets.keys();
     const attempts = first?.attempts ?? 0;
-    // A target that comes earlier in the run must not keep taking the turn of one that was tried less.
+    // A target that comes early in the run must not keep displacing one that was tried less.
     const mayStrike = (pair: Pair): boolean => pair === first || !targets.has(first!) || pair.attempts <= attempts;
     let missed = first;
     if (missed !== undefined) missed.attempts += MISS;
-    let recoveryFaults = this.#random.chance(1, 3) ? RECOVERY_FAULTS_MAX : 0;
+    let recoveryFaults = this.#prng.chance(1, 3) ? RECOVERY_FAULTS_MAX : 0;
     return (point, state) => {
       const pairs = this.#count(point, state, passed);
       if (state === "closed") return undefined;
@@ -64,12 +64,12 @@ export class OnlinePlanner {
       );
       if (due === undefined && state !== "fresh" && recoveryFaults > 0) {
         const isNew = pairs.some((pair) => pair.passes === 0 && passed.get(pair) === 1);
-        if (!this.#random.chance(1, isNew ? 3 : 12)) return undefined;
+        if (!this.#prng.chance(1, isNew ? 3 : 12)) return undefined;
         recoveryFaults--;
         due = this.#leastTried(pairs)[0];
       }
       if (due === undefined) return undefined;
-      // The fault may keep the run from its first target, which says nothing about that one.
+      // This fault may keep the run from its first target, so that does not count as a miss.
       if (missed !== undefined) missed.attempts -= MISS;
       missed = undefined;
       targets.delete(due);
@@ -86,19 +86,19 @@ export class OnlinePlanner {
 
   /** For each pair, the occurrence to strike at. */
   #chooseTargets(): Map<Pair, number> {
-    const random = this.#random;
+    const prng = this.#prng;
     const known = [...this.#pairs.values()].flatMap((pairs) => [...pairs.values()]).filter(({ passes }) => passes > 0);
     return new Map(
       this.#leastTried(known)
         .slice(0, TARGETS)
-        // The first occurrence meets the start-up. After the last, no later call repairs the damage.
-        .map((pair) => [pair, [1, pair.passes, pair.passes, 1 + random.below(pair.passes)][random.below(4)]!]),
+        // The first occurrence tests the start-up. After the last, no later call can repair the damage.
+        .map((pair) => [pair, [1, pair.passes, pair.passes, 1 + prng.below(pair.passes)][prng.below(4)]!]),
     );
   }
 
   #leastTried(pairs: readonly Pair[]): Pair[] {
     return pairs
-      .map((pair) => ({ pair, rank: (pair.attempts + 0.5) / pair.weight, tie: this.#random.next() }))
+      .map((pair) => ({ pair, rank: (pair.attempts + 0.5) / pair.weight, tie: this.#prng.next() }))
       .sort((a, b) => a.rank - b.rank || a.tie - b.tie)
       .map(({ pair }) => pair);
   }

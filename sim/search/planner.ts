@@ -1,6 +1,6 @@
 /**
- * Chooses where to place faults, among the points that runs pass. It knows nothing about what runs: the caller supplies the
- * points, adds the faults to the schedule and runs it. See docs/internals/search.md.
+ * Chooses where to place faults, among the points (protocol steps, disk operations, messages) that runs pass. The
+ * caller supplies the points, adds the faults to the schedule and runs it. See docs/internals/search.md.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";
@@ -27,17 +27,17 @@ interface Recorded<Schedule, Point> {
 
 /** How much likelier than a common kind a rare one is chosen. */
 const RARE_WEIGHT = 8;
-/** About the weight of the points that one recovery passes. */
+/** About the total weight of the points in one recovery from a fault. */
 const RECOVERY_WEIGHT = 300;
 
 export class Planner<Schedule, Point extends FaultPoint> {
   readonly coverage: Coverage = {};
-  readonly #random: Prng;
+  readonly #prng: Prng;
   readonly #runs: Recorded<Schedule, Point>[] = [];
   readonly #common = new Set<string>();
 
-  constructor(random: Prng) {
-    this.#random = random;
+  constructor(prng: Prng) {
+    this.#prng = prng;
   }
 
   /** Every run passes this kind, for instance while it starts. All other kinds are rare. */
@@ -45,7 +45,7 @@ export class Planner<Schedule, Point extends FaultPoint> {
     this.#common.add(kind);
   }
 
-  /** Adds the points of a run. Those of a kind that an earlier run passed are not tried here again. */
+  /** Records the points of a run, except those of kinds that an earlier run has passed. */
   record(schedule: Schedule, points: Iterable<Point>): void {
     const byKind = new Map<string, Point[]>();
     for (const point of points) {
@@ -69,25 +69,25 @@ export class Planner<Schedule, Point extends FaultPoint> {
   /** A fault for a recorded run, which is then repeated. Undefined if no run has passed a point. */
   next(): Placement<Schedule, Point> | undefined {
     if (this.#runs.length === 0) return undefined;
-    const { schedule, kinds } = this.#random.chance(1, 3) ? this.#runs.at(-1)! : this.#runs[0]!;
+    const { schedule, kinds } = this.#prng.chance(1, 3) ? this.#runs.at(-1)! : this.#runs[0]!;
     const point = this.#pick(this.#pick(kinds));
     return { schedule, point, fault: this.#pick(point.faults) };
   }
 
   /**
-   * Places up to `count` faults while a run lasts, each in the recovery from the one before, which saves repeating the run
-   * for each. The function takes every point as it is passed, and returns the fault that is to strike there, if any.
+   * Places up to `count` faults during a run, each in the recovery from the one before, which saves repeating the run
+   * for each. Call the result at every point; it returns the fault to inject there, if any.
    */
   follow(count: number): (point: Point) => string | undefined {
-    // With few faults to choose from, a run repeats them, as some bugs need.
+    // Each run allows only some faults, so that it repeats them, as some bugs need.
     const allowed = new Map<string, boolean>();
     const isAllowed = (fault: string): boolean => {
-      if (!allowed.has(fault)) allowed.set(fault, this.#random.chance(1, 2));
+      if (!allowed.has(fault)) allowed.set(fault, this.#prng.chance(1, 2));
       return allowed.get(fault)!;
     };
     const passed = new Map<string, number>();
     let left = count;
-    let distance = this.#random.below(RECOVERY_WEIGHT);
+    let distance = this.#prng.below(RECOVERY_WEIGHT);
     return ({ kind, faults }) => {
       if (left === 0 || faults.length === 0) return undefined;
       const times = (passed.get(kind) ?? 0) + 1;
@@ -98,7 +98,7 @@ export class Planner<Schedule, Point extends FaultPoint> {
       if (choice.length === 0) return undefined;
       left--;
       passed.clear();
-      distance = this.#random.below(RECOVERY_WEIGHT);
+      distance = this.#prng.below(RECOVERY_WEIGHT);
       return this.#pick(choice);
     };
   }
@@ -108,6 +108,6 @@ export class Planner<Schedule, Point extends FaultPoint> {
   }
 
   #pick<T>(from: readonly T[]): T {
-    return from[this.#random.below(from.length)]!;
+    return from[this.#prng.below(from.length)]!;
   }
 }

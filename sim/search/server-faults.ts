@@ -1,4 +1,4 @@
-/** The faults that the planner places at a server's point. None of them may cost an acknowledged write. */
+/** The faults that the planner places at a server's points. Zab must tolerate each of them. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../world/disk/file-image.ts";
@@ -9,9 +9,9 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { FaultNames, ServerPoint } from "./server-points.ts";
 
-/** A point, and what a fault needs to know besides. */
+/** A point, with the random source and the hosts from which a fault is drawn. */
 interface Site extends ServerPoint {
-  readonly random: Prng;
+  readonly prng: Prng;
   /** The servers other than {@link ServerPoint.server}. */
   readonly others: readonly string[];
   /** Either shorter than any timeout, or long enough for the other servers to go on without this one. */
@@ -39,23 +39,21 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
     needs: "peers",
     // They return in any order, so any quorum may decide what was committed.
     draw: (site) =>
-      [site.server, ...site.others].map((host) =>
-        powerLoss({ ...site, lasts: 1 + site.random.below(site.lasts) }, host),
-      ),
+      [site.server, ...site.others].map((host) => powerLoss({ ...site, lasts: 1 + site.prng.below(site.lasts) }, host)),
   },
   "crash of a peer": {
     kind: "crash",
     needs: "peers",
-    draw: (site) => [(site.random.chance(1, 2) ? crash : powerLoss)(maybeForGood(site), otherServer(site))],
+    draw: (site) => [(site.prng.chance(1, 2) ? crash : powerLoss)(maybeForGood(site), otherServer(site))],
   },
   "graceful stop": { kind: "stop", draw: ({ server }) => [{ kind: "stop", host: server }] },
   pause: { kind: "pause", draw: ({ server, lasts }) => [{ kind: "pause", host: server, lasts }] },
   partition: {
     kind: "partition",
     needs: "peers",
-    draw: ({ server, others, random, lasts }) => {
-      const groups = random.chance(1, 2) ? [[server], others] : [others, [server]];
-      return [{ kind: "partition", groups, oneWay: random.chance(1, 3), lasts }];
+    draw: ({ server, others, prng, lasts }) => {
+      const groups = prng.chance(1, 2) ? [[server], others] : [others, [server]];
+      return [{ kind: "partition", groups, oneWay: prng.chance(1, 3), lasts }];
     },
   },
   "connection reset": {
@@ -63,7 +61,7 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
     weight: 2,
     needs: "peers",
     draw: (site) => {
-      const peers = site.random.chance(1, 3) ? site.others : [site.peer ?? otherServer(site)];
+      const peers = site.prng.chance(1, 3) ? site.others : [site.peer ?? otherServer(site)];
       return peers.map((to) => ({ kind: "cut", from: site.server, to, how: "reset" }));
     },
   },
@@ -71,18 +69,18 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
     kind: "slow",
     needs: "peers",
     draw: (site) => {
-      const { server, random, lasts } = site;
-      const [from, to] = random.chance(1, 2) ? [server, otherServer(site)] : [otherServer(site), server];
-      return [{ kind: "slow", from, to, by: 1 + random.below(lasts), lasts }];
+      const { server, prng, lasts } = site;
+      const [from, to] = prng.chance(1, 2) ? [server, otherServer(site)] : [otherServer(site), server];
+      return [{ kind: "slow", from, to, by: 1 + prng.below(lasts), lasts }];
     },
   },
   "slow disk": {
     kind: "slowDisk",
-    draw: ({ server, others, random, lasts }) =>
-      (random.chance(1, 2) ? [server] : [server, ...others]).map((host) => ({
+    draw: ({ server, others, prng, lasts }) =>
+      (prng.chance(1, 2) ? [server] : [server, ...others]).map((host) => ({
         kind: "slowDisk",
         host,
-        by: 1 + random.below(pick(random, [8, 40, 200])),
+        by: 1 + prng.below(pick(prng, [8, 40, 200])),
         lasts,
       })),
   },
@@ -90,8 +88,8 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
     weight: 8,
     kind: "diskError",
     needs: "disk",
-    draw: ({ server, disk, random }) => [
-      { kind: "diskError", host: server, ...disk!, error: random.chance(1, 3) ? "full" : "io", times: 1 },
+    draw: ({ server, disk, prng }) => [
+      { kind: "diskError", host: server, ...disk!, error: prng.chance(1, 3) ? "full" : "io", times: 1 },
     ],
   },
 };
@@ -109,30 +107,30 @@ export function faultNames(servers: number, only?: readonly string[]): FaultName
 }
 
 /** The records of the fault with this name, at a point of a run of `scenario`. */
-export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, random: Prng): ScheduledFault[] {
+export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, prng: Prng): ScheduledFault[] {
   const { tickTime = FAST_ENSEMBLE.tickTime } = scenario.config;
   const { syncLimit = 5 } = scenario.ensemble;
-  const lasts = pick(random, [0, 0, 60, (syncLimit + 1) * tickTime]) + 1 + random.below(60);
+  const lasts = pick(prng, [0, 0, 60, (syncLimit + 1) * tickTime]) + 1 + prng.below(60);
   const others = serversOf(scenario).filter((server) => server !== point.server);
   // A disk error is armed before the operation that it fails.
   const when = name === DISK_ERROR ? point.trigger("before") : point.trigger();
-  return SERVER_FAULTS[name]!.draw({ ...point, random, others, lasts }).map((fault) => ({ when, fault }));
+  return SERVER_FAULTS[name]!.draw({ ...point, prng, others, lasts }).map((fault) => ({ when, fault }));
 }
 
-/** The other servers must then recover without it. */
+/** Sometimes keeps the server down, so that the others must recover without it. */
 function maybeForGood(site: Site): Site {
-  return site.random.chance(1, 6) ? { ...site, lasts: Infinity } : site;
+  return site.prng.chance(1, 6) ? { ...site, lasts: Infinity } : site;
 }
 
-function crash({ random, lasts }: Site, host: string): Fault {
-  return { kind: "crash", host, seed: random.next(), down: lasts };
+function crash({ prng, lasts }: Site, host: string): Fault {
+  return { kind: "crash", host, seed: prng.next(), down: lasts };
 }
 
-function powerLoss({ random, lasts }: Site, host: string): Fault {
-  return { kind: "crash", host, power: pick(random, SURVIVALS), seed: random.next(), down: lasts };
+function powerLoss({ prng, lasts }: Site, host: string): Fault {
+  return { kind: "crash", host, power: pick(prng, SURVIVALS), seed: prng.next(), down: lasts };
 }
 
 /** The other end of the message, or else the leader, or else any other server. */
-function otherServer({ peer, leader, others, random }: Site): string {
-  return [peer, leader].find((name) => name !== undefined && others.includes(name)) ?? pick(random, others);
+function otherServer({ peer, leader, others, prng }: Site): string {
+  return [peer, leader].find((name) => name !== undefined && others.includes(name)) ?? pick(prng, others);
 }

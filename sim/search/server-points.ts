@@ -62,13 +62,13 @@ const SYNCS = new Map<number, string>(Object.entries(SYNC_CODES).map(([name, cod
 const STARTING = "starting server";
 
 export class ServerPoints implements FactListener {
-  /** Everything since the run began: a trigger counts from there. */
+  /** All events since the run began, because a trigger's `nth` counts from there. */
   readonly #events: Event[] = [];
   readonly #states = new Map<string, string>();
   readonly #scenario: Scenario;
   readonly #world: Simulator;
   readonly #faults: FaultNames;
-  readonly #conversation: PacketLog;
+  readonly #packetLog: PacketLog;
   readonly #onPoint: (point: ServerPoint) => void;
   /** For each fault that has struck, the number of events before it. */
   readonly #struck = new Map<Fault, number>();
@@ -81,7 +81,7 @@ export class ServerPoints implements FactListener {
     this.#faults = faults;
     this.#onPoint = onPoint;
     const ports = ["election", "quorum", "client"] as const;
-    this.#conversation = new PacketLog(ports, (...said) => this.#heard(...said)).listen(world.network);
+    this.#packetLog = new PacketLog(ports, (...said) => this.#onPacket(...said)).listen(world.network);
     world.hear(this);
   }
 
@@ -92,7 +92,7 @@ export class ServerPoints implements FactListener {
   /** Reports no more points. */
   stop(): void {
     this.#isOn = false;
-    this.#conversation.stop();
+    this.#packetLog.stop();
   }
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
@@ -122,7 +122,7 @@ export class ServerPoints implements FactListener {
     this.#states.delete(host);
   }
 
-  #heard(from: string, to: string, says: string): void {
+  #onPacket(from: string, to: string, says: string): void {
     if (!this.#isOn) return;
     const isSent = from.startsWith("server");
     const step = messageKind(says, isSent && to.startsWith("server"));
@@ -154,7 +154,7 @@ export class ServerPoints implements FactListener {
     return previous === -1 ? index : previous;
   }
 
-  /** Counts the events that the trigger will count. */
+  /** The trigger that fires at this event when the scenario is replayed. */
   #triggerOf(index: number): ProtocolPoint {
     const event = this.#events[index]!;
     const count = (isMatch: (other: Event) => boolean): number =>

@@ -18,21 +18,21 @@ import { movedBy } from "./sooner.ts";
 /** The ensemble has a leader by then. */
 const START: Millis = 300;
 
-/** Of the requests and faults: a smaller removal is not worth a run. */
+/** A removal of less than this share of the requests and faults is not worth a run. */
 const LEAST_SHARE = 0.1;
 
 /** Round 0 changes nothing but what it removes. */
 export function* largeRemovals(failure: Failure, round: number): Iterable<Scenario> {
-  const random = new Prng(round).fork("removals");
-  const things = (of: Scenario): number => stepsOf(of).length + of.faults.length;
-  const most = things(failure.scenario) * (1 - LEAST_SHARE);
+  const prng = new Prng(round).fork("removals");
+  const items = (of: Scenario): number => stepsOf(of).length + of.faults.length;
+  const most = items(failure.scenario) * (1 - LEAST_SHARE);
   for (const candidate of removals(failure.scenario, round)) {
-    if (things(candidate) > most) continue;
-    yield round === 0 ? candidate : adjusted(random, { ...candidate, seed: random.below(1_000_000) }, failure);
+    if (items(candidate) > most) continue;
+    yield round === 0 ? candidate : adjusted(prng, { ...candidate, seed: prng.below(1_000_000) }, failure);
   }
 }
 
-/** Roughly by how much they remove. */
+/** Ordered roughly by how much they remove. */
 function* removals(scenario: Scenario, round: number): Iterable<Scenario> {
   const { clients, faults } = scenario;
   const all = stepsOf(scenario);
@@ -63,24 +63,27 @@ function* split<T>(items: readonly T[], count: number): Iterable<readonly T[]> {
   for (let end = items.length; end > 0; end -= size) yield items.slice(Math.max(0, end - size), end);
 }
 
-/** Without the idle time before the first step or fault. */
+/** Removes the idle time before the first step or fault. */
 function startedEarly(scenario: Scenario): Scenario {
   const faults = scenario.faults.flatMap(({ when }) => ("at" in when ? [when.at] : []));
   const first = Math.min(scenario.calmAt, ...faults, ...stepsOf(scenario).flatMap(({ at }) => (at > 0 ? [at] : [])));
   return first <= START ? scenario : movedBy(scenario, (at) => (at < first ? at : at - first + START));
 }
 
-/** Snapshots and fault triggers count txns or events, so after a removal they would come later or never. */
-function adjusted(random: Prng, candidate: Scenario, { scenario, struck }: Failure): Scenario {
+/**
+ * Scales `snapCount` and the triggers' `nth`. They count txns or events, so after a removal they would be reached later
+ * or never.
+ */
+function adjusted(prng: Prng, candidate: Scenario, { scenario, struck }: Failure): Scenario {
   const writes = (of: Scenario): number => 1 + stepsOf(of).filter(writesTxn).length;
   const scaled = (count: number): number => Math.ceil((count * writes(candidate)) / writes(scenario));
   const faults = candidate.faults.map(({ when, fault }): ScheduledFault => {
-    if ("at" in when || random.chance(1, 2)) return { when, fault };
+    if ("at" in when || prng.chance(1, 2)) return { when, fault };
     const micros = struck.get(fault);
-    if (micros === undefined || random.chance(1, 2)) return { when: { ...when, nth: scaled(when.nth) }, fault };
+    if (micros === undefined || prng.chance(1, 2)) return { when: { ...when, nth: scaled(when.nth) }, fault };
     return { when: { at: Math.min(candidate.calmAt - 1, Math.floor(micros / MICROS_PER_MILLI)) }, fault };
   });
   const { config } = candidate;
-  if (config.snapCount === undefined || random.chance(1, 3)) return { ...candidate, faults };
+  if (config.snapCount === undefined || prng.chance(1, 3)) return { ...candidate, faults };
   return { ...candidate, faults, config: { ...config, snapCount: Math.max(2, scaled(config.snapCount)) } };
 }

@@ -1,4 +1,4 @@
-/** Whatever a failure can do without: halves first, then quarters, at last one by one (Zeller's delta debugging). */
+/** Shrinks a scenario by removing faults, steps and hosts, with delta debugging. */
 import type { ScheduledFault } from "../faults/table.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { isWrite } from "../workload/history.ts";
@@ -12,9 +12,9 @@ export function* onlyStruck({ scenario, struck }: Failure): Iterable<Scenario> {
   yield { ...scenario, faults: scenario.faults.filter(({ fault }) => struck.has(fault)) };
 }
 
-export function dropFaults(search: Search, luck: number): void {
+export function dropFaults(search: Search, extraSeeds: number): void {
   const { faults } = search.best.scenario;
-  drop(faults, (kept) => search.try({ ...search.best.scenario, faults: kept }, luck));
+  drop(faults, (kept) => search.try({ ...search.best.scenario, faults: kept }, extraSeeds));
 }
 
 interface Taken {
@@ -22,7 +22,7 @@ interface Taken {
   readonly step: Step;
 }
 
-export function dropSteps(search: Search, luck: number): void {
+export function dropSteps(search: Search, extraSeeds: number): void {
   const steps = search.best.scenario.clients.flatMap(({ steps: all }, client) => all.map((step) => ({ client, step })));
   steps.sort((a, b) => a.step.at - b.step.at);
   const before = { steps, faults: search.best.scenario.faults };
@@ -30,13 +30,14 @@ export function dropSteps(search: Search, luck: number): void {
   drop(steps, (fewer) => {
     const { scenario } = search.best;
     const smaller = { ...scenario, clients: withSteps(scenario.clients, fewer) };
-    const found = search.try(smaller, luck) || (before.faults.some(counts) && tryEarlier(search, smaller, kept, fewer));
+    const found =
+      search.try(smaller, extraSeeds) || (before.faults.some(counts) && tryEarlier(search, smaller, kept, fewer));
     if (found) kept = fewer;
     return found;
   });
 }
 
-/** A fault that waits for the nth txn never strikes when there are fewer: it waits for as many fewer. */
+/** A trigger at the nth txn never fires after writes were removed, so its `nth` is lowered by their number. */
 function tryEarlier(search: Search, smaller: Scenario, kept: readonly Taken[], fewer: readonly Taken[]): boolean {
   const writes = (taken: readonly Taken[]): number => taken.filter(({ step }) => writesTxn(step)).length;
   const less = writes(kept) - writes(fewer);
@@ -67,7 +68,7 @@ function withSteps(clients: readonly ClientPlan[], taken: readonly Taken[]): Cli
   }));
 }
 
-/** Clients and servers, each with everything that is about it; and two clients as one. */
+/** Removes clients and servers with their steps and faults, and merges pairs of clients. */
 export function* fewerHosts({ scenario }: Failure): Iterable<Scenario> {
   const { voters, observers, clients } = scenario;
   for (let id = voters + observers; id > voters; id--) yield withoutServer(scenario, id);
@@ -76,7 +77,7 @@ export function* fewerHosts({ scenario }: Failure): Iterable<Scenario> {
     for (let first = 1; first < second; first++) yield merged(scenario, first, second);
   }
   if (voters <= 3) return;
-  // Two at a time: an odd number is what people have.
+  // Two at a time, to keep the number of voters odd.
   for (let one = voters; one > 1; one--) {
     for (let other = one - 1; other > 0; other--) yield withoutServer(withoutServer(scenario, one), other);
   }

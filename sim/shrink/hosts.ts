@@ -1,4 +1,4 @@
-/** A scenario without one of its hosts. The names of those behind it move up, in every fault and step that has them. */
+/** Removes a host from a scenario, and renumbers the later hosts in every fault and step. */
 import type { Fault, ScheduledFault } from "../faults/table.ts";
 import { hostsOf } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -19,7 +19,7 @@ export function withoutClient(scenario: Scenario, number: number): Scenario {
   return rename({ ...scenario, clients }, "client", number);
 }
 
-/** What the second does, the first does. */
+/** Gives the steps of client `second` to client `first`. */
 export function merged(scenario: Scenario, first: number, second: number): Scenario {
   const { clients } = scenario;
   const one = clients[first - 1]!;
@@ -45,7 +45,7 @@ function rename(scenario: Scenario, kind: string, gone: number): Scenario {
 
 type NameOf = (name: string) => string | undefined;
 
-/** Undefined: it is about the host that is gone. A group of a partition goes on without it. */
+/** Undefined if the fault names the removed host. A partition only loses that host from its group. */
 function renameFault({ when, fault }: ScheduledFault, nameOf: NameOf): ScheduledFault | undefined {
   const renamed: Record<string, unknown> = { ...fault };
   for (const [key, value] of Object.entries(fault)) {

@@ -1,7 +1,7 @@
 /**
- * The smallest failing scenario so far, and trials of smaller ones. A trial counts when the same invariant is violated,
- * whatever else is different. A small change also changes every latency after it, and may save a run by luck alone: then
- * the same scenario is tried with other seeds. Trials take shortcuts, so each that fails is confirmed by a full run of its file.
+ * Holds the smallest failing scenario so far, and tries smaller candidates. A candidate is accepted if it violates the
+ * same invariant. Any change shifts all later latencies, so a candidate that passes may be retried with other seeds.
+ * Trials take shortcuts, so a failure is confirmed by a full run of the saved file.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -9,20 +9,22 @@ import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { complaintsAbout, readScenario, ScenarioError, writeScenario } from "../scenario/scenario.ts";
+import { problemsOf } from "../scenario/validate.ts";
+import { readScenario, writeScenario } from "../scenario/file.ts";
+import { ScenarioError } from "../scenario/scenario.ts";
 import type { RunOptions, Violation } from "../run/report.ts";
 import { runScenario } from "../replay/run-scenario.ts";
 import type { Simulator } from "../faults/simulator.ts";
 
-/** What people have to read. */
+/** The size of a scenario, by the effort of reading it. */
 export interface Size {
   readonly steps: number;
   readonly faults: number;
-  /** Faults that need explaining. */
+  /** Faults other than crashes and partitions. */
   readonly odd: number;
-  /** Characters of its file; 3000 is as short as 3. */
+  /** The length of its file, without the trailing zeros of numbers. */
   readonly text: number;
-  /** Milliseconds, of all instants together. */
+  /** The sum of all its times, in milliseconds. */
   readonly time: number;
 }
 
@@ -34,7 +36,7 @@ export interface Failure {
   readonly violation: Violation;
   /** The measures that shrinking minimizes. */
   readonly size: Size;
-  /** When each fault struck; those that are not here never did. */
+  /** When each fault struck. Faults that never did are absent. */
   readonly struck: ReadonlyMap<Fault, Micros>;
   /** When the violation was detected. */
   readonly lasted: Millis;
@@ -42,27 +44,27 @@ export interface Failure {
 
 export interface SearchOptions {
   readonly mutants?: ReadonlySet<MutantName>;
-  /** Runs at most. */
+  /** The maximum number of runs. */
   readonly runs: number;
-  /** Asked before every run. */
+  /** Called before every run; false stops the search. */
   readonly goOn: () => boolean;
   readonly onFound: (failure: Failure, runs: number) => void;
 }
 
-/** What everybody knows that happens to servers. */
-const PLAIN: ReadonlySet<string> = new Set<Fault["kind"]>(["crash", "partition"]);
-/** Seeds that tell how much luck a failure takes. */
+/** The faults that are easiest to understand. */
+const COMMON: ReadonlySet<string> = new Set<Fault["kind"]>(["crash", "partition"]);
+/** The number of seeds that measure how reliably the result fails. */
 export const SEEDS = 20;
-/** As many are enough to compare, and whoever fails with so many of these is steady. */
+/** Candidates are compared on `COMPARED` seeds. One that fails with `STEADY` of them is reliable enough. */
 const COMPARED = 10;
 const STEADY = 7;
-/** Scenarios of so many things are small, and quickly tried. */
+/** A scenario with at most this many steps and faults is cheap to try with several seeds. */
 const SMALL = 6;
 
 /** Virtual time that a trial gets beyond what the best failure suggests. */
 const GRACE: Millis = 1000;
 
-/** What makes a trial cheaper than a replay. */
+/** Ways to make a trial cheaper than a full run. */
 interface Shortcuts {
   readonly brief?: boolean;
   /** A run that has not failed by then is abandoned. */
@@ -81,7 +83,7 @@ export class Search {
   readonly #brief: boolean;
   /** A scenario from code may have values that no file can hold. */
   readonly #hasFile: boolean;
-  /** What was tried, with its seed. */
+  /** The candidates that were tried, with their seeds. */
   readonly #tried: Set<string> = new Set();
   #best: Failure;
   /** With how many of {@link COMPARED} seeds the best one fails, {@link STEADY} at most; undefined while it is large. */
@@ -112,21 +114,23 @@ export class Search {
   get runs(): number {
     return this.#runs;
   }
-  /** There is no time left. */
+  /** A limit has ended the search. */
   get over(): boolean {
     return this.#runs >= this.#options.runs || !this.#options.goOn();
   }
 
-  /** Takes a scenario that is smaller and fails in the same way. `luck`: other seeds that it may be tried with. */
-  try(candidate: Scenario, luck = 0): boolean {
+  /** Accepts `candidate` if it is smaller and fails in the same way. `extraSeeds`: how many other seeds to try. */
+  try(candidate: Scenario, extraSeeds = 0): boolean {
     const size = sizeOf(candidate);
     if (!isSmaller(size, this.#best.size)) return false;
     if (procedureSettings(candidate) !== procedureSettings(this.#best.scenario)) return false;
-    // What is found is written to a file, which has to be one that can be read.
-    const [complaint] = complaintsAbout(candidate);
-    return complaint === undefined && this.#take(candidate, size, luck);
+    // The result is saved, so it must be a valid scenario file.
+    const [problem] = problemsOf(candidate);
+    return problem === undefined && this.#take(candidate, size, extraSeeds);
   }
-  /** Takes the same scenario written otherwise, if it fails in the same way; also when there is no time left. */
+  /**
+   * Accepts a reordered form of the best scenario if it fails in the same way, even after a limit has ended the search.
+   */
   rewrite(candidate: Scenario): void {
     this.#best = this.#confirm(candidate) ?? this.#best;
   }
@@ -147,10 +151,10 @@ export class Search {
     return fail(candidate, this.#options, shortcuts)?.violation.invariant === this.#invariant;
   }
 
-  #take(candidate: Scenario, size: Size, luck: number): boolean {
+  #take(candidate: Scenario, size: Size, extraSeeds: number): boolean {
     const text = writeScenario({ ...candidate, seed: 0 });
     const own = candidate.seed;
-    for (let seed = 0; seed <= luck; seed++) {
+    for (let seed = 0; seed <= extraSeeds; seed++) {
       if (this.over) return false;
       const key = `${seed === 0 ? own : seed} ${text}`;
       if (this.#tried.has(key)) continue;
@@ -167,8 +171,8 @@ export class Search {
   }
 
   /**
-   * The smallest schedules race with latencies, and the next change of anything saves them. Less is no better where it
-   * takes more luck.
+   * Whether a small candidate fails with as many seeds as the best one. The smallest schedules often depend on exact
+   * latencies, and such a scenario would stop failing after any change of the code.
    */
   #isSteady(failure: Failure): boolean {
     if (failure.size.steps + failure.size.faults > SMALL) return true;
@@ -179,7 +183,7 @@ export class Search {
     return true;
   }
 
-  /** With how many of so many seeds it fails in the same way. Stops at `enough`, and where `least` is out of reach. */
+  /** With how many of `of` seeds it fails in the same way. Stops at `enough`, or when `least` is out of reach. */
   failingSeeds({ scenario, size }: Failure, of: number, enough: number = of, least = 0): number {
     let failing = 0;
     for (let seed = 1; seed <= of && failing < enough && failing + of - seed + 1 >= least; seed++) {
@@ -188,25 +192,27 @@ export class Search {
     return failing;
   }
 
-  /** Takes whatever `propose` has to offer, from its beginning to its end, for as long as something helps. */
-  descend(propose: (failure: Failure) => Iterable<Scenario>, luck = 0): void {
+  /** Repeats {@link pass} until it finds nothing smaller. */
+  descend(propose: (failure: Failure) => Iterable<Scenario>, extraSeeds = 0): void {
     for (let before: Failure | undefined; before !== this.#best && !this.over;) {
       before = this.#best;
-      this.pass(propose, luck);
+      this.pass(propose, extraSeeds);
     }
   }
 
-  /** Goes through what `propose` offers once. After a success it goes on with what the smaller scenario offers. */
-  pass(propose: (failure: Failure) => Iterable<Scenario>, luck = 0): void {
+  /**
+   * Tries each candidate of `propose` once. After a success it continues with the candidates of the smaller scenario.
+   */
+  pass(propose: (failure: Failure) => Iterable<Scenario>, extraSeeds = 0): void {
     let at = 0;
-    while (at >= 0 && !this.over) at = this.#tryFrom(at, propose(this.#best), luck);
+    while (at >= 0 && !this.over) at = this.#tryFrom(at, propose(this.#best), extraSeeds);
   }
 
-  /** Tries the candidates from the given one on. Returns where to go on with what the smaller scenario offers; -1: nowhere. */
-  #tryFrom(first: number, candidates: Iterable<Scenario>, luck: number): number {
+  /** Tries the candidates from index `first` on. Returns the index of the first that is accepted, or -1. */
+  #tryFrom(first: number, candidates: Iterable<Scenario>, extraSeeds: number): number {
     let at = 0;
     for (const candidate of candidates) {
-      if (at >= first && this.try(candidate, luck)) return at;
+      if (at >= first && this.try(candidate, extraSeeds)) return at;
       if (this.over) return -1;
       at++;
     }
@@ -214,7 +220,7 @@ export class Search {
   }
 }
 
-/** What a procedure expects depends on these, so without them it would fail for another reason. */
+/** The outcome that a procedure expects depends on these settings, so without them it would fail for another reason. */
 function procedureSettings({ procedure, ensemble }: Scenario): string {
   return procedure === undefined ? "" : `${ensemble.standaloneEnabled} ${ensemble.recoverFromBestCopy}`;
 }
@@ -242,7 +248,7 @@ function fail(
   return violation && { scenario, violation, size: sizeOf(scenario), struck, lasted };
 }
 
-/** What the simulator itself throws is a failure like any other, and worth as much to have it small. */
+/** An exception of the simulator counts as a failure too, and is shrunk like one. */
 function violationOf(scenario: Scenario, options: RunOptions): Violation | undefined {
   try {
     return runScenario(scenario, options).violation;
@@ -268,14 +274,14 @@ export function sizeOf(scenario: Scenario): Size {
   const instants = faults.map(({ when }) => ("at" in when ? when.at : when.nth));
   const time = calmAt + [...steps.map(({ at }) => at), ...instants].reduce((sum, at) => sum + at, 0);
   const text = writeScenario({ ...scenario, name: "", about: "", seed: 0 }).replace(/(?<=[1-9])0+\b/g, "").length;
-  const odd = faults.filter(({ fault }) => !PLAIN.has(fault.kind)).length;
+  const odd = faults.filter(({ fault }) => !COMMON.has(fault.kind)).length;
   return { steps: steps.length, faults: faults.length, odd, text, time };
 }
 
-/** Fewer things first, then plainer ones, then fewer words, then less time. */
+/** Compares the number of steps and faults first, then unusual faults, then the file's length, then times. */
 function isSmaller(one: Size, than: Size): boolean {
-  const things = one.steps + one.faults - than.steps - than.faults;
-  if (things !== 0) return things < 0;
+  const items = one.steps + one.faults - than.steps - than.faults;
+  if (items !== 0) return items < 0;
   if (one.odd !== than.odd) return one.odd < than.odd;
   return one.text === than.text ? one.time < than.time : one.text < than.text;
 }

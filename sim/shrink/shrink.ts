@@ -3,10 +3,10 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { largeRemovals } from "./coarse.ts";
 import { dropFaults, dropSteps, fewerHosts, onlyStruck } from "./drop.ts";
-import { plainClients, plainSettings, plainSurroundings, withoutClosingPhases } from "./plainer.ts";
+import { defaultClients, defaultSettings, defaultEnvironment, withoutClosingPhases } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isLarge, Search, SEEDS } from "./search.ts";
-import { plainFaults, simplerFaults, simplerSteps } from "./simpler.ts";
+import { commonFaults, simplerFaults, simplerSteps } from "./simpler.ts";
 import { sketches, varied } from "./vary.ts";
 import { rounderInstants, sooner, untilFailure } from "./sooner.ts";
 
@@ -35,14 +35,14 @@ export interface Shrunk extends Failure {
 const RUNS = 10_000;
 /** Rounds of large removals that may pass without a success. */
 const IDLE_ROUNDS = 20;
-/** So many requests can be tried one by one in every round. */
+/** Up to this many requests are tried one by one in every round. */
 const FEW_STEPS = 30;
-/** Scenarios of a few of the requests and faults, per round. */
+/** The number of random small scenarios per round; see `sketches`. */
 const SKETCHES = 10;
 /** Other seeds for a candidate that removes something, and for one that only simplifies. */
 const SEEDS_TO_REMOVE = 8;
 const SEEDS_TO_SIMPLIFY = 2;
-/** Attempts with something else for each thing that is left. */
+/** The number of random variations for each remaining step or fault. */
 const VARIATIONS = 20;
 
 /**
@@ -65,7 +65,7 @@ export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk 
   return { ...search.best, runs: search.runs, done, seeds: search.failingSeeds(search.best, SEEDS) };
 }
 
-/** Removes what cannot have mattered: it came after the violation, or never happened. */
+/** Removes what cannot have caused the violation: it came later, or never happened. */
 function cut(search: Search): void {
   search.pass(untilFailure);
   search.pass(onlyStruck);
@@ -78,24 +78,24 @@ function removeLargeParts(search: Search): void {
     const before = search.best;
     search.pass((failure) => (isLarge(failure.size) ? largeRemovals(failure, round) : []));
     search.pass((failure) => (isLarge(failure.size) ? sketches(failure, SKETCHES, round) : []));
-    // With its own seed a scenario changes least. What has been tried on it before costs nothing.
+    // Round 0 keeps the seed, which changes the run least. Candidates that were already tried are skipped.
     search.pass((failure) => (isLarge(failure.size) ? largeRemovals(failure, 0) : []));
     if (search.best.size.steps <= FEW_STEPS) {
       reduce(search, 0);
-      search.pass(plainSurroundings);
+      search.pass(defaultEnvironment);
     }
     idle = before === search.best ? idle + 1 : 0;
     cut(search);
   }
 }
 
-/** Faults as they struck. */
+/** Sorts the faults by the time at which they struck. */
 function inOrder({ scenario, struck }: Failure): Scenario {
   const at = ({ fault }: ScheduledFault): number => struck.get(fault) ?? Infinity;
   return { ...scenario, faults: scenario.faults.toSorted((a, b) => at(a) - at(b)) };
 }
 
-/** Until nothing helps. */
+/** Repeats `pass` until it finds nothing smaller. */
 function settle(search: Search, pass: () => void): void {
   for (let before: Failure | undefined; before !== search.best && !search.over;) {
     before = search.best;
@@ -103,22 +103,22 @@ function settle(search: Search, pass: () => void): void {
   }
 }
 
-/** Less of everything. */
-function reduce(search: Search, luck: number): void {
+/** Removes faults, steps and hosts. */
+function reduce(search: Search, extraSeeds: number): void {
   cut(search);
-  dropFaults(search, luck);
-  dropSteps(search, luck);
-  search.descend(fewerHosts, luck);
+  dropFaults(search, extraSeeds);
+  dropSteps(search, extraSeeds);
+  search.descend(fewerHosts, extraSeeds);
 }
 
-/** And what is left in plain words. */
-function simplify(search: Search, luck: number): void {
-  search.descend(plainSurroundings, luck);
-  search.descend(plainFaults, luck);
-  search.descend(plainSettings, luck);
-  search.descend(plainClients, luck);
-  search.descend(simplerFaults, luck);
-  search.descend(simplerSteps, luck);
-  search.descend(sooner, luck);
-  search.descend(rounderInstants, luck);
+/** Simplifies what remains. */
+function simplify(search: Search, extraSeeds: number): void {
+  search.descend(defaultEnvironment, extraSeeds);
+  search.descend(commonFaults, extraSeeds);
+  search.descend(defaultSettings, extraSeeds);
+  search.descend(defaultClients, extraSeeds);
+  search.descend(simplerFaults, extraSeeds);
+  search.descend(simplerSteps, extraSeeds);
+  search.descend(sooner, extraSeeds);
+  search.descend(rounderInstants, extraSeeds);
 }

@@ -1,4 +1,4 @@
-/** Faults, requests and instants that say the same in fewer words. */
+/** Shrinking candidates with simpler faults, triggers, requests and paths. */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";
@@ -7,7 +7,7 @@ import type { When } from "../faults/when.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { rounderThan } from "./plainer.ts";
+import { rounderThan } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 
 export function* simplerFaults({ scenario, struck }: Failure): Iterable<Scenario> {
@@ -33,8 +33,8 @@ export function* simplerFaults({ scenario, struck }: Failure): Iterable<Scenario
   }
 }
 
-/** A server that dies, or is cut off, instead of something that needs explaining. */
-export function* plainFaults({ scenario, struck }: Failure): Iterable<Scenario> {
+/** Replaces an unusual fault with a crash or a partition of its server. */
+export function* commonFaults({ scenario, struck }: Failure): Iterable<Scenario> {
   const { faults } = scenario;
   const servers = serversOf(scenario);
   for (const [i, { when, fault }] of faults.entries()) {
@@ -59,7 +59,7 @@ export function* plainFaults({ scenario, struck }: Failure): Iterable<Scenario> 
 }
 const SPANS: readonly Millis[] = [100, 1000];
 
-/** What a step can do without. */
+/** The optional fields of a step. */
 const OPTIONAL = ["data", "version", "mode", "ttl", "acl", "stat", "watch", "recursive", "to"] as const;
 
 export function* simplerSteps({ scenario }: Failure): Iterable<Scenario> {
@@ -87,7 +87,7 @@ function* simplerThan(step: Step): Iterable<Step> {
     const { [key]: _, ...rest } = fields;
     yield rest as unknown as Step;
   }
-  // Any write will do where it is about transactions.
+  // If the bug needs only some txn, a create will do.
   if (step.op !== "create" && "path" in step) yield { at: step.at, op: "create", path: step.path };
 }
 
@@ -96,7 +96,7 @@ function withoutOptions(step: Step): Step {
   return step.op === "reconnect" ? step : (Object.fromEntries(left) as unknown as Step);
 }
 
-/** Nodes move up to the root, and their parents need not be created; then they get the names /a, /b, …. */
+/** Moves nodes up to the root, so that their parents need not be created. Then renames them to /a, /b and so on. */
 function* shorterPaths(scenario: Scenario): Iterable<Scenario> {
   const steps = scenario.clients.flatMap((client) => client.steps);
   const paths = new Set(steps.flatMap(pathsOf));

@@ -1,14 +1,14 @@
-/** The same things sooner, with less time between them, and at rounder instants. */
+/** Shrinking candidates with earlier and rounder times, and shorter gaps between them. */
 import type { Millis } from "../../core/actor.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 
-/** What is left of a long wait. */
+/** The lengths to which a long gap is cut. */
 const GAPS: readonly Millis[] = [100, 300, 1000];
 const UNITS: readonly Millis[] = [100, 50, 10, 1];
 
-/** Nothing comes after the failure. */
+/** Drops the steps and faults after the violation. */
 export function* untilFailure({ scenario, violation }: Failure): Iterable<Scenario> {
   const { at } = violation;
   const clients = scenario.clients.map((client) => ({
@@ -49,7 +49,7 @@ export function* rounderInstants({ scenario }: Failure): Iterable<Scenario> {
   }
 }
 
-/** In order, each once. */
+/** The times of all steps and faults, sorted and without duplicates. */
 function instantsOf({ clients, faults }: Scenario): Millis[] {
   const instants = clients.flatMap(({ steps }) => steps.map(({ at }) => at));
   for (const { when } of faults) if ("at" in when) instants.push(when.at);

@@ -1,7 +1,7 @@
 /**
- * Ways out where nothing can be taken away any more. What a failure takes is often fewer things than the schedule that
- * happened to show it, in another place: so some of them go, and what is left happens at another time, or is something
- * else.
+ * Random shrinking candidates, for when no single removal works. A bug often needs fewer steps and faults than the
+ * schedule that found it, but at other times or of other kinds. So these candidates remove some, and move or replace
+ * the rest.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -12,15 +12,15 @@ import { kindOf } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, DEFAULT_SCENARIO, serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
-import { PLAIN_SURROUNDINGS } from "./plainer.ts";
+import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 
-/** Where a write can be interrupted. */
+/** The points at which a fault can interrupt a write. */
 const POINTS: readonly FactName[] = ["proposed", "logged", "durable", "acknowledged", "committed", "synced", "adopted"];
-/** What a sketch is made of, at most. */
+/** The most steps, and the most faults, in a sketch. */
 const SKETCHED = 4;
 
-/** One thing less, `times` attempts for each. */
+/** Removes one step or fault and varies the rest, `times` times for each. */
 export function* varied({ scenario }: Failure, times: number): Iterable<Scenario> {
   for (let attempt = 1; attempt <= times; attempt++) {
     const prng = new Prng(attempt);
@@ -37,8 +37,8 @@ export function* varied({ scenario }: Failure, times: number): Iterable<Scenario
 }
 
 /**
- * A handful of its requests and faults, one soon after the other: some of all, or of those about one node, which is one of
- * those that the violation names. Every other time in plain surroundings.
+ * Small scenarios of a few of the requests and faults, close together. Half of them use only requests to one node,
+ * preferably one that the violation names. Half use the default settings.
  */
 export function* sketches({ scenario, violation }: Failure, times: number, round: number): Iterable<Scenario> {
   const all = scenario.clients.flatMap(({ steps }) => steps);
@@ -53,7 +53,7 @@ export function* sketches({ scenario, violation }: Failure, times: number, round
     const [client] = scenario.clients;
     const sketch = {
       ...scenario,
-      ...(attempt % 2 === 0 && PLAIN_SURROUNDINGS),
+      ...(attempt % 2 === 0 && DEFAULT_ENVIRONMENT),
       seed: attempt,
       clients: client === undefined ? [] : [{ ...client, steps }],
       faults: some(prng, scenario.faults).map((fault) => ({ ...fault, when: { at: 200 + prng.below(at) } })),
@@ -63,19 +63,19 @@ export function* sketches({ scenario, violation }: Failure, times: number, round
   }
 }
 
-/** What is done to one node, which exists and has no parents. */
+/** Some of the steps on one node, which is renamed to /a and created first. */
 function about(prng: Prng, path: string, all: readonly Step[]): Step[] {
   const steps = all.flatMap((step) => ("path" in step && step.path === path ? [{ ...step, path: "/a" }] : []));
   return [{ at: 0, op: "create", path: "/a" }, ...some(prng, steps)];
 }
 
-/** In their order. */
-function some<T>(prng: Prng, things: readonly T[]): T[] {
+/** A few random items, in their original order. */
+function some<T>(prng: Prng, items: readonly T[]): T[] {
   const chosen = new Set<number>();
-  for (let left = things.length === 0 ? 0 : prng.below(SKETCHED + 1); left > 0; left--) {
-    chosen.add(prng.below(things.length));
+  for (let left = items.length === 0 ? 0 : prng.below(SKETCHED + 1); left > 0; left--) {
+    chosen.add(prng.below(items.length));
   }
-  return things.filter((_, i) => chosen.has(i));
+  return items.filter((_, i) => chosen.has(i));
 }
 
 function vary(prng: Prng, scenario: Scenario): Scenario {
@@ -93,7 +93,7 @@ function vary(prng: Prng, scenario: Scenario): Scenario {
   };
 }
 
-/** The same at another time, or the plainest that a client can do: create that node, or go somewhere. */
+/** Moves a step, or replaces it with a create of its node or a reconnect. */
 function varyStep(prng: Prng, step: Step, scenario: Scenario): Step {
   const at = prng.chance(1, 2) ? step.at : prng.below(Math.floor(scenario.calmAt) + 1);
   if (prng.chance(1, 3)) return { ...step, at };
@@ -103,7 +103,10 @@ function varyStep(prng: Prng, step: Step, scenario: Scenario): Step {
   return { ...step, at, ops: step.ops.with(i, { op: "create", path: step.ops[i]!.path }) };
 }
 
-/** It, another one of its kind, or a plainer one; near something else that happens, or at a protocol point. */
+/**
+ * Keeps a fault, redraws it, or replaces it with a crash or a partition. It may move it near another step or fault, or
+ * to a protocol point.
+ */
 function varyFault(
   prng: Prng,
   scheduled: ScheduledFault,
@@ -111,7 +114,7 @@ function varyFault(
   instants: readonly Millis[],
 ): ScheduledFault {
   const servers = serversOf(scenario);
-  const fault = prng.chance(1, 3) ? drawPlain(prng, servers) : redraw(prng, scheduled.fault, scenario);
+  const fault = prng.chance(1, 3) ? drawCommonFault(prng, servers) : redraw(prng, scheduled.fault, scenario);
   if (prng.chance(1, 3)) return { ...scheduled, fault };
   const at = Math.max(0, pick(prng, instants) + prng.below(200) - 50);
   const point = { host: pick(prng, servers), fact: pick(prng, POINTS), nth: 1 + prng.below(4) };
@@ -125,7 +128,7 @@ function redraw(prng: Prng, fault: Fault, scenario: Scenario): Fault {
   return (kindOf(fault).draw?.(prng, stage)[0]?.fault as Fault | undefined) ?? fault;
 }
 
-function drawPlain(prng: Prng, servers: readonly string[]): Fault {
+function drawCommonFault(prng: Prng, servers: readonly string[]): Fault {
   const host = pick(prng, servers);
   const lasts: Millis = pick(prng, [50, 100, 500, 1000, 2000]);
   if (prng.chance(1, 2)) return { kind: "crash", host, power: "nothing", seed: 0, down: lasts };

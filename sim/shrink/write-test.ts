@@ -1,14 +1,15 @@
-/** A failing scenario as a vitest test in TypeScript: it passes once the promise is kept. */
+/** Writes a failing scenario as a vitest test in TypeScript, which passes once the bug is fixed. */
 import type { MutantName } from "../../core/mutants.ts";
 import { STEADY_CLOCK } from "../world/host/clock.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import { invariantOf } from "../checkers/invariants.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";
 import type { Scenario } from "../scenario/scenario.ts";
-import { DEFAULT_CLIENT, DEFAULT_SCENARIO, withoutDefaults } from "../scenario/scenario.ts";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO } from "../scenario/scenario.ts";
+import { withoutDefaults } from "../scenario/file.ts";
 import type { Violation } from "../run/report.ts";
 
-/** Profiles are written as what differs from one that has a name. */
+/** A profile is written as its differences from the named default. */
 const PROFILES: Readonly<Record<string, readonly [name: string, value: object]>> = {
   network: ["FAST_NETWORK", FAST_NETWORK],
   disk: ["FAST_DISK", FAST_DISK],
@@ -16,15 +17,15 @@ const PROFILES: Readonly<Record<string, readonly [name: string, value: object]>>
 };
 
 export interface TestOptions {
-  /** Bugs that were put back: there is a second test, that they are caught. */
+  /** The planted bugs. With any, a second test checks that they are found. */
   readonly mutants: readonly MutantName[];
-  /** Of 20 seeds, those with which it fails. */
+  /** With how many of 20 seeds the scenario fails. */
   readonly seeds: number;
   /** Where the simulator is imported from. */
   readonly from?: string;
 }
 
-/** A test is to take a second at most. */
+/** Keeps the test under about a second. */
 const RUNS_MAX = 30;
 
 export function writeTest(
@@ -34,7 +35,7 @@ export function writeTest(
 ): string {
   const literal = scenarioLiteral(scenario);
   const profiles = Object.values(PROFILES).flatMap(([name]) => (literal.includes(`...${name}`) ? [name] : []));
-  const promise = (invariantOf(invariant)?.holds ?? `${invariant} holds.`).slice(0, -1);
+  const rule = (invariantOf(invariant)?.holds ?? `${invariant} holds.`).slice(0, -1);
   const bugs = mutants.map(literalOf).join(", ");
   const runs = runsFor(seeds / 20);
   const lines = [
@@ -47,18 +48,18 @@ export function writeTest(
       ? ["/** The failure depends on latencies, so several seeds are tried. */", `const SEEDS = ${runs};`]
       : []),
     "",
-    `test(${JSON.stringify(promise)}, () => {`,
-    ...promiseKept(runs),
+    `test(${JSON.stringify(rule)}, () => {`,
+    ...invariantHolds(runs),
     "});",
   ];
   if (mutants.length > 0) {
-    const title = `but not with ${mutants.join(" and ")}`;
+    const title = `${invariant} is violated with ${mutants.join(" and ")}`;
     lines.push("", `test(${JSON.stringify(title)}, () => {`, ...bugCaught(runs, bugs, invariant), "});");
   }
   return `${lines.join("\n")}\n`;
 }
 
-function promiseKept(runs: number): string[] {
+function invariantHolds(runs: number): string[] {
   if (runs === 1) return ["  expect(runScenario(SCENARIO).violation).toBeUndefined();"];
   return [
     "  for (let seed = 1; seed <= SEEDS; seed++) {",
@@ -80,14 +81,14 @@ function bugCaught(runs: number, bugs: string, invariant: string): string[] {
   ];
 }
 
-/** After so many runs, of which a share fails, less than one in a hundred sees nothing. */
+/** The number of runs that miss the failure with a probability under 1 %, if this share of seeds fails. */
 function runsFor(share: number): number {
   let runs = 0;
   for (let unseen = 1; unseen > 0.01 && runs < RUNS_MAX; runs++) unseen *= 1 - share;
   return runs;
 }
 
-/** What `scenario(…)` takes: defaults are left out. */
+/** The argument of `scenario(…)`, without defaults. */
 function scenarioLiteral({ clients, faults, ...rest }: Scenario): string {
   const lines: string[] = [];
   for (const [key, value] of Object.entries(withoutDefaults(rest, DEFAULT_SCENARIO))) {

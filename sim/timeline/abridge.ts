@@ -7,7 +7,7 @@ import { plural } from "../base/text.ts";
 const LINES_MAX = 40;
 /** The last lines are always kept. */
 const LAST_LINES = 12;
-/** So many lines may come again and again. */
+/** The longest sequence of lines whose repetition is collapsed. */
 const PERIOD_MAX = 3;
 /** Fewer repetitions are not collapsed. */
 const TIMES_MIN = 3;
@@ -26,11 +26,11 @@ export function abridge(lines: readonly Line[], standingsAt: (at: Micros) => Ser
       left.push(line);
       continue;
     }
-    const turns = left.filter(({ weight }) => weight === "turn").length;
-    // What is left out is made up for by what had become of the servers meanwhile.
-    if (turns > 0) {
+    const milestones = left.filter(({ weight }) => weight === "turn").length;
+    // In place of the omitted milestones, the servers' states after them are shown.
+    if (milestones > 0) {
       const { at } = left.at(-1)!;
-      short.push({ at, text: `(${plural(turns, "event")} omitted) ${standingsAt(at).tell()}`, weight: "turn" });
+      short.push({ at, text: `(${plural(milestones, "event")} omitted) ${standingsAt(at).format()}`, weight: "turn" });
     }
     left = [];
     short.push(line);
@@ -39,17 +39,17 @@ export function abridge(lines: readonly Line[], standingsAt: (at: Micros) => Ser
 }
 
 function withoutRepetitions(lines: readonly Line[]): Line[] {
-  const told: Line[] = [];
+  const shown: Line[] = [];
   for (let at = 0; at < lines.length;) {
     const [period, times] = repetitionAt(lines, at);
-    told.push(...lines.slice(at, at + period));
+    shown.push(...lines.slice(at, at + period));
     at += period * times;
-    if (times > 1) told.push({ at: lines[at - 1]!.at, text: `(repeated ${times - 1} more times)`, weight: "turn" });
+    if (times > 1) shown.push({ at: lines[at - 1]!.at, text: `(repeated ${times - 1} more times)`, weight: "turn" });
   }
-  return told;
+  return shown;
 }
 
-/** How many lines repeat from here on, and how often they come; one line, once, if nothing does. */
+/** The length of the sequence that repeats from `at`, and how often it occurs; [1, 1] if none does. */
 function repetitionAt(lines: readonly Line[], at: number): readonly [period: number, times: number] {
   for (let period = 1; period <= PERIOD_MAX; period++) {
     let end = at + period;

@@ -1,4 +1,4 @@
-/** The events of a run in order of time: the raw material of timelines and run pages. */
+/** Records the events of a run in order of time, for timelines and run pages. */
 import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
@@ -15,7 +15,7 @@ export type RunEvent = { readonly at: Micros } & (
   /** `scheduled`: the same fault before its roles were resolved. */
   | { readonly kind: "fault"; readonly fault: Fault; readonly scheduled: Fault }
   | { readonly kind: "ended"; readonly host: string; readonly exit: Exit }
-  /** A server gives up leading or following. */
+  /** A server stops leading or following. */
   | { readonly kind: "left"; readonly host: string; readonly role: string; readonly reason: string }
   /** A line that a process logged. */
   | { readonly kind: "said"; readonly host: string; readonly text: string }
@@ -26,9 +26,9 @@ export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "told"; readonly connection: Connection; readonly event: ReceivedEvent }
 );
 
-/** What clients asked and heard. */
+/** The clients' requests, replies and watch events. */
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits">;
-/** What there is and was on the servers' disks. */
+/** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;
 
 /** A zxid that was proposed again after data was lost: on `host` it stands for `payload` from `since` on. */
@@ -48,7 +48,7 @@ export class EventLog implements FactListener {
   #history: ClientEvents | undefined;
   #truth: Disks | undefined;
 
-  /** To be given to the run, with `this` among its listeners. */
+  /** Pass it to the run as its `attach` option, with this log among the listeners. */
   readonly attach = (world: Pick<Simulator, "now">, history: ClientEvents, truth: Disks): void => {
     this.#world = world;
     this.#history = history;
@@ -62,7 +62,7 @@ export class EventLog implements FactListener {
     return this.#truth!;
   }
 
-  /** What servers, faults and clients did, in the order of time. */
+  /** The events of servers, faults and clients, in order of time. */
   events(): RunEvent[] {
     const { calls, connections, visits } = this.history;
     const all: RunEvent[] = visits.map(({ client, server, at }) => {
@@ -78,7 +78,7 @@ export class EventLog implements FactListener {
       all.push({ at: call.asked, kind: "asked", call });
       if (call.answered !== Infinity) all.push({ at: call.answered, kind: "answered", call });
     }
-    // At the same instant: the run waits for a client to be served before it does something to it.
+    // At equal times the clients' events come first: a run waits for a client's reply before it injects a fault.
     return [...all, ...this.#servers].sort((one, other) => one.at - other.at);
   }
 

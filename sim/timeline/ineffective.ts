@@ -9,7 +9,7 @@ import { list } from "../base/text.ts";
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
 
 /** One sentence each. */
-export function tellIneffective(scenario: Scenario): string[] {
+export function formatIneffective(scenario: Scenario): string[] {
   return [...changedTimeouts(scenario), ...ignoredSettings(scenario), ...ignoredTtls(scenario)];
 }
 
@@ -20,10 +20,10 @@ function changedTimeouts(scenario: Scenario): string[] {
       const { sessionTimeout } = scenario.clients[i]!;
       return isChanged(sessionTimeout) ? [`${name} (${sessionTimeout} ms)`] : [];
     });
-  const tell = (how: string, clients: readonly string[], to: number): string[] =>
+  const format = (how: string, clients: readonly string[], to: number): string[] =>
     clients.length === 0 ? [] : [`config.${how} the session timeout of ${list(clients)} to ${to} ms.`];
   const [long, short] = [asking((timeout) => timeout > most), asking((timeout) => timeout < least)];
-  return [...tell("maxSessionTimeout lowers", long, most), ...tell("minSessionTimeout raises", short, least)];
+  return [...format("maxSessionTimeout lowers", long, most), ...format("minSessionTimeout raises", short, least)];
 }
 
 export function* ignoredSettings(scenario: Scenario): Iterable<string> {

@@ -1,6 +1,7 @@
 /**
- * The activity between two milestones of a run. A request that starts and ends within an interval is one clause; one
- * that a milestone interrupts is split across intervals.
+ * Formats the requests and txns between two milestones of a timeline (faults, exits, restarts and new leaders). A
+ * request that starts and ends within an interval is one clause; one that a milestone interrupts is split across
+ * intervals.
  */
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
@@ -12,7 +13,7 @@ import { answerOf } from "./operations.ts";
 import { errorOf } from "../workload/history.ts";
 import { byName, list, plural } from "../base/text.ts";
 
-/** What an abridged timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
+/** What an abridged timeline keeps: `key` always, `milestone` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
 export interface Line {
   readonly at: Micros;
@@ -27,7 +28,7 @@ export interface Listing {
   readonly isKey: (operation: Operation) => boolean;
   /** A step of the scenario, not a request of the final checks or of a recipe. Listed if there are few. */
   readonly isStep: (operation: Operation) => boolean;
-  /** Of the line of a fault or a logged text. */
+  /** The weight of the line for a fault or a logged text. */
   readonly weightOf: (event: RunEvent) => Weight;
 }
 
@@ -56,8 +57,8 @@ export class Interval {
     this.#toldMax = toldMax;
   }
 
-  /** Something that is a line of its own. */
-  say(at: Micros, text: string, weight: Weight = "turn"): void {
+  /** Adds a line. */
+  add(at: Micros, text: string, weight: Weight = "turn"): void {
     this.#lines.push({ at, text, weight });
   }
 
@@ -74,7 +75,7 @@ export class Interval {
   connected(connection: Connection, resumed: boolean): void {
     this.#arrivals.add(connection, resumed);
   }
-  watchTold({ client }: Connection, { at, type, path }: ReceivedEvent): void {
+  watchFired({ client }: Connection, { at, type, path }: ReceivedEvent): void {
     const text = `${client} receives ${eventName(type)} ${path}`;
     this.#events.push({ at, text, weight: "minor" });
   }
@@ -84,8 +85,8 @@ export class Interval {
     const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
     const others = parts.filter(({ operation }) => !isKey(operation));
-    const told = this.#toldMax === Infinity ? others.map((part) => lineOf(part)) : tellOnce(others);
-    const isShort = keys.length + told.length + this.#events.length <= this.#toldMax;
+    const shown = this.#toldMax === Infinity ? others.map((part) => lineOf(part)) : collapsedLines(others);
+    const isShort = keys.length + shown.length + this.#events.length <= this.#toldMax;
     const steps = others.filter(({ operation }) => isStep(operation));
     const listed = steps.length <= this.#toldMax && steps.length < others.length ? steps : [];
     const counted = others.filter((part) => !listed.includes(part));
@@ -93,7 +94,7 @@ export class Interval {
       ...this.#lines,
       ...this.#arrivals.lines(),
       ...keys.map((part) => lineOf(part, "key")),
-      ...(isShort ? [...told, ...this.#events] : [...tellOnce(listed), ...count(counted, this.#events)]),
+      ...(isShort ? [...shown, ...this.#events] : [...collapsedLines(listed), ...count(counted, this.#events)]),
     ];
     return lines.filter(({ text }) => text !== "").sort((one, other) => one.at - other.at);
   }
@@ -112,8 +113,8 @@ class Arrivals {
     to.set(server, clients.add(client));
   }
   lines(): Line[] {
-    const began = tellArrivals(this.#began, CONNECT);
-    const reconnected = tellArrivals(this.#reconnected, RECONNECT);
+    const began = formatArrivals(this.#began, CONNECT);
+    const reconnected = formatArrivals(this.#reconnected, RECONNECT);
     const text = [began, reconnected].filter((part) => part !== "").join("; ");
     return text === "" ? [] : [{ at: this.#at, text, weight: "minor" }];
   }
@@ -124,7 +125,7 @@ type Verb = readonly [one: string, more: string];
 const CONNECT: Verb = ["connects", "connect"];
 const RECONNECT: Verb = ["reconnects", "reconnect"];
 
-function tellArrivals(to: ReadonlyMap<string, ReadonlySet<string>>, [one, more]: Verb): string {
+function formatArrivals(to: ReadonlyMap<string, ReadonlySet<string>>, [one, more]: Verb): string {
   const places = Array.from(to, ([server, clients]) => ({ server, clients: [...clients].sort(byName) }));
   places.sort((a, b) => byName(a.server, b.server));
   const [who, ...others] = new Set(places.flatMap(({ clients }) => clients));
@@ -156,7 +157,7 @@ function count(parts: readonly Part[], events: readonly Line[]): Line[] {
   return clauses.length === 0 ? [] : [{ at, text: `clients ${clauses.join(", and ")}`, weight: "minor" }];
 }
 
-/** There may be more of them than a call takes arguments. */
+/** `Math.min(...values)` would overflow the stack on a long run. */
 function least(values: readonly number[]): number {
   return values.reduce((a, b) => Math.min(a, b), Infinity);
 }
@@ -168,30 +169,30 @@ function isRoutine({ asked, proposedBy, answered, committedBy, operation }: Part
 }
 
 /** One line each; identical failures are collapsed. */
-function tellOnce(parts: readonly Part[]): Line[] {
-  const refusals = new Map<string, Part[]>();
+function collapsedLines(parts: readonly Part[]): Line[] {
+  const failures = new Map<string, Part[]>();
   for (const part of parts) {
-    const refusal = refusalOf(part);
-    if (refusal !== "") refusals.set(refusal, [...(refusals.get(refusal) ?? []), part]);
+    const failure = failureOf(part);
+    if (failure !== "") failures.set(failure, [...(failures.get(failure) ?? []), part]);
   }
   return parts.flatMap((part) => {
-    const refusal = refusalOf(part);
-    const [first = part, ...more] = refusals.get(refusal) ?? [];
+    const failure = failureOf(part);
+    const [first = part, ...more] = failures.get(failure) ?? [];
     if (part !== first) return [];
-    return [more.length === 0 ? lineOf(part) : lineOf(part, "minor", `${refusal}, ${more.length + 1} times`)];
+    return [more.length === 0 ? lineOf(part) : lineOf(part, "minor", `${failure}, ${more.length + 1} times`)];
   });
 }
 
 /** "bob creates /lock: NODEEXISTS"; empty unless the request was sent and failed within this interval. */
-function refusalOf({ operation: { call, what }, asked, answered }: Part): string {
+function failureOf({ operation: { call, what }, asked, answered }: Part): string {
   return asked && answered && call !== undefined && errorOf(call) !== undefined ? `${what}: ${answerOf(call)}` : "";
 }
 
-function lineOf(part: Part, weight: Weight = "minor", text: string = tell(part)): Line {
+function lineOf(part: Part, weight: Weight = "minor", text: string = format(part)): Line {
   return { at: part.at, text, weight };
 }
 
-function tell(part: Part): string {
+function format(part: Part): string {
   const { operation, asked, proposedBy, committedBy, answered } = part;
   const { call, what, zxid } = operation;
   const as = zxid > 0 ? `, as ${formatZxid(zxid)}` : "";
@@ -200,7 +201,7 @@ function tell(part: Part): string {
   const clauses: string[] = [];
   if (asked) clauses.push(`${what} at ${call!.server}`);
   clauses.push(...protocol(part));
-  if (answered) clauses.push(tellAnswer(call!, operation, clauses.length > 0));
+  if (answered) clauses.push(formatReply(call!, operation, clauses.length > 0));
   return clauses.join("; ");
 }
 
@@ -208,22 +209,22 @@ function protocol({ operation, asked, proposedBy, durable, acknowledged, committ
   const zxid = formatZxid(operation.zxid);
   let it = `${zxid} (${operation.what})`;
   const clauses: string[] = [];
-  const say = (clause: (it: string) => string): void => {
+  const add = (clause: (it: string) => string): void => {
     clauses.push(clause(it));
     it = "it";
   };
   if (asked) it = "it";
-  if (proposedBy !== "") say((one) => `${proposedBy} proposes ${one}${asked ? ` as ${zxid}` : ""}`);
+  if (proposedBy !== "") add((one) => `${proposedBy} proposes ${one}${asked ? ` as ${zxid}` : ""}`);
   const disks = [...durable].sort(byName);
-  if (disks.length > 0) say((one) => `${list(disks)} ${disks.length === 1 ? "has" : "have"} ${one} on disk`);
+  if (disks.length > 0) add((one) => `${list(disks)} ${disks.length === 1 ? "has" : "have"} ${one} on disk`);
   const early = acknowledged.filter((server) => !durable.includes(server));
-  if (early.length > 0) say((one) => `${list(early)} acknowledge${early.length === 1 ? "s" : ""} ${one}`);
+  if (early.length > 0) add((one) => `${list(early)} acknowledge${early.length === 1 ? "s" : ""} ${one}`);
   const failed = operation.error === undefined ? "" : ` as a failure (${operation.error})`;
-  if (committedBy !== "") say((one) => `${committedBy} commits ${one}${failed}`);
+  if (committedBy !== "") add((one) => `${committedBy} commits ${one}${failed}`);
   return clauses;
 }
 
-function tellAnswer(call: Call, { what, zxid }: Operation, named: boolean): string {
+function formatReply(call: Call, { what, zxid }: Operation, named: boolean): string {
   if (!named && zxid === 0) return `${what}: ${answerOf(call)}`;
   const it = named ? "it" : formatZxid(zxid);
   return `${call.client} receives ${answerOf(call)} for ${it}`;

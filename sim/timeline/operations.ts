@@ -14,14 +14,14 @@ import { formatAct } from "../workload/steps.ts";
 import type { ClientEvents, ReusedZxid } from "./event-log.ts";
 
 export interface Operation {
-  /** Undefined: a server did it by itself. */
+  /** Undefined for a txn that a server made without a request, such as a session expiry. */
   readonly call: Call | undefined;
   /** A clause: "client1 creates /a". */
   readonly what: string;
-  /** 0: it is no transaction, or none that any disk has seen. */
+  /** 0 if it is not a txn, or reached no disk. */
   readonly zxid: number;
   readonly writes: boolean;
-  /** It begins a session. */
+  /** It opens a session. */
   readonly begins: boolean;
   /** The client whose session it expires, or empty. */
   readonly ends: string;
@@ -54,7 +54,7 @@ export class Operations {
       const entry = readTxnEntry(new Reader(payload));
       if (entry === undefined) return undefined;
       const { clientId, cxid, type } = entry.header;
-      // Servers number nothing that they do by themselves; some clients begin with 0.
+      // A server's own txns have cxid 0, but some clients start their xids at 0 too.
       const isService = cxid === 0 && (type === OpCode.createSession || type === OpCode.closeSession);
       const call = isService ? undefined : callOf(zxid, calls.get(`${clientId} ${cxid}`) ?? [], this.#byCall);
       const what = call === undefined ? this.#service(entry) : clauseOf(call);
@@ -109,7 +109,7 @@ export class Operations {
   get clients(): ReadonlySet<string> {
     return new Set(this.#owners.values());
   }
-  /** By the name that reports give it. */
+  /** The client of a session, by the session's formatted name. */
   ownerOf(name: string): string | undefined {
     for (const [id, owner] of this.#owners) if (formatSession(id) === name) return owner;
     return undefined;
@@ -147,7 +147,7 @@ export function answerOf(call: Call): string {
   switch (request.op) {
     case "getData": {
       const data = r.buffer();
-      return `${showData(data)}, version ${readStat(r).version}, ${asOf}`;
+      return `${formatData(data)}, version ${readStat(r).version}, ${asOf}`;
     }
     case "exists":
       return `version ${readStat(r).version}, ${asOf}`;
@@ -161,7 +161,7 @@ export function answerOf(call: Call): string {
   }
 }
 
-export function showData(data: Uint8Array | null): string {
+export function formatData(data: Uint8Array | null): string {
   if (data === null) return "null";
   const isText = data.length > 0 && data.length <= DATA_SHOWN && data.every((byte) => byte >= 0x20 && byte < 0x7f);
   return isText ? JSON.stringify(String.fromCharCode(...data)) : `${data.length} bytes`;

@@ -1,4 +1,4 @@
-/** The verdict of a run without a violation. It says what waivers have excused or left unchecked. */
+/** The verdict of a run without a violation. It lists what was waived or left unchecked. */
 import type { Waivers } from "../faults/waivers.ts";
 import { mustHold, PER_SERVER } from "../checkers/waivers/must-hold.ts";
 import { INVARIANTS, labelOf } from "../checkers/invariants.ts";
@@ -7,16 +7,16 @@ import { list, sentence } from "../base/text.ts";
 const LISTED_MAX = 3;
 
 /** `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged. */
-export function tellPassed(end: string, budget: Waivers, stalled: boolean): string[] {
+export function formatPassed(end: string, budget: Waivers, stalled: boolean): string[] {
   const ids = INVARIANTS.map(({ id }) => id);
   const waived = ids.filter((id) => !mustHold(budget, id));
   if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`];
   const lost = [...new Set(budget.givesUp.flatMap(({ excused = [] }) => excused))];
-  // What the ensemble lost comes before what one server did.
+  // Violations of the whole ensemble come before those of one server's disk.
   lost.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
   const more = lost.slice(LISTED_MAX).map(({ invariant }) => labelOf(invariant));
-  const owed = ids.filter((id) => !waived.includes(id));
-  const unchecked = owed.length < waived.length ? `every invariant except ${list(owed)}` : list(waived);
+  const checked = ids.filter((id) => !waived.includes(id));
+  const unchecked = checked.length < waived.length ? `every invariant except ${list(checked)}` : list(waived);
   return [
     `Passed only with waivers: ${end}.`,
     ...lost
@@ -29,7 +29,7 @@ export function tellPassed(end: string, budget: Waivers, stalled: boolean): stri
 }
 
 /** The faults that relax checks. */
-export function tellGivenUp({ givesUp }: Waivers): string[] {
+export function formatWaivers({ givesUp }: Waivers): string[] {
   const reasons = [...new Set(givesUp.map(({ because }) => because))];
   if (reasons.length === 0) return [];
   const more = reasons.length > LISTED_MAX ? [`${reasons.length - LISTED_MAX} more`] : [];

@@ -1,4 +1,4 @@
-/** What every server is at a event of a run, by what it said last. */
+/** Each server's role, epoch and last zxids at a point of a run, computed from the facts that it reported. */
 import { formatZxid } from "../base/names.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { RunEvent } from "./event-log.ts";
@@ -59,20 +59,25 @@ export class ServerStates {
   }
 
   /** One clause: "server2 leads epoch 3, server1 follows, server3 is down". */
-  tell(): string {
+  format(): string {
     const clauses: string[] = [];
-    const say = (is: ServerState["is"], one: string, more = one): void => {
+    const add = (is: ServerState["is"], one: string, more = one): void => {
       const names = this.all.filter((state) => state.is === is).map(({ server }) => server);
       if (names.length > 0) clauses.push(`${list(names)} ${names.length === 1 ? one : more}`);
     };
     for (const { server, is, epoch } of this.all) if (is === "leading") clauses.push(`${server} leads epoch ${epoch}`);
-    say("following", "follows", "follow");
-    say("observing", "observes", "observe");
-    say("looking", "looks for a leader", "look for a leader");
-    say("read-only", "serves reads only", "serve reads only");
-    say("standalone", "is serving");
-    say("down", "is down", "are down");
+    add("following", "follows", "follow");
+    add("observing", "observes", "observe");
+    add("looking", "looks for a leader", "look for a leader");
+    add("read-only", "serves reads only", "serve reads only");
+    add("standalone", "is serving");
+    add("down", "is down", "are down");
     return clauses.join(", ");
+  }
+
+  /** @deprecated Use `format`. */
+  tell(): string {
+    return this.format();
   }
 
   /** A line for each server. */

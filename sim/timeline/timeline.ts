@@ -12,9 +12,9 @@ import { EventLog } from "./event-log.ts";
 import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";
-import { Narrator } from "./narrator.ts";
-import { tellGivenUp, tellPassed } from "./passed.ts";
-import { Subjects, tellVerdict } from "./verdict.ts";
+import { TimelineBuilder } from "./builder.ts";
+import { formatWaivers, formatPassed } from "./passed.ts";
+import { Subjects, formatVerdict } from "./verdict.ts";
 import { plural, seconds, sentence, wrap } from "../base/text.ts";
 import type { Act } from "../workload/steps.ts";
 import { isConformance } from "../scenario/probe-names.ts";
@@ -63,7 +63,7 @@ export interface Ending {
   readonly struck?: number;
 }
 
-/** What happened, given by a log of it. */
+/** Builds the timeline of a recorded run, simulated or real. */
 export function buildTimeline(
   scenario: Scenario,
   log: EventLog,
@@ -71,13 +71,14 @@ export function buildTimeline(
   options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Timeline, "report"> {
   const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = waiversFor(scenario) } = options;
-  const isTrial = full || violation !== undefined ? undefined : trialOf(scenario, conformance[0]?.at ?? Infinity);
-  const events = log.events().filter((event) => isTrial?.(event) !== true);
+  const isFinalCheck =
+    full || violation !== undefined ? undefined : finalChecksOf(scenario, conformance[0]?.at ?? Infinity);
+  const events = log.events().filter((event) => isFinalCheck?.(event) !== true);
   const operations = new Operations(log.history, log.truth.payloads, log.reusedZxids());
   const subjects = violation === undefined ? undefined : new Subjects(violation, operations);
   const servers = serversOf(scenario);
   const steps: ReadonlySet<Act> = new Set(scenario.clients.flatMap((client) => client.steps));
-  const narrator = new Narrator(
+  const builder = new TimelineBuilder(
     operations,
     {
       isKey: (operation) => subjects?.isKey(operation) === true || "expect" in (operation.call?.request ?? {}),
@@ -87,21 +88,21 @@ export function buildTimeline(
     scenario.calmAt * MICROS_PER_MILLI,
     toldMax,
   );
-  const all = narrator.tell(violation === undefined ? events : untilTold(events, violation));
+  const all = builder.format(violation === undefined ? events : untilViolatingReply(events, violation));
   const standingsAt = (at: number): ServerStates => statesOf(scenario, events, at);
   return {
-    opening: tellOpening(scenario, struck, mutants),
+    opening: formatOpening(scenario, struck, mutants),
     lines: full ? all : abridge(all, standingsAt),
     verdict:
       subjects === undefined
         ? [
-            ...tellPassed(end, budget, stalled),
-            ...tellProbes(scenario, conformance),
-            ...tellMissed(missed),
-            ...tellUnsent(steps, log),
-            ...tellGivenUp(budget),
+            ...formatPassed(end, budget, stalled),
+            ...formatProbes(scenario, conformance),
+            ...formatMissed(missed),
+            ...formatUnsent(steps, log),
+            ...formatWaivers(budget),
           ]
-        : tellVerdict(violation!, subjects, events, log, servers),
+        : formatVerdict(violation!, subjects, events, log, servers),
     standingsAt,
   };
 }
@@ -111,9 +112,9 @@ export function formatTimeline(
   { opening, lines, verdict, names }: Omit<Timeline, "report">,
   width: number = WIDTH,
 ): string {
-  const told = lines.map((line) => formatLine(line, width, names));
+  const shown = lines.map((line) => formatLine(line, width, names));
   const plain = (text: string): string[] => wrap(text, width);
-  return [...opening.flatMap(plain), "", ...told, "", ...verdict.flatMap(plain)].join("\n");
+  return [...opening.flatMap(plain), "", ...shown, "", ...verdict.flatMap(plain)].join("\n");
 }
 
 export function formatLine({ at, text }: Line, width: number = WIDTH, names?: readonly string[]): string {
@@ -121,7 +122,7 @@ export function formatLine({ at, text }: Line, width: number = WIDTH, names?: re
   return when + wrap(sentence(text, names), width - when.length).join(`\n${" ".repeat(when.length)}`);
 }
 
-function tellOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<MutantName> | undefined): string[] {
+function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<MutantName> | undefined): string[] {
   const { name, about, voters, observers } = scenario;
   const who = [plural(voters, "server"), ...(observers > 0 ? [plural(observers, "observer")] : [])].join(" and ");
   const bugs = mutants === undefined || mutants.size === 0 ? "" : `, planted bug ${[...mutants].join(", ")}`;
@@ -130,7 +131,7 @@ function tellOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<Mu
 }
 
 /** Matches the events of the pause checks that follow healing, and of conformance probes. They are omitted when they pass. */
-function trialOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
+function finalChecksOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
   let began = false;
   let over = false;
   return (event) => {
@@ -144,22 +145,22 @@ function trialOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) =
   };
 }
 
-/** Violations in a reply or watch event: their timeline ends there. */
-const OF_WHAT_IS_TOLD: ReadonlySet<string> = new Set(["C4", "C6", "W2", "W5", "W7", "W10"]);
+/** Invariants about one reply or watch event. The timeline ends at the violating one. */
+const REPLY_INVARIANTS: ReadonlySet<string> = new Set(["C4", "C6", "W2", "W5", "W7", "W10"]);
 
-function untilTold(events: readonly RunEvent[], { invariant, at }: Violation): readonly RunEvent[] {
-  if (!OF_WHAT_IS_TOLD.has(invariant)) return events;
+function untilViolatingReply(events: readonly RunEvent[], { invariant, at }: Violation): readonly RunEvent[] {
+  if (!REPLY_INVARIANTS.has(invariant)) return events;
   const end = (at + 1) * MICROS_PER_MILLI;
   return events.filter((event) => event.at < end);
 }
 
-/** Those of a schedule whose event never came. */
+/** The faults of a schedule that never struck. */
 export function missedOf(faults: readonly ScheduledFault[], log: EventLog): ScheduledFault[] {
   const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.scheduled : undefined)));
   return faults.filter(({ fault }) => !struck.has(fault));
 }
 
-function tellProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): string[] {
+function formatProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): string[] {
   const passed = ran.map(({ name }) => name);
   const skipped = probes.filter((name) => isConformance(name) && !passed.includes(name));
   return [
@@ -169,17 +170,17 @@ function tellProbes({ probes = [] }: Scenario, ran: readonly ProbeStart[]): stri
 }
 
 /** A run under waivers may end before its clients do. */
-function tellUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
+function formatUnsent(steps: ReadonlySet<Act>, { history }: EventLog): string[] {
   const sent = new Set<Act>(history.calls.map(({ request }) => request));
   const left = [...steps].filter((step) => "expect" in step && !sent.has(step)).length;
   return left === 0 ? [] : [`Not checked: "expect" of ${plural(left, "step")}, which the run did not reach.`];
 }
 
-function tellMissed(missed: readonly ScheduledFault[]): string[] {
+function formatMissed(missed: readonly ScheduledFault[]): string[] {
   if (missed.length === 0) return [];
   const more = missed.length > REASONS_MAX ? [`${missed.length - REASONS_MAX} more`] : [];
-  const told = [...missed.slice(0, REASONS_MAX).map(formatFault), ...more].join("; ");
-  return [`${plural(missed.length, "fault")} never triggered: ${told}.`];
+  const shown = [...missed.slice(0, REASONS_MAX).map(formatFault), ...more].join("; ");
+  return [`${plural(missed.length, "fault")} never triggered: ${shown}.`];
 }
 
 function statesOf(scenario: Scenario, events: readonly RunEvent[], at: number): ServerStates {

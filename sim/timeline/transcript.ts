@@ -12,9 +12,9 @@ export interface TranscriptLine {
 }
 
 export interface Wanted {
-  /** Events, as docs/simulator.md explains them. */
+  /** Events, in the format of docs/simulator.md. */
   readonly transcript?: boolean;
-  /** What servers and clients say to each other. */
+  /** The packets between servers and clients. */
   readonly packets?: boolean;
   readonly from?: Micros;
   readonly until?: Micros;
@@ -22,8 +22,8 @@ export interface Wanted {
   readonly hosts?: readonly string[];
 }
 
-/** Where it happens: a simulator, or real processes, which have no events that one could see. */
-export interface Stage {
+/** A simulator, or real processes, which have packets but no trace of events. */
+export interface TranscriptSource {
   readonly now: Micros;
   readonly network: Tappable;
   readonly trace?: Trace;
@@ -37,19 +37,19 @@ export class Transcript {
     this.#wanted = wanted;
   }
 
-  /** Before anything happens. */
-  attach(world: Stage): void {
+  /** Call it before the run starts. */
+  attach(world: TranscriptSource): void {
     const { transcript, packets } = this.#wanted;
     if (transcript === true) {
       world.trace?.record();
       world.trace?.listen((_index, _hash, line) => this.#add({ at: world.now, hosts: [hostOf(line)], text: line }));
     }
     if (packets !== true) return;
-    const conversation = new PacketLog(["election", "quorum", "client"], (from, to, says) => {
+    const packetLog = new PacketLog(["election", "quorum", "client"], (from, to, says) => {
       const seconds = (world.now / 1_000_000).toFixed(6).padStart(22);
       this.#add({ at: world.now, hosts: [from, hostAt(to)], text: `${seconds}  ${from} -> ${hostAt(to)}  ${says}` });
     });
-    conversation.listen(world.network);
+    packetLog.listen(world.network);
   }
 
   #add(line: TranscriptLine): void {

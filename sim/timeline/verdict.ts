@@ -8,7 +8,7 @@ import type { EventLog, RunEvent } from "./event-log.ts";
 import type { Operation, Operations } from "./operations.ts";
 import { list, seconds, sentence } from "../base/text.ts";
 
-/** A zxid as reports write it; not a session with its timeout. */
+/** A zxid as violations write it. The lookbehind excludes a session with its timeout. */
 const ZXID = /(?<![.\w])([0-9a-f]+):([0-9a-f]+)\b/g;
 const WORD = /\w+/g;
 const SESSION = /\b\d+\.\d+\b/g;
@@ -59,8 +59,8 @@ function zxidOf(epoch: string, counter: string): number {
   return Number.parseInt(epoch, 16) * 0x1_0000_0000 + Number.parseInt(counter, 16);
 }
 
-/** Paragraphs. */
-export function tellVerdict(
+/** The violation and the history of its txns, as paragraphs. */
+export function formatVerdict(
   { invariant, what }: Violation,
   subjects: Subjects,
   events: readonly RunEvent[],
@@ -88,7 +88,7 @@ function historyOf({ zxid, call }: Operation, events: readonly RunEvent[]): stri
     });
   const clauses: string[] = [];
   const proposed = find("proposed");
-  // Others repeat what their leader has decided.
+  // Followers only repeat the leader's commit.
   const committed = find("committed", proposed?.host);
   if (proposed !== undefined) clauses.push(`${proposed.host} proposed it at ${seconds(proposed.at)} s`);
   if (committed !== undefined) {

@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { ScenariosOptions } from "../../cli/scenarios.ts";
 import { showScenarios } from "../../cli/scenarios.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
-import { readScenario } from "../../sim/scenario/scenario.ts";
+import { readScenario } from "../../sim/scenario/file.ts";
 import { runScenario } from "../../sim/replay/run-scenario.ts";
 
 let out: string;

@@ -49,19 +49,19 @@ async function repairsOf(site: Site): Promise<number> {
   return Number(/^zk_repairs_finished\t(\d+)$/m.exec(await site.word("mntr"))?.[1]);
 }
 
-describe("a single server's directory", () => {
-  test("has every node", async () => {
+describe("ecc76f8: a standalone server's data directory", () => {
+  test("opens with every node", async () => {
     await expectTree(await fill(new Site(...SETTINGS), "standalone").start(), "standalone.json");
   });
 
-  test("has marks that show the loss of its newest log", async () => {
+  test("has history marks that detect the loss of its newest log", async () => {
     const site = fill(new Site(...SETTINGS), "standalone");
     fs.rmSync(site.path("log/version-2/log.8"));
     await expect(site.start()).rejects.toThrow("log.8");
   });
 });
 
-describe("members' directories", () => {
+describe("ecc76f8: the data directories of an ensemble", () => {
   test.each([
     ["two that logged every write", ["member-1", "member-2"]],
     ["one of them just after a SNAP", ["member-1", undefined, "member-after-snap"]],
@@ -117,13 +117,16 @@ describe("members' directories", () => {
   });
 });
 
-test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])("data verify passes %s", (name) => {
-  const { status, stdout } = vivarium("data", "verify", fixture(`${name}/data`), "--log-dir", fixture(`${name}/log`));
-  expect(stdout).toContain("Recovery succeeds");
-  expect(status).toBe(0);
-});
+test.each(["ecc76f8: data verify passes the directory %s", "member-1", "member-after-snap", "reconfigured-1"])(
+  "data verify passes %s",
+  (name) => {
+    const { status, stdout } = vivarium("data", "verify", fixture(`${name}/data`), "--log-dir", fixture(`${name}/log`));
+    expect(stdout).toContain("Recovery succeeds");
+    expect(status).toBe(0);
+  },
+);
 
-test("a backup can be restored", async () => {
+test("ecc76f8: a backup can be restored", async () => {
   const site = await new Site(...ADMIN, ...SETTINGS).start();
   const body = fs.readFileSync(fixture("backup"));
   const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
@@ -134,7 +137,7 @@ test("a backup can be restored", async () => {
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-values.json", "jobs.mjs", { property: "no duplicates", what: '4 nodes for {"name":"a","jobs":3}' }],
-])("%s fails in the same way", (file, program, violation) => {
+])("ecc76f8: the saved run %s replays with the same failure", (file, program, violation) => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { ...process.env, VIVARIUM_REPLAY: fixture(file), VIVARIUM_SEED: "500" };
   const { stdout } = spawnSync(process.execPath, [fixture(program)], { cwd: new Site().root, env, encoding: "utf8" });
@@ -154,14 +157,14 @@ test.each([
   expect(status).toBe(1);
 });
 
-test("a campaign report keeps every field through a merge", () => {
+test("ecc76f8: a campaign report keeps every field through a merge", () => {
   const out = new Site().path("merged");
   expect(vivarium("explore", "merge", fixture("failed-campaign"), "--out", out).status).toBe(1);
   const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
   expect(merged).toMatchObject(JSON.parse(read("failed-campaign/report.json")));
 });
 
-test("a chaos schedule keeps every field", () => {
+test("ecc76f8: a chaos schedule keeps every field", () => {
   const schedule = readSchedule(fixture("chaos-schedule.json"), {});
   expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
 });

@@ -31,7 +31,7 @@ async function threeMembers() {
   return sites;
 }
 
-test("a saved run fails in the same way", () => {
+test("ed0b5ce: a saved run replays with the same failure", () => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { ...process.env, VIVARIUM_REPLAY: fixture("saved-run.json"), VIVARIUM_SEED: "500" };
   const cwd = fs.mkdtempSync(path.join(tmpdir(), "vivarium-compat-"));
@@ -47,13 +47,16 @@ test("two members' directories form an ensemble with every node", async () => {
   for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
 });
 
-test.each(["repair-requested", "repair-receiving"])("the note %s leads to a finished repair", async (note) => {
-  const sites = await threeMembers();
-  sites[2]!.write("data/version-2/rewriting", read(note));
-  await leaderFirst(await Promise.all(sites.map((site) => site.start())));
-  expect(await nodesOf(sites[2]!)).toEqual(ALL);
-  expect(sites[2]!.log).toContain("repaired from the leader");
-});
+test.each(["ed0b5ce: a server with the repair note %s finishes the repair", "repair-receiving"])(
+  "the note %s leads to a finished repair",
+  async (note) => {
+    const sites = await threeMembers();
+    sites[2]!.write("data/version-2/rewriting", read(note));
+    await leaderFirst(await Promise.all(sites.map((site) => site.start())));
+    expect(await nodesOf(sites[2]!)).toEqual(ALL);
+    expect(sites[2]!.log).toContain("repaired from the leader");
+  },
+);
 
 test("a backup can be restored", async () => {
   const site = await new Site(...ADMIN).start();
@@ -86,7 +89,7 @@ test("a chaos schedule keeps every field", () => {
   expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
 });
 
-describe("a restore that was interrupted", () => {
+describe("ed0b5ce: a restore that was interrupted", () => {
   const [LEFTOVER, MOVED] = ["data/restore.6500000001", "before-restore.6500000001"];
   function move(site: Site, from: string, to: string) {
     site.write(to, fs.readFileSync(site.path(from)));

@@ -7,7 +7,7 @@ import { FORMER_NAMES } from "../../scenarios/former-names.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 
-test("troubleFor is faultPeriod", async () => {
+test("the deprecated option troubleFor acts as faultPeriod", async () => {
   const body = (world: World): unknown => world.process("ann", ({ connect }) => connect(), { daemon: true });
   const hashWith = async (options: object): Promise<number> =>
     (await simulate({ runs: 1, faults: [], ...options }, body)).hash;

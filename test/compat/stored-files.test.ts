@@ -51,7 +51,7 @@ test("a scenario still exposes the bug that it was written for", () => {
   expect(status).toBe(1);
 });
 
-test("a saved run fails in the same way", () => {
+test("0.1.0: a saved run replays with the same failure", () => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { VIVARIUM_REPLAY: "saved-run.json", VIVARIUM_SEED: "500" };
   const { stdout } = node([path.join(FIXTURES, "lock.mjs")], env);

@@ -24,7 +24,7 @@ function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean
 }
 
 /** A server with faulty links to only some peers may lead without them. Campaigns check that case. */
-const NAMES = TROUBLE_NAMES.filter((name) => name !== "bad lines");
+const NAMES = TROUBLE_NAMES.filter((name) => name !== "partial partition");
 
 test("L3: a healthy quorum elects a leader, whatever is wrong with each of the others", () => {
   const failed: string[] = [];
@@ -147,7 +147,7 @@ test.each([600, 1200, 1800, 2400])(
       const ensemble = new Ensemble({ seed: 1, servers: 3, ...restarting(after) });
       ensemble.start();
       expect(ensemble.settle(10_000)).toBe(true);
-      for (const fault of faultsOf("cannot promise", "server1", [], new Prng(1))) ensemble.strike(fault);
+      for (const fault of faultsOf("epoch write fails", "server1", [], new Prng(1))) ensemble.strike(fault);
       ensemble.strike({ kind: "crash", host: "server1", seed: 0, down: 30 });
       ensemble.strike({ kind: "crash", host: "server3", seed: 0, down: 50 });
       ensemble.until(() => false, apart);

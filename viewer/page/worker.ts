@@ -6,7 +6,7 @@ import { scenarioOf } from "../../sim/explore/explore-seed.ts";
 import { findFailingSeed, writeFailure } from "../../sim/explore/failure-file.ts";
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { runScenario } from "../../sim/replay/run-scenario.ts";
-import { readScenario, writeScenario } from "../../sim/scenario/scenario.ts";
+import { readScenario, writeScenario } from "../../sim/scenario/file.ts";
 import { recordScenario } from "../record/scenario.ts";
 import type { Experiment, PageData } from "../recording.ts";
 import { windowed } from "../recording.ts";

@@ -14,7 +14,7 @@ import type { DiskTruth } from "../../sim/checkers/disk-truth.ts";
 import type { FactListener, Simulator } from "../../sim/faults/simulator.ts";
 import type { FactName } from "../../sim/world/host/facts.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
-import { showData } from "../../sim/timeline/operations.ts";
+import { formatData } from "../../sim/timeline/operations.ts";
 import type { Item, StateChange, Table } from "../recording.ts";
 import { recordMessages } from "./messages.ts";
 
@@ -201,7 +201,7 @@ function describeNode(tree: DataTree, path: string): string | null {
   const node = tree.find(path);
   if (node === NO_NODE || tree.mzxid(node) === 0) return null;
   const data = tree.data(node);
-  const shown = showData(data);
+  const shown = formatData(data);
   return [
     `v${tree.version(node)} at ${formatZxid(tree.mzxid(node))}`,
     data?.length && (shown.startsWith('"') ? shown : `${shown} #${(crc32(data, 0, data.length) >>> 16).toString(16)}`),

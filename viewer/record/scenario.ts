@@ -4,7 +4,8 @@ import type { Mutants } from "../../core/mutants.ts";
 import type { PageData } from "../recording.ts";
 import { Probe } from "./probe.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { clientsOf, serversOf, writeScenario } from "../../sim/scenario/scenario.ts";
+import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
+import { writeScenario } from "../../sim/scenario/file.ts";
 import { recordRun } from "./run.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {

@@ -18,7 +18,7 @@ import { SUPER_USER } from "../../scenario/credentials.ts";
 import { ProbeFailure, expectBetween, expectEqual } from "../expect.ts";
 import type { ProbeHost } from "../host.ts";
 import { modeOf } from "../probe.ts";
-import { TROUBLE_TAKES } from "../../scenario/troubles.ts";
+import { TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { sized } from "../jute.ts";
 
@@ -154,7 +154,7 @@ export class Testbed {
     const running = names.map((name) => this.ensemble.host(name)).filter((one) => one.running);
     for (const one of running) one.requestStop();
     // A disk may still be working on requests that a slowDisk fault delayed.
-    this.expectWithin("a stop on request", 0, 3 * TROUBLE_TAKES, () =>
+    this.expectWithin("a stop on request", 0, 3 * TROUBLE_DELAY, () =>
       running.every(({ exit }) => exit?.kind === "halted" && exit.code === 0),
     );
     this.warnings = [];

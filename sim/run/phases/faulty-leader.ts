@@ -3,18 +3,19 @@
  * spare. The healthy servers restart, and must elect a leader and keep it. With faulty links any server may be
  * affected, and any quorum may lead.
  */
-import { faultsOf, TROUBLE_TAKES, chooseFaulty } from "../../scenario/troubles.ts";
+import { chooseFaulty, currentTroubleName, faultsOf, TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
 
 export function failLeader(run: EnsembleRun): void {
   const { recoveryLimit } = run;
-  const { trouble, seed } = run.scenario;
+  const { seed } = run.scenario;
+  const trouble = run.scenario.trouble && currentTroubleName(run.scenario.trouble);
   const electorate = run.voters.current;
   const { names } = run.ensemble;
   const leader = run.ensemble.leader();
   if (trouble === undefined || run.isOver || leader === undefined) return;
   const prng = run.ensemble.world.fork("trouble");
-  const isPartial = trouble === "bad lines";
+  const isPartial = trouble === "partial partition";
   const faulty = chooseFaulty(trouble, names, electorate, leader, prng);
   if (faulty.length === 0) return;
   run.faulty = faulty;
@@ -42,7 +43,7 @@ export function failLeader(run: EnsembleRun): void {
   run.ensemble.heal();
   run.ensemble.start();
   // Requests that a slow disk has queued stay slow.
-  const within = faulty.length * recoveryLimit + 3 * TROUBLE_TAKES;
+  const within = faulty.length * recoveryLimit + 3 * TROUBLE_DELAY;
   const all = `${faulty.join(", ")} healed, but the servers do not all follow one leader`;
   run.expect("L1", all, within, () => run.ensemble.united());
 }

@@ -67,7 +67,7 @@ const SAID: Partial<Record<MutantName, Said>> = {
     faults: [isolate("server1", 600, 3000)],
     calmAt: 4500,
   },
-  "vain-leader-insists": { ...alone(), trouble: "ignores followers" },
+  "vain-leader-insists": { ...alone(), trouble: "quorum port unreachable" },
 
   "gossip-adopted-while-serving": {
     voters: 5,

@@ -6,7 +6,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { differencesOf } from "../../../real/world.ts";
-import { scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
+import { writeScenario } from "../../../sim/scenario/file.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
 
@@ -98,8 +99,8 @@ test("what real processes do not have is named, with the reason", () => {
   expect(differencesOf({ ...KILLED_PAUSED_PARTED, faults: [], weights: [2], quorumSasl: true })).toEqual([
     "left out: weights, quorumSasl (simulator only)",
   ]);
-  expect(differencesOf({ ...KILLED_PAUSED_PARTED, trouble: "deaf" })).toEqual([
-    'left out: the final liveness check with a faulty leader, "deaf"',
+  expect(differencesOf({ ...KILLED_PAUSED_PARTED, trouble: "inbound partition" })).toEqual([
+    'left out: the final liveness check with a faulty leader, "inbound partition"',
     'milder: as server3 reports "proposed" for the 30th time, server3 loses power (unsynced writes are lost) and restarts after 200 ms (server3 is killed and restarts after 200 ms)',
     "left out: after the 5th sync on server2's disk, server2 is asked to stop (its trigger cannot be observed outside the process)",
     "left out: at 1900 ms, server1's wall clock is set forward by 5000 ms (there is no such fault for real processes)",

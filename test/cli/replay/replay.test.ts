@@ -11,7 +11,7 @@ import { replay } from "../../../cli/replay/command.ts";
 import type { ReplayOptions } from "../../../cli/replay/command.ts";
 import { walk } from "../../../cli/replay/steps.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
-import { readScenario } from "../../../sim/scenario/scenario.ts";
+import { readScenario } from "../../../sim/scenario/file.ts";
 
 const directory = mkdtempSync(path.join(tmpdir(), "vivarium-replay-"));
 const file = path.join(directory, "failure.json");

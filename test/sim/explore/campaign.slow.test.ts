@@ -3,13 +3,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Actor } from "../../../core/actor.ts";
 import type { Choices, Outcome } from "../../../sim/explore/explore-seed.ts";
-import { exploreSeed, findStray, scenarioOf } from "../../../sim/explore/explore-seed.ts";
+import { exploreSeed, findNondeterminism, scenarioOf } from "../../../sim/explore/explore-seed.ts";
 import { joinReports } from "../../../sim/explore/join-reports.ts";
 import type { CampaignReport } from "../../../sim/explore/report.ts";
 import { changeSince, FINGERPRINT_SEEDS, newReport, readReport } from "../../../sim/explore/report.ts";
 import { readSettings, writeSettings } from "../../../sim/explore/settings.ts";
 import { Tally } from "../../../sim/explore/tally.ts";
-import { tellCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
+import { formatCampaign, writeJunit } from "../../../sim/explore/format-campaign.ts";
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
 import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
@@ -26,7 +26,7 @@ function shard(number: number, of: number, choices: Choices = {}): CampaignRepor
 }
 const named = (report: CampaignReport, name = "one"): { name: string; report: CampaignReport } => ({ name, report });
 
-test("shards come to what the undivided campaign comes to", () => {
+test("shards: the merged reports equal the report of the whole campaign", () => {
   const whole = shard(1, 1);
   const joined = joinReports([3, 1, 2].map((number) => named(shard(number, 3), `shard ${number}`)));
   expect(joined).toEqual({ ...whole, seconds: 3, seeds: joined.seeds });
@@ -34,7 +34,7 @@ test("shards come to what the undivided campaign comes to", () => {
   expect(readReport(JSON.stringify(joined))).toEqual(joined);
 });
 
-test("a campaign that is interrupted comes to the same when it goes on", () => {
+test("resume: an interrupted campaign ends with the same report as an uninterrupted one", () => {
   const first = new Tally(newReport({}, 1, 1));
   for (const outcome of OUTCOMES.slice(0, 5)) first.add(outcome);
   const second = new Tally(readReport(JSON.stringify(first.report(0.4, false))));
@@ -42,7 +42,7 @@ test("a campaign that is interrupted comes to the same when it goes on", () => {
   expect(second.report(1, true)).toEqual(shard(1, 1));
 });
 
-test("the hash sees which run belongs to which seed", () => {
+test("the campaign hash changes if two seeds swap their runs", () => {
   const hashOf = (outcomes: readonly Outcome[]): string => {
     const tally = new Tally(newReport({}, 1, 1));
     for (const outcome of outcomes) tally.add(outcome);
@@ -59,16 +59,16 @@ test("the hash sees which run belongs to which seed", () => {
 
 test("the summary gives the fault-point coverage, and does not say that waived invariants held", () => {
   const report = shard(1, 1);
-  const summary = tellCampaign({ ...report, waivers: { uptime: 1 } });
+  const summary = formatCampaign({ ...report, waivers: { uptime: 1 } });
   expect(summary.join("\n")).toMatch(/^fault points: tried [1-9]\d* of [\d,]+ pairs.*\n {2}not tried: .+ at ".+"$/m);
   expect(summary).toContain("All invariants held");
   const search = { ...report.search!, excused: { D1: 2 } };
-  expect(tellCampaign({ ...report, search, waivers: { durability: 3 } }).at(-2)).toMatch(
+  expect(formatCampaign({ ...report, search, waivers: { durability: 3 } }).at(-2)).toMatch(
     /^No violation of an invariant that was not waived; violated under a waiver: D1 .* in 2 runs$/,
   );
 });
 
-test("reports that are not of one campaign are not joined, and it is said why", () => {
+test("merge: refuses reports of different campaigns, with the reason", () => {
   const refusal =
     (other: CampaignReport): (() => unknown) =>
     () =>
@@ -80,7 +80,7 @@ test("reports that are not of one campaign are not joined, and it is said why", 
   expect(refusal({ ...shard(2, 2), build: "0" })).toThrow("different versions of the code");
 });
 
-test("failures that differ only in who and when are one kind", () => {
+test("failures that differ only in host numbers and zxids are grouped as one kind", () => {
   const tally = new Tally(newReport({}, 1, 1));
   const failing = (what: string): Outcome => ({ ...OUTCOMES[0]!, violation: { invariant: "C7", what, at: 5 } });
   expect(tally.add(failing("client1's create (xid 7) became 2:a1"))?.times).toBe(1);
@@ -91,7 +91,7 @@ test("failures that differ only in who and when are one kind", () => {
     [1, 2],
     [3, 1],
   ]);
-  expect(tellCampaign(report)).toContain(
+  expect(formatCampaign(report)).toContain(
     "violated: C7 (write replies are accurate) in 2 seeds: 1, 2; C7 (write replies are accurate) in seed 3",
   );
   const xml = writeJunit(report);
@@ -105,7 +105,7 @@ test("the fingerprint of a build covers both generators and the planner", () => 
   expect(OUTCOMES[small - 1]!.runs.length).toBeGreaterThan(2);
 });
 
-test("a report is not gone on with when what failed no longer fails", () => {
+test("resume: refuses a report whose failure no longer occurs", () => {
   const report = shard(1, 1);
   expect(changeSince(report)).toBeUndefined();
   const failure = { seed: 2, invariant: "D1", what: "", at: 1, hash: "1", times: 1, also: [] };
@@ -121,13 +121,13 @@ test.each([
   expect(() => readReport(text)).toThrow(reason);
 });
 
-test("a range of servers is drawn from, the same for the same seed", () => {
+test("--servers with a range: the seed decides the number of voters", () => {
   const voters = Array.from({ length: 40 }, (_, seed) => scenarioOf(seed, { servers: [3, 7] }).voters);
   expect(new Set(voters)).toEqual(new Set([3, 4, 5, 6, 7]));
   expect(scenarioOf(7, { servers: [3, 7] })).toEqual(scenarioOf(7, { servers: [3, 7] }));
 });
 
-test("what is set for a campaign holds in every scenario, and its report says so", () => {
+test("--set: the settings apply to every scenario, and the report records them", () => {
   const settings = readSettings("localSessionsEnabled=true, reconfigEnabled=true,tickTime=500");
   expect(writeSettings(settings)).toBe("localSessionsEnabled=true,reconfigEnabled=true,tickTime=500");
   const drawn = [1, 2, 3].map((seed) => scenarioOf(seed, settings));
@@ -140,13 +140,13 @@ test("what is set for a campaign holds in every scenario, and its report says so
   expect(ops).toContain("reconfig");
   // Those who look at a server that is left behind live by these ticks, too.
   const clients = Array.from({ length: 40 }, (_, seed) => scenarioOf(seed, settings).clients).flat();
-  const onlookers = clients.filter(({ steps }) => steps.some((step) => "path" in step && step.path === "/news"));
-  expect(new Set(onlookers.map(({ sessionTimeout }) => sessionTimeout))).toEqual(new Set([10_000]));
+  const staleReads = clients.filter(({ steps }) => steps.some((step) => "path" in step && step.path === "/news"));
+  expect(new Set(staleReads.map(({ sessionTimeout }) => sessionTimeout))).toEqual(new Set([10_000]));
   const report = readReport(JSON.stringify(newReport(settings, 1, 1)));
   expect(report.choices).toEqual(settings);
 });
 
-test("chance that does not come from the seed is pinned to the first event that it changes", () => {
+test("the determinism check reports the first event that unseeded randomness changes", () => {
   // The tripwires guard the name; what was taken before they are laid goes past them.
   const { random } = Math;
   let wakeAt = 0;
@@ -160,15 +160,15 @@ test("chance that does not come from the seed is pinned to the first event that 
   const options: RunOptions = {
     attach: (world) => world.addHost({ name: "gambler", boot: () => gambler }).start(),
   };
-  const found = findStray(scenario, runScenario(scenario, options), options);
+  const found = findNondeterminism(scenario, runScenario(scenario, options), options);
   expect(found?.invariant).toBe("determinism");
   const lines = found!.what.split("\n");
   expect(lines[0]).toMatch(/^the same seed gave two runs; they diverge at event \d+:$/);
   expect(lines.slice(-2).some((line) => / gambler +deadline /.test(line))).toBe(true);
-  expect(findStray(scenario, runScenario(scenario), {})).toBeUndefined();
+  expect(findNondeterminism(scenario, runScenario(scenario), {})).toBeUndefined();
 });
 
-test("what marks are recognised by is what servers say", () => {
+test("the log messages that coverage marks match on exist in the server", () => {
   const sources = readdirSync("core", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
   const core = sources.map((name) => readFileSync(`core/${name}`, "utf8")).join("");
   expect(LOG_MARKS.filter(([part]) => !core.includes(part))).toEqual([]);

@@ -13,7 +13,7 @@ import {
 
 const SEEDS = 25;
 
-test("whatever goes wrong with servers, disks and links, an ensemble keeps ZooKeeper's promises", () => {
+test("random fault schedules violate no invariant", () => {
   const premises = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const scenario = drawScenario(seed);
@@ -43,7 +43,7 @@ test.each([4, 7])(
   },
 );
 
-test("a first epoch that begins elsewhere than from zero is no transaction's, to any checker", () => {
+test("an initial zxid counter above zero raises no false alarm", () => {
   const ensemble = {
     localSessionsEnabled: true,
     localSessionsUpgradingEnabled: true,
@@ -71,7 +71,7 @@ test.each(FOUND_WITHIN)("an ensemble with %s is caught within %d seeds", (mutant
   expect(seed).toBeLessThanOrEqual(seeds);
 });
 
-test("the same seed gives the same life of an ensemble, event by event", () => {
+test("the same seed gives the same run, event by event", () => {
   const found = findDivergence(
     (attach) => void runScenario(drawScenario(2), { attach: (world) => attach(world.trace) }),
   );

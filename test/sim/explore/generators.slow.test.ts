@@ -7,7 +7,7 @@ import type { Scenario } from "../../../sim/index.ts";
 import { drawScenario, readScenario, runScenario, writeScenario } from "../../../sim/index.ts";
 import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import type { Mark } from "../../../sim/run/marks.ts";
-import { tellIneffective } from "../../../sim/timeline/ineffective.ts";
+import { formatIneffective } from "../../../sim/timeline/ineffective.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 
 const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
@@ -53,7 +53,7 @@ test.each(Object.keys(OPERATIONS))("the operation %s takes place in most of its 
 
 test("no generated value is changed or ignored, and every scenario is a valid file", () => {
   for (const one of [...SMALL, ...RANDOM]) {
-    expect(tellIneffective(one), one.name).toEqual([]);
+    expect(formatIneffective(one), one.name).toEqual([]);
     expect(readScenario(writeScenario(one))).toEqual(one);
   }
 });
@@ -67,7 +67,7 @@ const SETTINGS = GROUPS.flatMap((group) =>
 
 // minSessionTimeout only follows tickTime, and no generated client asks for less.
 test.each(SETTINGS.filter(([, key]) => key !== "minSessionTimeout"))(
-  "the drawn %s.%s changes some run",
+  "the generated setting %s.%s affects at least one run",
   (group, key) => {
     const changesRun = (one: Scenario) => {
       const { [key]: value, ...rest } = { ...one[group] } as Record<string, unknown>;

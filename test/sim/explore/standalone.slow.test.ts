@@ -8,7 +8,7 @@ import { readScenario, runScenario, writeScenario } from "../../../sim/index.ts"
 const standalone = true;
 const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
 
-test("whatever a crash leaves on the disk, every acknowledged write is recovered", () => {
+test("standalone: every acknowledged write is recovered after any crash or power loss", () => {
   const seen = new Set<string>();
   const listeners = [{ fact() {}, log: (_host: string, _level: string, message: string) => void seen.add(message) }];
   // 167: the disk is full until the end. 588: an auth reply overtakes writes. 1052: the disk is full before the first txn.
@@ -35,7 +35,7 @@ test("different seeds give different runs of one scenario", () => {
   expect(new Set(seeds(3).map((seed) => runScenario({ ...drawn, seed }).hash)).size).toBe(3);
 });
 
-test("entries that only the kernel of a killed process had are made durable before others follow them", () => {
+test("standalone: recovery syncs a killed process's unsynced log entries before it appends more", () => {
   const calm = scenarioOf(1, { standalone });
   for (let appends = 4; appends < 8; appends++) {
     for (let syncs = 1; syncs < 5; syncs++) {

@@ -47,13 +47,13 @@ function textOf(world: Simulator, name: string): string {
 }
 const powerLoss: Fault = { kind: "crash", host: "one", power: "nothing", seed: 1, down: Infinity };
 
-test("a slow disk reports late, and is itself again when it is over", () => {
+test("slowDisk: delays operations until the fault ends", () => {
   // The directory's sync waits for the file's.
   const { synced } = writer([{ when: { at: 25 }, fault: { kind: "slowDisk", host: "one", by: 4, lasts: 30 } }], 90);
   expect(synced.map((at) => at % 10)).toEqual([0, 0, 0, 0, 0, 0, 4, 8, 4, 8, 4, 8, 0, 0, 0, 0, 0, 0]);
 });
 
-test("what a lying disk has synced does not outlive a loss of power, unless it was written in the end", () => {
+test("lyingSync: a power loss during the fault loses synced data, and one after it does not", () => {
   const lying: ScheduledFault = { when: { at: 25 }, fault: { kind: "lyingSync", host: "one", lasts: 30 } };
   expect(writer([], 48).log).toBe("abcde");
   expect(writer([{ when: { at: 47 }, fault: powerLoss }], 48).log).toBe("abcde");
@@ -63,18 +63,18 @@ test("what a lying disk has synced does not outlive a loss of power, unless it w
   expect(writer([lying, { when: { at: 47 }, fault: { ...powerLoss, power: "everything" } }], 48).log).toBe("abcde");
 });
 
-test("a misdirected write is where it does not belong, and not where it does", () => {
+test("misdirect: the append overwrites another offset and leaves zeros at its own", () => {
   const astray: Fault = { kind: "misdirect", host: "one", name: "/log.", to: 4 };
   expect(writer([{ when: { at: 25 }, fault: astray }], 48).log).toBe("adc.e");
 });
 
-test("rot strikes the newest file of a kind, somewhere in it", () => {
+test("rot: corrupts one byte of the newest matching file", () => {
   const rot: Fault = { kind: "rot", host: "one", name: "/log.", offset: 10, mask: 0x20 };
   expect(writer([{ when: { at: 25 }, fault: rot }], 48).log).toBe("aBcde");
   expect(writer([{ when: { at: 25 }, fault: { ...rot, name: "/snapshot." } }], 48).log).toBe("abcde");
 });
 
-test("who loses a disk has its configuration still, and who goes on with a copy what was on it then", () => {
+test("loseDisk keeps only the configuration, and oldDisk restores the copied content", () => {
   const lost = writer([{ when: { at: 25 }, fault: { kind: "loseDisk", host: "one", down: 10 } }], 58);
   expect([lost.log, textOf(lost.world, CONFIG), lost.world.host("one").runs]).toEqual(["def", "xx", 2]);
   const old = writer([{ when: { at: 25 }, fault: { kind: "oldDisk", host: "one", age: 20, down: 1 } }], 58);
@@ -82,7 +82,7 @@ test("who loses a disk has its configuration still, and who goes on with a copy 
   expect(old.world.host("one").runs).toBe(2);
 });
 
-test("a disk is full as long as anything fills it, and never has more room than it was made with", () => {
+test("diskFull: overlapping faults keep the disk full, and healing restores only its original capacity", () => {
   const world = new Simulator({ seed: 1 });
   const disk = { ...FAST_DISK, capacity: 8 };
   const host = world.addHost({ name: "one", boot: () => idle, disk });
@@ -98,7 +98,7 @@ test("a disk is full as long as anything fills it, and never has more room than 
   expect([written(2), written(20), written(50)]).toEqual([3, 2, 3]);
 });
 
-test("until a slow process has heard that a write failed, nothing behind it is written", () => {
+test("diskError: appends after a failed one are dropped until the slow process learns of the failure", () => {
   const world = new Simulator({ seed: 1 });
   const heard: string[] = [];
   const host = world.addHost({
@@ -116,7 +116,7 @@ test("until a slow process has heard that a write failed, nothing behind it is w
   expect(textOf(world, LOG)).toBe("");
 });
 
-test("a server that lost its disk gets everything from the others", () => {
+test("loseDisk: the server gets all data back from the other members", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(5000)).toBe(true);

@@ -19,7 +19,7 @@ function started(seed = 1): Ensemble {
   return ensemble;
 }
 
-test("a crash that strikes again falls into the next run, and the one after that is left alone", () => {
+test("crash with again: the host crashes once more after its restart, and then no more", () => {
   const runs: number[] = [];
   const crash = { kind: "crash", host: "one", seed: 1, down: 10, again: 3, power: "everything" } as const;
   const world = new Simulator({ seed: 1, faults: [{ when: { at: 50 }, fault: crash }] });
@@ -43,7 +43,7 @@ test("a crash that strikes again falls into the next run, and the one after that
   expect(world.host("one").runs).toBe(3);
 });
 
-test("who dies while it is down starts when everything that keeps it down is over", () => {
+test("crash: a host that is already down restarts at the later of the two restart times", () => {
   const startOf = (...downs: readonly Millis[]): number => {
     const world = new Simulator({ seed: 1 });
     const host = world.addHost({ name: "one", boot: () => idle });
@@ -57,7 +57,7 @@ test("who dies while it is down starts when everything that keeps it down is ove
   expect([startOf(100), startOf(100, 300), startOf(100, 20), startOf(100, Infinity)]).toEqual([110, 320, 110, 1000]);
 });
 
-test("a client that dies or is stopped comes back with another session, and does what is left of its steps in time", () => {
+test("a client that is killed or stopped opens a new session and finishes its remaining steps", () => {
   const cases: (readonly [fault: Fault, goesOnAt: Millis])[] = [
     [{ kind: "crash", host: "client1", seed: 1, down: 100 }, 1500],
     [{ kind: "stop", host: "client1" }, 1500],
@@ -79,7 +79,7 @@ test("a client that dies or is stopped comes back with another session, and does
   }
 });
 
-test("a slow process does one thing after the other, in order, its deadlines too, and catches up", () => {
+test("slowProcess: events and deadlines are handled late but in order, and the process catches up", () => {
   const log: string[] = [];
   const world = new Simulator({
     seed: 1,
@@ -105,7 +105,7 @@ test("a slow process does one thing after the other, in order, its deadlines too
   expect(log).toEqual(["7 a", "14 b", "21 c", "28 d", "35 deadline", "42 e", "49 f", "56 deadline", "76 deadline"]);
 });
 
-test("a slow process that is stopped too, or dies, keeps nothing back in the end", () => {
+test("slowProcess: no event stays queued after a pause or a crash during the fault", () => {
   const slow: Fault = { kind: "slowProcess", host: "server", by: 3, lasts: 200 };
   const { world, log } = pair([
     { when: { at: 20 }, fault: slow },
@@ -119,7 +119,7 @@ test("a slow process that is stopped too, or dies, keeps nothing back in the end
   expect(got.filter((at) => at > 300).length).toBeGreaterThan(8);
 });
 
-test("clocks that drift make a process early or late, and only as long as it lasts", () => {
+test("drift: timers fire early or late only while the fault lasts", () => {
   const ticks: number[] = [];
   const world = new Simulator({
     seed: 1,
@@ -139,7 +139,7 @@ test("clocks that drift make a process early or late, and only as long as it las
   expect(ticks).toEqual([40, 80, 110, 130, 150, 170, 190, 220, 260, 300]);
 });
 
-test("of two servers with one id the stranger takes nobody's place, and is itself again after a while", () => {
+test("twin: a server with a duplicate id displaces no member, and rejoins with its own id afterwards", () => {
   const ensemble = started();
   const leader = ensemble.leader()!;
   const [one, other] = ensemble.voters.filter((name) => name !== leader);

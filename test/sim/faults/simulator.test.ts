@@ -7,7 +7,7 @@ import { after, bytes, pair } from "../../support/pair.ts";
 
 const FILE = "log/version-2/a" as FileName;
 
-test("a killed process closes its connections, and a new run is reached again", () => {
+test("crash: a killed process closes its connections, and accepts new ones after its restart", () => {
   const crash = { kind: "crash", host: "server", seed: 1, down: 15 } as const;
   const { world, log } = pair([{ when: { at: 35 }, fault: crash }]);
   world.run({ until: 80 });
@@ -22,7 +22,7 @@ test("a killed process closes its connections, and a new run is reached again", 
   ]);
 });
 
-test("a host that lost power says nothing; its peer learns from the next run's kernel", () => {
+test("power loss: the peer is not notified until the restarted host resets the connection", () => {
   const crash = { kind: "crash", host: "server", power: "nothing", seed: 1, down: 300 } as const;
   const { world, log } = pair([{ when: { at: 35 }, fault: crash }]);
   world.run({ until: 1500 });
@@ -31,7 +31,7 @@ test("a host that lost power says nothing; its peer learns from the next run's k
   expect(seen).toContain("client connected 2");
 });
 
-test("a blocked direction holds bytes back and delivers them when it opens; connecting fails meanwhile", () => {
+test("block: bytes are delivered only after the fault ends, and connection attempts fail meanwhile", () => {
   const block = { kind: "block", from: "server", to: "client", lasts: 40 } as const;
   const { world, log } = pair([{ when: { at: 35 }, fault: block }]);
   world.run({ until: 100 });
@@ -43,7 +43,7 @@ test("a blocked direction holds bytes back and delivers them when it opens; conn
   expect(start.log).toContainEqual(expect.stringMatching(/client closed 1 unreachable/));
 });
 
-test("a reset is told to both sides; a half-open connection to one, and the other when it sends", () => {
+test("cut: a reset reaches both sides; a half-open connection fails at the second side only when it sends", () => {
   const reset = pair([{ when: { at: 35 }, fault: { kind: "cut", from: "client", to: "server", how: "reset" } }]);
   reset.world.run({ until: 38 });
   expect(after(reset.log, 35)).toEqual(["client closed 1 reset", "server closed 1 reset"]);
@@ -54,7 +54,7 @@ test("a reset is told to both sides; a half-open connection to one, and the othe
   expect(after(half.log, 40)).toEqual(["client closed 1 reset"]);
 });
 
-test("a partition keeps groups apart, a one-way one in one direction, and who is in no group is a bridge", () => {
+test("partition: separates the groups, in one direction if one-way, and a host in no group reaches all", () => {
   const apart = { kind: "partition", groups: [["client"], ["server"]], oneWay: false, lasts: 40 } as const;
   const both = pair([{ when: { at: 35 }, fault: apart }]);
   both.world.run({ until: 90 });
@@ -73,7 +73,7 @@ test("a partition keeps groups apart, a one-way one in one direction, and who is
   expect(bridge.log.at(-1)).toMatch(/^7\d client got/);
 });
 
-test("a slow link delays and keeps the order; healing ends whatever goes on", () => {
+test("slow: delays bytes without reordering, and heal ends all faults", () => {
   const slow = { kind: "slow", from: "client", to: "server", by: 25, lasts: Infinity } as const;
   const { world, log } = pair([{ when: { at: 15 }, fault: slow }]);
   world.run({ until: 50 });
@@ -88,7 +88,7 @@ test("a slow link delays and keeps the order; healing ends whatever goes on", ()
   expect(healed.log.at(-1)).toMatch(/^1[34]\d client got 1/);
 });
 
-test("a paused process misses nothing and does everything late, its deadlines too", () => {
+test("pause: the process handles all its input and deadlines after it resumes", () => {
   const { world, log } = pair([{ when: { at: 35 }, fault: { kind: "pause", host: "client", lasts: 100 } }]);
   world.run({ until: 160 });
   const between = log.filter((line) => Number(line.split(" ")[0]) > 35 && Number(line.split(" ")[0]) < 134);
@@ -96,7 +96,7 @@ test("a paused process misses nothing and does everything late, its deadlines to
   expect(after(log, 135).length).toBeGreaterThan(2);
 });
 
-test("a wall clock that steps takes nobody's deadlines along", () => {
+test("stepWall: a step of the wall clock moves no deadline", () => {
   const walls: number[] = [];
   const nows: number[] = [];
   const world = new Simulator({
@@ -119,7 +119,7 @@ test("a wall clock that steps takes nobody's deadlines along", () => {
   expect(walls[3]! - walls[2]!).toBe(10 - 60_000);
 });
 
-test("a crash strikes at the protocol point it names", () => {
+test("a crash with a protocol trigger happens exactly at that point", () => {
   const points: ScheduledFault["when"][] = [
     { host: "one", nth: 2, disk: "append" },
     { host: "one", nth: 1, disk: "sync", name: "version-2/a" },
@@ -157,7 +157,7 @@ test("a crash strikes at the protocol point it names", () => {
   ]);
 });
 
-test("a host that crashes when another one says something takes nothing of that one's along", () => {
+test("a crash triggered by another host's event does not drop that host's effects", () => {
   const crash = { kind: "crash", host: "two", seed: 1, down: Infinity } as const;
   const world = new Simulator({ seed: 1, faults: [{ when: { host: "one", nth: 1, fact: "durable" }, fault: crash }] });
   const actor: Actor = {
@@ -174,7 +174,7 @@ test("a host that crashes when another one says something takes nothing of that 
   expect([...world.host("one").disk.files()].map(([, content]) => String.fromCharCode(...content))).toEqual(["1"]);
 });
 
-test("faults can be written down and read by people", () => {
+test("faults are formatted as readable text", () => {
   const faults: ScheduledFault[] = [
     { when: { at: 35 }, fault: { kind: "pause", host: "a", lasts: 5 } },
     { when: { host: "a", nth: 3, disk: "sync", name: "log." }, fault: { kind: "stepWall", host: "a", by: -5 } },
@@ -185,7 +185,7 @@ test("faults can be written down and read by people", () => {
   ]);
 });
 
-test("a run that depends on anything but its seed is told where it first parts", () => {
+test("findDivergence: reports the first differing event of a nondeterministic run", () => {
   let hidden = 0;
   const run = (stray: boolean): string | undefined => {
     const found = findDivergence((attach) => {
@@ -203,7 +203,7 @@ test("a run that depends on anything but its seed is told where it first parts",
   expect(report).toMatch(/1 .*somebody +noted +draw 1\n +2 .*somebody +noted +draw 2$/);
 });
 
-test("recording lines does not change the run", () => {
+test("recording a transcript does not change the run", () => {
   const hashes = [false, true].map((wordy) => {
     const crash = { kind: "crash", host: "server", power: "mixed", seed: 1, down: 15 } as const;
     const { world } = pair([{ when: { at: 35 }, fault: crash }]);
@@ -214,7 +214,7 @@ test("recording lines does not change the run", () => {
   expect(hashes[0]).toBe(hashes[1]);
 });
 
-test("a drifting clock makes a process's timers early or late by the world's clock", () => {
+test("clock drift makes a process's timers fire early or late in virtual time", () => {
   const fired = [0, 100_000, -100_000].map((drift) => {
     const world = new Simulator({ seed: 1 });
     let at = 0;

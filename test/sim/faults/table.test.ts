@@ -24,7 +24,7 @@ function refused(record: unknown): string[] {
 }
 
 test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
-  "%s survives JSON and is told in English",
+  "the fault kind %s survives JSON, is formatted as text, and draws valid faults",
   (_, kind) => {
     const example = { when: { at: 100 }, fault: kind.example } as ScheduledFault;
     expect(throughJson(example)).toEqual(example);
@@ -50,7 +50,7 @@ test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
   },
 );
 
-test("a record that is wrong is refused with where and what would be right", () => {
+test("an invalid fault is refused with its location and the expected value", () => {
   const pause = { kind: "pause", host: "server1", lasts: 5 };
   expect(refused({ when: { at: 5 }, fault: { ...pause, kind: "pauze" } })).toEqual([
     expect.stringMatching(/^fault\.kind: expected a kind of fault: crash, stop, pause, /),

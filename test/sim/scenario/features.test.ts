@@ -17,7 +17,7 @@ test.each([
   expect(runScenario(given, { brief }).violation).toBeUndefined();
 });
 
-test("a probe fails on a server that accepts a client from the future", () => {
+test("a probe fails on a server that accepts a client with a newer zxid than its own", () => {
   const { violation } = runScenario(scenario({ probes: ["resume"], calmAt: 100 }), {
     mutants: new Set(["newer-clients-accepted"]),
   });
@@ -45,7 +45,7 @@ test.each([
   expect(waived!.givesUp.length > 0).toBe(isWaived);
 });
 
-test("an observer's lost disk excuses that observer only", () => {
+test("an observer's lost disk waives violations of that observer only", () => {
   const loss = at(0, { kind: "loseDisk", host: "server4", down: 1 });
   const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);

@@ -37,7 +37,7 @@ test.each([
   { clients: [{ steps: [{ at: 1, op: "creat", path: "/a" }] }] },
   { clients: [{ steps: [{ at: 1, op: "create", path: "a" }] }] },
   { clients: [{ steps: [{ at: 1, op: "create", path: "/a", expect: "FINE" }] }] },
-])("%j is refused by both", (file) => {
+])("%j is refused by both the JSON Schema and readScenario", (file) => {
   expect(isValid(file)).toBe(false);
   expect(() => readScenario(JSON.stringify(file))).toThrow(/: /);
 });

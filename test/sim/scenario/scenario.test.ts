@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import { drawScenario, readScenario, runScenario, scenario as scenarioOf, writeScenario } from "../../../sim/index.ts";
 
-test("a scenario that was drawn or has a name survives being written and read, and gives the same run", () => {
+test("generated and named scenarios give the same run after being written and read", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const drawn = drawScenario(seed);
     expect(readScenario(writeScenario(drawn))).toEqual(drawn);
@@ -17,7 +17,7 @@ test("a file may begin with a byte-order mark", () => {
   expect(readScenario('\uFEFF{"seed": 2}').seed).toBe(2);
 });
 
-test("a partition is one for both sides unless it says otherwise", () => {
+test("a partition is two-way by default", () => {
   const groups = [["server3"], ["server1", "server2"]];
   const runOf = (more: object): number => {
     const fault = { kind: "partition", groups, lasts: 1000, ...more };
@@ -92,7 +92,7 @@ test.each<[string, string | RegExp]>([
   expect(() => readScenario(text)).toThrow(reason);
 });
 
-test("nothing is wrong where clients may not create anything below the root", () => {
+test("a scenario whose root ACL forbids creating nodes raises no false alarm", () => {
   const steps = [{ at: 500, op: "setACL", path: "/", acl: "read" }] as const;
   expect(runScenario(scenarioOf({ clients: [{ steps }, {}] })).violation).toBeUndefined();
 });

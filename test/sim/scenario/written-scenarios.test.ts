@@ -8,16 +8,16 @@ const run = (file: object, full = false): Timeline =>
 const tell = (file: object, full = false): string => formatTimeline(run(file, full), Infinity);
 const at = (time: number, fault: object): object => ({ when: { at: time }, fault });
 
-describe("roles", () => {
+describe("faults that name a role such as leader", () => {
   const kill = { kind: "crash", host: "leader", down: 500 };
 
-  test("a role is resolved when its fault strikes, and a vacant one is waited for", () => {
+  test("the role is resolved at injection, and the fault waits while no server has it", () => {
     const text = tell({ faults: [at(500, kill), at(501, kill)] });
     expect(text).toMatch(/0\.500 +server3 is killed[^]*server2 leads epoch 2[^]*server2 is killed/);
     expect(text).not.toContain("never triggered");
   });
 
-  test("a role stands for several servers, and one that stays vacant is reported", () => {
+  test("a role can stand for several servers, and a role that no server takes is reported", () => {
     const text = tell({
       faults: [
         at(100, { kind: "pause", host: "follower", lasts: 10 }),
@@ -33,13 +33,13 @@ describe("roles", () => {
   test.each([
     [{ host: "server3", fact: "proposed", nth: 1 }, kill],
     [{ at: 500 }, { kind: "loseDisk", host: "leader", down: 100 }],
-  ])("at %j a role gives the run and the waivers of its server", (when, fault) => {
+  ])("at %j a fault on a role gives the same run and waivers as one on its server", (when, fault) => {
     const { report } = run({ faults: [{ when, fault }] });
     expect(report).toEqual(run({ faults: [{ when, fault: { ...fault, host: "server3" } }] }).report);
     expect(report.violation).toBeUndefined();
   });
 
-  test("a trigger names no role", () => {
+  test("a trigger that names a role is refused", () => {
     const faults = [{ when: { host: "leader", fact: "proposed", nth: 1 }, fault: kill }];
     expect(() => run({ faults })).toThrow("faults.0.when: a trigger names a host");
   });

@@ -39,7 +39,7 @@ test("points are grouped by the server's state and the step", () => {
   expect(points.every(({ at }) => at < SNAP.calmAt)).toBe(true);
 });
 
-test("a fault at a point's trigger strikes when the recorded run passed it, also from a file", () => {
+test("a recorded point's trigger fires at the same time in a replay, also from a file", () => {
   for (const point of lastOfEachKind.values()) {
     const placed = { when: point.trigger(), fault: { kind: "stepWall", host: "server2", by: 0 } } as const;
     const derived = readScenario(writeScenario({ ...SNAP, faults: [...SNAP.faults, placed] }));
@@ -54,7 +54,7 @@ test("a fault at a point's trigger strikes when the recorded run passed it, also
   }
 });
 
-test("a fault placed while the run lasts gives the same run as its trigger", () => {
+test("a fault injected during a run gives the same run as a replay with its trigger", () => {
   const fault = { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 5 } as const;
   for (const [, point] of [...lastOfEachKind].filter((_, i) => i % 5 === 0)) {
     const when = point.trigger();

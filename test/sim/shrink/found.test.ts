@@ -25,6 +25,6 @@ test("All servers apply the same transactions in the same order", () => {
   expect(runScenario(SCENARIO).violation).toBeUndefined();
 });
 
-test("but not with diff-when-absent", () => {
+test("I6 is violated with diff-when-absent", () => {
   expect(runScenario(SCENARIO, { mutants: new Set(["diff-when-absent"]) }).violation?.invariant).toBe("I6");
 });

@@ -6,12 +6,13 @@ import { expect, test } from "vitest";
 import type { MutantName } from "../../../core/mutants.ts";
 import { drawScenario } from "../../../sim/explore/draw-scenario.ts";
 import type { Scenario } from "../../../sim/scenario/scenario.ts";
-import { readScenario, scenario, writeScenario } from "../../../sim/scenario/scenario.ts";
+import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
+import { scenario } from "../../../sim/scenario/scenario.ts";
 import { runScenario } from "../../../sim/replay/run-scenario.ts";
 import type { Failure } from "../../../sim/shrink/search.ts";
 import { drop } from "../../../sim/base/delta-debugging.ts";
 import { merged, withoutClient, withoutServer } from "../../../sim/shrink/hosts.ts";
-import { rounderThan } from "../../../sim/shrink/plainer.ts";
+import { rounderThan } from "../../../sim/shrink/defaults.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
 import { writeTest } from "../../../sim/shrink/write-test.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
@@ -56,7 +57,7 @@ const CROWDED: Scenario = scenario({
   calmAt: 4000,
 });
 
-test("a failure keeps what it takes and nothing else, and is the same failure", () => {
+test("shrink: keeps only the needed steps and faults, and violates the same invariant", () => {
   const mutants = new Set<MutantName>(["diff-when-absent"]);
   const before = runScenario(CROWDED, { mutants }).violation;
   const shrunk = shrink(CROWDED, { mutants, runs: 60 })!;
@@ -68,7 +69,7 @@ test("a failure keeps what it takes and nothing else, and is the same failure", 
   expect(runScenario(shrunk.scenario).violation).toBeUndefined();
 });
 
-test("so many runs give the same result each time, and a scenario without a failure gives none", () => {
+test("shrink: is deterministic under a limit on runs, and returns nothing for a passing scenario", () => {
   const mutants = new Set<MutantName>(["commit-without-quorum"]);
   const seed = drawScenario(1);
   const found: number[] = [];
@@ -78,7 +79,7 @@ test("so many runs give the same result each time, and a scenario without a fail
   expect(shrink(scenario({}))).toBeUndefined();
 });
 
-test("every result on the way fails from its file exactly as reported, also in the last phase of a run", () => {
+test("shrink: every intermediate result fails from its file as reported, also for a violation in the last phase", () => {
   const mutants = new Set<MutantName>(["vain-leader-insists"]);
   const found: Failure[] = [];
   const given = { ...BY_HAND.get("vain-leader-insists")!, clients: CROWDED.clients.slice(1) };
@@ -88,7 +89,7 @@ test("every result on the way fails from its file exactly as reported, also in t
     expect(runScenario(readScenario(writeScenario(one)), { mutants }).violation).toEqual(violation);
 });
 
-test("requests go before anything else is tried, and the search ends by itself", () => {
+test("shrink: removes requests first, and ends without a limit", () => {
   const steps = Array.from({ length: 200 }, (_, i): Step => ({ at: 100 + 10 * i, op: "create", path: `/n${i}` }));
   const needed: Step[] = [
     { at: 700, op: "addWatch", path: "/" },
@@ -106,7 +107,7 @@ test("requests go before anything else is tried, and the search ends by itself",
   expect(shrunk.runs).toBeLessThan(500);
 });
 
-test("what is dropped is dropped in halves first, until every single thing is needed", () => {
+test("delta debugging removes halves first, and ends when every remaining item is needed", () => {
   const items = Array.from({ length: 64 }, (_, i) => i);
   let attempts = 0;
   let left: readonly number[] = items;
@@ -120,7 +121,7 @@ test("what is dropped is dropped in halves first, until every single thing is ne
   expect(attempts).toBeLessThan(64);
 });
 
-test("when a host goes, whatever is about it goes too, and those behind it move up everywhere", () => {
+test("shrink: removing a host removes its faults and steps, and renumbers the later hosts", () => {
   const fewer = withoutServer(CROWDED, 2);
   expect(fewer).toMatchObject({ voters: 4, observers: 1 });
   expect(fewer.faults.map(({ fault }) => fault)).toEqual([
@@ -143,13 +144,13 @@ test("when a host goes, whatever is about it goes too, and those behind it move 
   ]);
 });
 
-test("numbers become rounder", () => {
+test("shrink: proposes rounder numbers", () => {
   expect(rounderThan(1887)).toEqual([1000, 2000, 1900, 1890]);
   expect(rounderThan(-34)).toEqual([-10, -30]);
   expect(rounderThan(7)).toEqual([1]);
 });
 
-test("a failure becomes a test in TypeScript that is typed, runs and passes once the promise is kept", async () => {
+test("writeTest: the generated test type-checks, runs, and passes without the bug", async () => {
   const file = join(ROOT, "test/sim/shrink/found.json");
   const options = { mutants: ["diff-when-absent"], seeds: 20, from: "../../../sim/index.ts" } as const;
   const violation = { invariant: "I6", what: "server3 applied 2:2 after 1:2, others after 2:1" };
@@ -158,7 +159,7 @@ test("a failure becomes a test in TypeScript that is typed, runs and passes once
   await expect(await format(text, { ...style, parser: "typescript" })).toMatchFileSnapshot("found.test.ts");
 });
 
-test("a scenario that fails with some seeds only is tested with several, and settings come along", () => {
+test("writeTest: a scenario that fails only with some seeds is tested with several, with its settings", () => {
   const faults = [{ when: { at: 5 }, fault: { kind: "pause", host: "server1", lasts: Infinity } }] as const;
   const slow = scenario({ faults, network: { ...CROWDED.network, latency: [20, 6000] }, config: { snapCount: 3 } });
   const text = writeTest(slow, { invariant: "D1", what: "x" }, { mutants: [], seeds: 5 });
@@ -169,7 +170,7 @@ test("a scenario that fails with some seeds only is tested with several, and set
   expect(text).toContain("expect(runScenario({ ...SCENARIO, seed }).violation).toBeUndefined();");
 });
 
-test("a saved failure fails as it did, and nothing that it is read and run by knows how scenarios are drawn", () => {
+test("a saved failure replays without loading the scenario generators", () => {
   for (const name of readdirSync(join(ROOT, "test/sim/shrink")).filter((file) => file.endsWith(".json"))) {
     const found = readScenario(readFileSync(join(ROOT, "test/sim/shrink", name), "utf8"));
     const [, invariant, mutant] = /^Breaks (\S+) with (\S+)\.$/.exec(found.about)!;
@@ -177,7 +178,7 @@ test("a saved failure fails as it did, and nothing that it is read and run by kn
     expect(violation?.invariant, name).toBe(invariant);
     expect(runScenario(found).violation, name).toBeUndefined();
   }
-  const reached = new Set(["sim/scenario/scenario.ts", "sim/replay/run-scenario.ts"]);
+  const reached = new Set(["sim/scenario/file.ts", "sim/replay/run-scenario.ts"]);
   for (const file of reached) {
     for (const target of importsOf(readFileSync(join(ROOT, file), "utf8"))) {
       if (target.startsWith(".")) reached.add(normalize(join(dirname(file), target)));

@@ -36,7 +36,7 @@ const ALONE: Scenario = scenario({
   ],
 });
 
-test("a story tells who leads, what goes wrong, what became of a write, and how a server came back", () => {
+test("a timeline shows the leader, the faults, a write's outcome and a server's recovery", () => {
   const { opening, lines, verdict, report } = timelineOf(ALONE);
   expect(opening).toEqual(["alone: 3 servers, 1 client, 2 faults.", "A leader writes alone."]);
   const texts = lines.map(({ text }) => text);
@@ -61,7 +61,7 @@ test("a story tells who leads, what goes wrong, what became of a write, and how 
   expect(verdict.join()).toMatch(/^All invariants held: \d+ events in 30\.\d+ s of virtual time\.$/);
 });
 
-test("where faults excuse something, a story that ends well says so", () => {
+test("the timeline of a passing run lists the waivers that applied", () => {
   const fault = { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 } as const;
   const { verdict } = timelineOf(scenario({ faults: [{ when: { at: 300 }, fault }] }));
   expect(verdict).toEqual([
@@ -70,7 +70,7 @@ test("where faults excuse something, a story that ends well says so", () => {
   ]);
 });
 
-test("a violation is explained: who did what, what must hold, and the life of the transaction that it is about", () => {
+test("a violation's timeline gives the message, the invariant and the history of the txn that it names", () => {
   const { lines, verdict } = timelineOf(ALONE, { mutants: new Set(["diff-when-absent"]) });
   expect(verdict[0]).toMatch(/^I6 \(total order\) is violated: server3 applied 2:\d after 1:2, others after 1:1\.$/);
   expect(verdict[1]).toBe("Invariant: All servers apply the same transactions in the same order.");
@@ -80,7 +80,7 @@ test("a violation is explained: who did what, what must hold, and the life of th
   expect(lines.some(({ text, weight }) => weight === "key" && text.includes("proposes it as 1:2"))).toBe(true);
 });
 
-test("a fault whose moment never came is named: it has shown nothing", () => {
+test("a timeline lists the faults that never triggered", () => {
   const fault = { kind: "crash", host: "server1", seed: 1, down: 100 } as const;
   const { verdict } = timelineOf(scenario({ faults: [{ when: { host: "server1", fact: "adopted", nth: 9 }, fault }] }));
   expect(verdict[1]).toBe(
@@ -88,7 +88,7 @@ test("a fault whose moment never came is named: it has shown nothing", () => {
   );
 });
 
-test("what is asked for in vain again and again is told once, and one by one where nothing may be left out", () => {
+test("identical failed requests are collapsed into one line, except in a full timeline", () => {
   const creates = Array.from({ length: 8 }, (_, i) => ({ at: 200 + i, op: "create", path: "/a" }) as const);
   const reads = Array.from({ length: 9 }, (_, i) => ({ at: 400 + i, op: "getData", path: "/a" }) as const);
   const busy = scenario({ clients: [{ steps: [...creates, ...reads] }] });
@@ -101,7 +101,7 @@ test("what is asked for in vain again and again is told once, and one by one whe
   expect(lines.map(({ text }) => text)).toContain("client1 creates /a: NODEEXISTS, 7 times");
 });
 
-test("a long story keeps its end, and says how things stand where it leaves something out", () => {
+test("a long timeline keeps its end, and shows the servers' states where it omits events", () => {
   const faults = Array.from({ length: 60 }, (_, i) => ({
     when: { at: 1000 + i * 20 },
     fault: { kind: "pause", host: "client1", lasts: 1 + i } as const,
@@ -116,7 +116,7 @@ test("a long story keeps its end, and says how things stand where it leaves some
   expect(full.lines).toEqual(expect.arrayContaining(short.lines.slice(-10).filter(({ weight }) => weight === "turn")));
 });
 
-test("what happens again and again is told once", () => {
+test("repeated lines are collapsed", () => {
   const full = { when: { at: 500 }, fault: { kind: "diskFull", host: "server2", room: 0, lasts: 3000 } } as const;
   const kill = { when: { at: 600 }, fault: { kind: "crash", host: "server3", seed: 1, down: 100 } } as const;
   const { lines } = timelineOf(
@@ -130,7 +130,7 @@ test("what happens again and again is told once", () => {
   ]);
 });
 
-test("a run can be had word by word, for some hosts and for some time", () => {
+test("a transcript can be filtered by host and by time", () => {
   const wanted = { transcript: true, packets: true, from: 400_000, until: 500_000, hosts: ["server3"] };
   const recorded = new Transcript(wanted);
   timelineOf(ALONE, { attach: (world) => recorded.attach(world) });
@@ -144,7 +144,7 @@ test("a run can be had word by word, for some hosts and for some time", () => {
   }
 });
 
-test("sentences are made of clauses, and lines end where they are full", () => {
+test("text helpers turn clauses into sentences and wrap lines", () => {
   expect([seconds(1_234_567), plural(1, "write"), plural(2, "write")]).toEqual(["1.234", "1 write", "2 writes"]);
   expect([list([]), list(["a"]), list(["a", "b", "c"])]).toEqual(["none", "a", "a, b and c"]);
   expect([sentence("server1 stops"), sentence("nothing passes")]).toEqual(["server1 stops.", "Nothing passes."]);

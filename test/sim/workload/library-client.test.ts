@@ -9,10 +9,10 @@ import { SessionTimes } from "../../../core/client/session-times.ts";
 import { Watching } from "../../../core/client/watching.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { READS } from "../../../scenarios/reads.ts";
-import { withOwnClient } from "../../../sim/explore/draw-own-client.ts";
+import { withOwnClient } from "../../../sim/explore/draw-library-clients.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
-import { readScenario, writeScenario } from "../../../sim/scenario/scenario.ts";
+import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
 

@@ -61,14 +61,14 @@ class Bench {
   }
 }
 
-test("what was synced survives with its name once the directory was synced too", () => {
+test("power loss: a file survives if both it and its directory were synced", () => {
   for (const survival of SURVIVALS) {
     const bench = new Bench().append(A, "kept").ask("sync", A).ask("syncDirectory", DIRECTORY).settle();
     expect(bench.losePower(survival)).toEqual({ [A]: "kept" });
   }
 });
 
-test("a name is lost without a sync of its directory, though its bytes were synced", () => {
+test("power loss: a synced file is lost if its directory was not synced", () => {
   const bench = new Bench().append(A, "bytes").ask("sync", A).settle();
   expect(bench.losePower("nothing")).toEqual({});
   // The other half of the hazard: the name is there and the bytes are not.
@@ -76,7 +76,7 @@ test("a name is lost without a sync of its directory, though its bytes were sync
   expect(other.losePower("nothing")).toEqual({ [A]: "" });
 });
 
-test("a rename is durable with its directory: until then either name may be found, never both", () => {
+test("power loss: before the directory is synced, a renamed file has its old or its new name, never both", () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 40; seed++) {
     const bench = new Bench().append(A, "new").append(B, "old").ask("sync", A).ask("sync", B);
@@ -88,14 +88,14 @@ test("a rename is durable with its directory: until then either name may be foun
   expect([...seen].toSorted()).toEqual([JSON.stringify({ [A]: "new", [B]: "old" }), JSON.stringify({ [B]: "new" })]);
 });
 
-test("a removed file may come back until its directory was synced", () => {
+test("power loss: a removed file may reappear until its directory is synced", () => {
   const bench = new Bench().append(A, "x").ask("sync", A).ask("syncDirectory", DIRECTORY);
   bench.settle().ask("remove", A).settle();
   expect(bench.content()).toEqual({});
   expect(bench.losePower("nothing")).toEqual({ [A]: "x" });
 });
 
-test("a truncation may be undone until the file was synced", () => {
+test("power loss: a truncation may be undone until the file is synced", () => {
   const bench = new Bench().append(A, "abcdef").ask("sync", A).ask("syncDirectory", DIRECTORY);
   bench.ask("truncate", A, { length: 2 }).settle();
   expect(bench.content()).toEqual({ [A]: "ab" });
@@ -104,7 +104,7 @@ test("a truncation may be undone until the file was synced", () => {
   expect(bench.losePower("nothing")).toEqual({ [A]: "abX" });
 });
 
-test("a killed process loses nothing that had reached the kernel, and everything that had not", () => {
+test("crash: writes that reached the kernel survive, and pending operations are lost", () => {
   const bench = new Bench().append(A, "written").settle().append(A, " under way");
   bench.disk.crash(undefined, new Prng(1));
   bench.settle();
@@ -113,7 +113,7 @@ test("a killed process loses nothing that had reached the kernel, and everything
   expect(bench.losePower("nothing")).toEqual({});
 });
 
-test("a prefix survives a loss that keeps prefixes, torn anywhere; a suffix leaves zeros before it", () => {
+test("power loss: prefix keeps the first unsynced bytes, and suffix keeps the last ones after zeros", () => {
   const whole = "0123456789abcdefghij";
   const prefixes = new Set<string>();
   const suffixes = new Set<string>();
@@ -139,7 +139,7 @@ test("a prefix survives a loss that keeps prefixes, torn anywhere; a suffix leav
   expect(suffixes.size).toBeGreaterThan(12);
 });
 
-test("whole sectors survive or not when any of them may", () => {
+test("power loss: sectors keeps or loses each sector as a whole", () => {
   const sector = (letter: string): string => letter.repeat(512);
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
@@ -158,7 +158,7 @@ test("whole sectors survive or not when any of them may", () => {
   expect(seen.size).toBe(8);
 });
 
-test("what was synced is never harmed by the loss of what came after, whatever is lost", () => {
+test("power loss: synced bytes survive in every mode", () => {
   const text = fc.string({ unit: fc.constantFrom("a", "b", "c"), minLength: 1, maxLength: 700 });
   const losses = fc.constantFrom(...SURVIVALS);
   fc.assert(
@@ -179,7 +179,7 @@ test("what was synced is never harmed by the loss of what came after, whatever i
   );
 });
 
-test("a full disk takes what fits, says so at the next sync, and nothing is appended in between", () => {
+test("a full disk writes what fits, fails the next sync, and drops appends until then", () => {
   const bench = new Bench(10)
     .append(A, "12345678")
     .ask("sync", A)
@@ -194,7 +194,7 @@ test("a full disk takes what fits, says so at the next sync, and nothing is appe
   expect(bench.content()).toEqual({ [A]: "12345678xy" });
 });
 
-test("what was asked to be appended before a failure was known is dropped, and no sync claims to cover it", () => {
+test("appends requested before the actor learns of a failure are dropped, and their sync fails", () => {
   const bench = new Bench();
   bench.disk.fail({ verb: "append", name: "", error: "io", times: 1 });
   bench.append(A, "first").ask("sync", A).append(A, "second").ask("sync", A).settle();
@@ -205,7 +205,7 @@ test("what was asked to be appended before a failure was known is dropped, and n
   expect(bench.content()).toEqual({ [A]: "third" });
 });
 
-test("a failure is known when a busy host gets round to it, not when the disk has told it", () => {
+test("a failure counts as known only when a busy host handles it", () => {
   const bench = new Bench();
   bench.disk.fail({ verb: "append", name: "a", error: "io", times: 1 });
   bench.late = [];
@@ -217,7 +217,7 @@ test("a failure is known when a busy host gets round to it, not when the disk ha
   expect(bench.append(A, "next").settle().content()).toEqual({ [A]: "next" });
 });
 
-test("after a failed sync its bytes are in doubt for ever, even if the next sync succeeds", () => {
+test("bytes of a failed sync may be lost at a power loss, even after a later sync succeeds", () => {
   const bench = new Bench().append(A, "one").ask("syncDirectory", DIRECTORY).settle();
   bench.disk.fail({ verb: "sync", name: "", error: "io", times: 1 });
   bench.ask("sync", A).append(A, "two").ask("sync", A).settle();
@@ -226,7 +226,7 @@ test("after a failed sync its bytes are in doubt for ever, even if the next sync
   expect(bench.losePower("nothing")).toEqual({ [A]: "\0\0\0two" });
 });
 
-test("every operation can be made to fail, by its kind and its name", () => {
+test("a fault can fail any disk operation, selected by its kind and file name", () => {
   const verbs: DiskVerb[] = [
     "append",
     "reserve",
@@ -253,7 +253,7 @@ test("every operation can be made to fail, by its kind and its name", () => {
   }
 });
 
-test("each operation is an event of its own: a crash can fall behind any of them", () => {
+test("a crash can fall between any two disk operations", () => {
   const seen = new Set<string>();
   for (let steps = 0; steps < 12; steps++) {
     const bench = new Bench()

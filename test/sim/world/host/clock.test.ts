@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Clock, STEADY_CLOCK } from "../../../../sim/world/host/clock.ts";
 
-test("a deadline's instant is the first at which the clock shows it, whatever the drift", () => {
+test("whenMonotonic gives the first time at which the clock shows the deadline, for any drift", () => {
   const drifts = fc.integer({ min: -500_000, max: 500_000 });
   fc.assert(
     fc.property(drifts, fc.integer({ min: 1001, max: 10_000_000 }), (drift, deadline) => {
@@ -15,7 +15,7 @@ test("a deadline's instant is the first at which the clock shows it, whatever th
   );
 });
 
-test("a clock goes on, however many faults slow it down", () => {
+test("a clock still advances, however many faults slow it down", () => {
   const clock = new Clock({ ...STEADY_CLOCK, monotonicOrigin: 0 });
   clock.drift(0, -600_000);
   clock.drift(0, -600_000);
@@ -24,14 +24,14 @@ test("a clock goes on, however many faults slow it down", () => {
   expect(clock.monotonic(20_000_000)).toBe(5000);
 });
 
-test("a step moves the wall clock and nothing else", () => {
+test("stepping the wall clock leaves the monotonic clock unchanged", () => {
   const clock = new Clock(STEADY_CLOCK);
   const before = [clock.monotonic(5_000_000), clock.wall(5_000_000)];
   clock.stepWall(-3_600_000);
   expect([clock.monotonic(5_000_000), clock.wall(5_000_000)]).toEqual([before[0], before[1]! - 3_600_000]);
 });
 
-test("a fast clock gains what its drift says", () => {
+test("a fast clock gains time in proportion to its drift", () => {
   const clock = new Clock({ ...STEADY_CLOCK, drift: 100, monotonicOrigin: 0 });
   expect(clock.monotonic(10_000_000_000)).toBe(10_001_000);
 });

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Agenda } from "../../../../sim/world/kernel/agenda.ts";
 
-test("events happen in the order of their instants, and of scheduling within one", () => {
+test("events run in order of time, and in order of scheduling at equal times", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(20), { maxLength: 200 }), (instants) => {
       const agenda = new Agenda();
@@ -19,7 +19,7 @@ test("events happen in the order of their instants, and of scheduling within one
   );
 });
 
-test("what is scheduled while an event happens comes in its turn, and never in the past", () => {
+test("an event scheduled during another runs in order, and never in the past", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(9), fc.nat(3)), { minLength: 1, maxLength: 60 }), (steps) => {
       const agenda = new Agenda();
@@ -44,7 +44,7 @@ test("what is scheduled while an event happens comes in its turn, and never in t
   );
 });
 
-test("time stands at the event that happens and can idle no further than the next one", () => {
+test("virtual time is that of the current event, and cannot skip the next one", () => {
   const agenda = new Agenda();
   agenda.schedule(100, { happen() {} }, 0);
   agenda.idleUntil(60);

@@ -24,7 +24,7 @@ test.each([
   expect(run).toThrow(`onStarted of server used ${name}:`);
 });
 
-test("a handler that swallows the error is found out all the same", () => {
+test("tripwires: a use of the real clock is reported even if the handler catches the error", () => {
   const run = (): void =>
     runOnce(() => {
       try {
@@ -36,7 +36,7 @@ test("a handler that swallows the error is found out all the same", () => {
   expect(run).toThrow("onStarted of server used Math.random");
 });
 
-test("given instants may be computed with", () => {
+test("tripwires: a handler may compute with given dates", () => {
   let seen = "";
   runOnce(() => void (seen = new Date(86_400_000).toISOString() + String(new Date(0) instanceof Date)));
   expect(seen).toBe("1970-01-02T00:00:00.000Ztrue");
@@ -50,7 +50,7 @@ function ambient(): unknown[] {
   );
 }
 
-test("outside handlers, and after a run, everything is as it was", () => {
+test("tripwires: globals work normally outside handlers, and are restored after a run", () => {
   const before = ambient();
   const world = new Simulator({ seed: 1 });
   world.addHost({ name: "server", boot: () => idle }).start();

@@ -1,11 +1,11 @@
-/** Lets some clients of a generated scenario take their steps through core/client. */
+/** Makes some clients of a generated scenario use the client library (core/client) instead of the raw protocol. */
 import type { Prng } from "../../core/base/prng.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 import type { MultiStep, Step } from "../workload/steps.ts";
 
-/** Converts one client, and each of the others by a coin toss. Read-only clients stay as they are. */
-export function withOwnClient(scenario: Scenario, prng: Prng): Scenario {
+/** Converts one client, and each other one with probability 1/2. Read-only clients stay as they are. */
+export function withLibraryClients(scenario: Scenario, prng: Prng): Scenario {
   const candidates = scenario.clients.flatMap(({ readOnly }, i) => (readOnly === true ? [] : [i]));
   if (candidates.length === 0) return scenario;
   const first = candidates[prng.below(candidates.length)];

@@ -15,14 +15,14 @@ import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
 
-/** How a learner is brought up to date. */
+/** A learner's synchronization: DIFF, TRUNC or SNAP. */
 interface Sync {
   readonly at: Micros;
   readonly how: number;
   readonly zxid: number;
-  /** What it had before. */
+  /** Its last zxid before. */
   readonly last: number;
-  /** Txns that it was sent. */
+  /** The number of txns that it received. */
   gained: number;
 }
 
@@ -47,11 +47,11 @@ interface NewEpoch {
   readonly epoch: number;
   readonly tip: number;
   readonly followers: string[];
-  /** What some of them went through first. */
+  /** Clauses for the learners that needed a synchronization, or observe. */
   readonly more: string[];
 }
 
-export class Narrator {
+export class TimelineBuilder {
   readonly #operations: Operations;
   readonly #listing: Listing;
   readonly #calmAt: Micros;
@@ -74,9 +74,9 @@ export class Narrator {
     this.#calmAt = calmAt;
   }
 
-  tell(events: readonly RunEvent[]): Line[] {
+  format(events: readonly RunEvent[]): Line[] {
     for (const event of events) this.#on(event);
-    this.#tellUnfinished();
+    this.#addUnfinished();
     this.#close();
     return this.#lines;
   }
@@ -92,10 +92,10 @@ export class Narrator {
       case "left":
         return this.#onLeft(at, event.host, event.reason);
       case "repair":
-        return interval.say(at, `${event.host} ${event.text}`, "key");
+        return interval.add(at, `${event.host} ${event.text}`, "key");
       case "said":
-        if (event.host === OPERATOR) return this.#turn(at, `the operator ${event.text}`, "key");
-        return interval.say(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
+        if (event.host === OPERATOR) return this.#milestone(at, `the operator ${event.text}`, "key");
+        return interval.add(at, `${event.host}: ${event.text}`, this.#listing.weightOf(event));
       case "connected": {
         const { connection } = event;
         interval.connected(connection, this.#sessions.has(connection.session));
@@ -108,7 +108,7 @@ export class Narrator {
         interval.part(at, this.#operations.ofCall(event.call)).answered = true;
         return;
       case "told":
-        return interval.watchTold(event.connection, event.event);
+        return interval.watchFired(event.connection, event.event);
       case "fact":
         return this.#onFact(at, event.host, event.name, event.a, event.b);
     }
@@ -116,29 +116,29 @@ export class Narrator {
 
   #onFault(at: Micros, fault: Fault, weight: Weight): void {
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#calmAt) return this.#turn(at, kindOf(fault).format(fault), weight);
-    if (fault.kind === "heal") return this.#turn(at, "all faults healed; checking recovery");
+    if (at < this.#calmAt) return this.#milestone(at, kindOf(fault).format(fault), weight);
+    if (fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
     if (fault.kind === "crash" && fault.down === Infinity) {
-      return this.#turn(at, `${fault.host} is killed; its session must expire`, weight);
+      return this.#milestone(at, `${fault.host} is killed; its session must expire`, weight);
     }
-    this.#turn(at, kindOf(fault).format(fault), weight);
+    this.#milestone(at, kindOf(fault).format(fault), weight);
   }
 
   #onEnded(at: Micros, host: string, exit: Exit): void {
     if (this.#servers.has(host)) Object.assign(this.#server(host), newServer());
     if (this.#killed.delete(host) || exit.kind === "crashed") return;
-    if (exit.kind === "threw") return this.#turn(at, `${host} fails: ${String(exit.error)}`);
-    this.#turn(at, exit.code === 0 ? `${host} stops` : `${host} exits: ${exit.reason}`);
+    if (exit.kind === "threw") return this.#milestone(at, `${host} fails: ${String(exit.error)}`);
+    this.#milestone(at, exit.code === 0 ? `${host} stops` : `${host} exits: ${exit.reason}`);
   }
 
-  /** That followers lose a leader that is no more goes without saying. */
+  /** No line is printed for a follower that leaves a leader that has already stopped leading. */
   #onLeft(at: Micros, host: string, reason: string): void {
     const server = this.#server(host);
     const { leader } = server;
     server.leader = "";
-    if (leader === host) return this.#turn(at, `${host} stops leading: ${reason}`);
+    if (leader === host) return this.#milestone(at, `${host} stops leading: ${reason}`);
     if (leader === "" || this.#server(leader).leader !== leader) return;
-    this.#interval.say(at, `${host} stops following ${leader}: ${reason}`);
+    this.#interval.add(at, `${host} stops following ${leader}: ${reason}`);
   }
 
   #onFact(at: Micros, host: string, name: FactName, a: number, b: number): void {
@@ -146,7 +146,7 @@ export class Narrator {
     switch (name) {
       case "recovered":
         server.last = a;
-        if (a > 0) this.#turn(at, `${host} restarts with last zxid ${formatZxid(a)}`);
+        if (a > 0) this.#milestone(at, `${host} restarts with last zxid ${formatZxid(a)}`);
         return;
       case "elected":
         server.chosen = `server${a}`;
@@ -182,7 +182,7 @@ export class Narrator {
     if (name === "proposed") part.proposedBy = host;
     else if (name === "durable") part.durable.push(host);
     else if (name === "acknowledged") part.acknowledged.push(host);
-    // Others repeat what their leader has decided.
+    // Followers only repeat the leader's commit.
     else if (name === "committed" && this.#server(host).leader === host) part.committedBy = host;
   }
 
@@ -191,7 +191,7 @@ export class Narrator {
     if (voters === undefined || this.#configurations.has(version)) return;
     this.#configurations.add(version);
     const quorum = `quorum ${Math.floor(voters.length / 2) + 1} of ${voters.length}`;
-    this.#interval.say(
+    this.#interval.add(
       at,
       `${host} activates configuration ${formatZxid(version)}: voters {${voters.join(", ")}}, ${quorum}`,
       "key",
@@ -208,40 +208,40 @@ export class Narrator {
   #onServing(at: Micros, host: string, role: number): void {
     if (role === ROLE_CODES.leading || role === ROLE_CODES.readonly) return;
     const server = this.#server(host);
-    const first = tellSynced(server.sync);
+    const first = formatSynced(server.sync);
     server.leader = server.elected?.leader ?? this.#newEpoch?.leader ?? server.chosen;
     server.elected = undefined;
     server.sync = undefined;
     const verb = role === ROLE_CODES.observing ? "observes" : "follows";
-    if (this.#newEpoch === undefined) return this.#interval.say(at, `${host} ${verb} ${server.leader}${first}`);
+    if (this.#newEpoch === undefined) return this.#interval.add(at, `${host} ${verb} ${server.leader}${first}`);
     if (first === "" && verb === "follows") this.#newEpoch.followers.push(host);
     else this.#newEpoch.more.push(`${host} ${verb}${first}`);
   }
 
-  #turn(at: Micros, text: string, weight: Weight = "turn"): void {
-    this.#tellUnfinished();
+  #milestone(at: Micros, text: string, weight: Weight = "turn"): void {
+    this.#addUnfinished();
     this.#close();
     this.#lines.push({ at, text, weight });
   }
   #close(): void {
-    this.#tellNewEpoch();
+    this.#addNewEpoch();
     this.#lines.push(...this.#interval.lines(this.#listing));
     this.#interval = new Interval(this.#toldMax);
   }
 
-  #tellNewEpoch(): void {
+  #addNewEpoch(): void {
     if (this.#newEpoch === undefined) return;
     const { at, leader, epoch, tip, followers, more } = this.#newEpoch;
     const having = tip > 0 ? ` with last zxid ${formatZxid(tip)}` : "";
     const clauses = [`${leader} leads epoch ${epoch}${having}`];
     if (followers.length > 0)
       clauses.push(`${list(followers.toSorted(byName))} follow${followers.length === 1 ? "s" : ""}`);
-    this.#interval.say(at, [...clauses, ...more].join("; "));
+    this.#interval.add(at, [...clauses, ...more].join("; "));
     this.#newEpoch = undefined;
   }
 
-  /** Elections and synchronisations that are interrupted. */
-  #tellUnfinished(): void {
+  /** Prints the elections and synchronizations that a milestone interrupts. */
+  #addUnfinished(): void {
     const voters = new Map<string, string[]>();
     let when = 0;
     for (const [host, server] of this.#servers) {
@@ -250,12 +250,12 @@ export class Narrator {
         when = Math.max(when, elected.at);
         voters.set(elected.leader, [...(voters.get(elected.leader) ?? []), host]);
       }
-      if (sync !== undefined) this.#interval.say(sync.at, `${host} ${tellSyncing(sync)}`);
+      if (sync !== undefined) this.#interval.add(sync.at, `${host} ${formatSyncing(sync)}`);
       server.elected = undefined;
       server.sync = undefined;
     }
     for (const [leader, hosts] of voters) {
-      this.#interval.say(when, `${list(hosts)} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
+      this.#interval.add(when, `${list(hosts)} elect${hosts.length === 1 ? "s" : ""} ${leader}`);
     }
   }
 
@@ -270,14 +270,14 @@ function newServer(): Server {
   return { pending: [], last: 0, elected: undefined, chosen: "", sync: undefined, leader: "" };
 }
 
-function tellSyncing({ how, zxid, last }: Sync): string {
+function formatSyncing({ how, zxid, last }: Sync): string {
   if (how === SYNC_CODES.diff && zxid === last) return "receives an empty DIFF";
   if (how === SYNC_CODES.trunc) return `receives TRUNC to ${formatZxid(zxid)}`;
   if (how === SYNC_CODES.snap) return `receives SNAP at ${formatZxid(zxid)}`;
   return `receives a DIFF after ${formatZxid(last)}`;
 }
 
-function tellSynced(sync: Sync | undefined): string {
+function formatSynced(sync: Sync | undefined): string {
   if (sync === undefined) return "";
   const { how, zxid, gained } = sync;
   const txns = gained === 0 ? "" : plural(gained, "transaction");

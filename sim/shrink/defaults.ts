@@ -1,11 +1,11 @@
-/** The same scenario in plainer surroundings: settings, networks, disks and clocks as they are by default. */
+/** Shrinking candidates that reset settings, network, disks, clocks and client options to their defaults. */
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_CLIENT, DEFAULT_SCENARIO, FEATURES } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 
-const SURROUNDINGS = ["network", "disk", "clocks", "config", "ensemble", "oneVolume"] as const;
+const ENVIRONMENT = ["network", "disk", "clocks", "config", "ensemble", "oneVolume"] as const;
 
-export const PLAIN_SURROUNDINGS: Pick<Scenario, (typeof SURROUNDINGS)[number]> = {
+export const DEFAULT_ENVIRONMENT: Pick<Scenario, (typeof ENVIRONMENT)[number]> = {
   network: DEFAULT_SCENARIO.network,
   disk: DEFAULT_SCENARIO.disk,
   clocks: DEFAULT_SCENARIO.clocks,
@@ -14,26 +14,26 @@ export const PLAIN_SURROUNDINGS: Pick<Scenario, (typeof SURROUNDINGS)[number]> =
   oneVolume: DEFAULT_SCENARIO.oneVolume,
 };
 
-/** The optional closing phases are much of the cost of a run that passes. */
+/** The optional phases are much of the cost of a run that passes. */
 export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario> {
   const { trouble: _trouble, probes: _probes, ...rest } = scenario;
   if (scenario.phases !== undefined) yield { ...rest, phases: [] };
   yield rest;
 }
 
-export function* plainSurroundings({ scenario }: Failure): Iterable<Scenario> {
+export function* defaultEnvironment({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ["trouble", ...FEATURES] as const) {
     const { [key]: dropped, ...rest } = scenario;
     if (dropped !== undefined) yield rest;
   }
   const { probes = [] } = scenario;
   if (probes.length > 1) for (const probe of probes) yield { ...scenario, probes: [probe] };
-  yield { ...scenario, ...PLAIN_SURROUNDINGS };
-  for (const key of SURROUNDINGS) yield { ...scenario, [key]: DEFAULT_SCENARIO[key] };
+  yield { ...scenario, ...DEFAULT_ENVIRONMENT };
+  for (const key of ENVIRONMENT) yield { ...scenario, [key]: DEFAULT_SCENARIO[key] };
 }
 
-/** One setting after the other, and the odd ones rounder. */
-export function* plainSettings({ scenario }: Failure): Iterable<Scenario> {
+/** Resets or rounds one setting at a time. */
+export function* defaultSettings({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ["config", "ensemble", "network", "disk"] as const) {
     const settings: Readonly<Record<string, unknown>> = { ...scenario[key] };
     const defaults: Readonly<Record<string, unknown>> = { ...DEFAULT_SCENARIO[key] };
@@ -49,7 +49,7 @@ export function* plainSettings({ scenario }: Failure): Iterable<Scenario> {
   }
 }
 
-export function* plainClients({ scenario }: Failure): Iterable<Scenario> {
+export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
   const { clients } = scenario;
   const { pipeline, sessionTimeout } = DEFAULT_CLIENT;
   yield { ...scenario, clients: clients.map((client) => ({ ...client, pipeline, sessionTimeout })) };
@@ -74,7 +74,7 @@ export function* plainClients({ scenario }: Failure): Iterable<Scenario> {
   }
 }
 
-/** Numbers that are easier to read than `value`, and near it: for 1887 it is 1000, 2000, 1900 and 1890. */
+/** Rounder numbers near `value`: for 1887 they are 1000, 2000, 1900 and 1890. */
 export function rounderThan(value: number): number[] {
   const rounder: number[] = [];
   const magnitude = 10 ** Math.max(0, String(Math.abs(Math.trunc(value))).length - 1);

@@ -1,0 +1,208 @@
+/** Reads and writes scenario files. */
+import * as v from "valibot";
+import { DEFAULT_CLIENT, DEFAULT_SCENARIO, PHASE_NAMES, ScenarioError } from "./scenario.ts";
+import { EARLIER_TROUBLE_NAMES, TROUBLE_NAMES } from "./troubles.ts";
+import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "./settings.ts";
+import type { EarlierTroubleName } from "./troubles.ts";
+import { FAST_DISK } from "../world/disk/disk.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
+import type { Millis } from "../../core/actor.ts";
+import { PROBE_NAMES } from "./probe-names.ts";
+import { STEADY_CLOCK } from "../world/host/clock.ts";
+import type { Scenario } from "./scenario.ts";
+import type { Schema } from "../base/schema.ts";
+import {
+  atMost,
+  count,
+  exactly,
+  flag,
+  lasting,
+  millis,
+  natural,
+  oneOf,
+  plain,
+  read,
+  text,
+  whole,
+} from "../base/schema.ts";
+import { parseJson } from "../base/json.ts";
+import { problemsOf } from "./validate.ts";
+import { procedureSchema } from "./procedure.ts";
+import { recipeSchema } from "../workload/recipes.ts";
+import { scheduledFaultSchema } from "../faults/table.ts";
+import { stepSchema } from "../workload/steps.ts";
+
+/** One minute, in microseconds. */
+const RANGE_MAX = 60_000_000;
+const range = v.pipe(
+  v.tuple([whole, whole], "expected [least, most]"),
+  v.check(
+    ([least, most]) => 0 <= least && least <= most && most <= RANGE_MAX,
+    `expected [least, most], from 0 to ${RANGE_MAX}`,
+  ),
+);
+const NETWORK = exactly({
+  latency: range,
+  segmentation: oneOf(["whole", "some", "bytes"]),
+  window: count,
+  connectTimeout: range,
+});
+const DISK = exactly({
+  append: range,
+  sync: range,
+  read: range,
+  names: range,
+  notify: range,
+  capacity: lasting,
+});
+const CLOCK = exactly({
+  drift: atMost(whole, 1_000_000),
+  // Thirty years, which is still exact in microseconds.
+  monotonicOrigin: atMost(millis, 1e12),
+  wallOrigin: whole,
+  timerSlack: atMost(natural, RANGE_MAX),
+});
+
+/** Half an hour. A longer run would reach the limit on events, and be reported as endless. */
+const CALM_MAX: Millis = 1_800_000;
+/** Version 2 added `failure` (failure-file.ts). A file without `version` is version 1. */
+export const FORMAT_VERSION = 2;
+
+/** A scenario before the defaults of its profiles are filled in, and the keys that do not affect the run. */
+type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
+  readonly network: object;
+  readonly disk: object;
+  readonly clocks: readonly object[];
+} & Partial<Record<"version" | "failure" | "$schema", unknown>>;
+
+/** The build turns it into dist/scenario.schema.json. */
+export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
+  name: v.optional(text, DEFAULT_SCENARIO.name),
+  about: v.optional(text, ""),
+  seed: v.optional(whole, DEFAULT_SCENARIO.seed),
+  voters: v.optional(v.pipe(count, v.maxValue(9, "expected 9 voters at most")), DEFAULT_SCENARIO.voters),
+  observers: v.optional(atMost(natural, 10_000), 0),
+  standalone: v.exactOptional(flag),
+  config: v.optional(SERVER_SETTINGS.schema, {}),
+  ensemble: v.optional(ENSEMBLE_SETTINGS.schema, {}),
+  oneVolume: v.optional(flag, DEFAULT_SCENARIO.oneVolume),
+  network: v.optional(v.partial(NETWORK), {}),
+  disk: v.optional(v.partial(DISK), {}),
+  clocks: v.optional(v.array(v.partial(CLOCK)), []),
+  clients: v.optional(
+    v.array(
+      exactly({
+        sessionTimeout: v.optional(millis, DEFAULT_CLIENT.sessionTimeout),
+        pipeline: v.optional(count, DEFAULT_CLIENT.pipeline),
+        steps: v.optional(v.array(stepSchema), []),
+        plays: v.exactOptional(recipeSchema),
+        readOnly: v.exactOptional(flag),
+        library: v.exactOptional(flag),
+      }),
+    ),
+    [],
+  ),
+  faults: v.optional(v.array(scheduledFaultSchema), []),
+  calmAt: v.optional(atMost(millis, CALM_MAX), DEFAULT_SCENARIO.calmAt),
+  phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
+  trouble: v.exactOptional(
+    v.picklist(
+      [...TROUBLE_NAMES, ...(Object.keys(EARLIER_TROUBLE_NAMES) as EarlierTroubleName[])],
+      `expected one of ${TROUBLE_NAMES.join(", ")}`,
+    ),
+  ),
+  sizes: v.exactOptional(
+    exactly({ bytes: v.pipe(count, v.minValue(128, "expected 128 or more")), nodes: count, txns: count }),
+  ),
+  weights: v.exactOptional(v.array(atMost(count, 1000))),
+  quorumSasl: v.exactOptional(flag),
+  connectionTokens: v.exactOptional(count),
+  probes: v.exactOptional(v.array(oneOf(PROBE_NAMES))),
+  strict: v.exactOptional(flag),
+  procedure: v.exactOptional(procedureSchema),
+  version: v.optional(
+    v.pipe(
+      count,
+      v.maxValue(
+        FORMAT_VERSION,
+        `this release reads versions up to ${FORMAT_VERSION}; the file needs a newer Vivarium`,
+      ),
+    ),
+  ),
+  failure: v.optional(v.unknown()),
+  $schema: v.optional(text),
+});
+
+/** Parses and validates a scenario file. Throws a {@link ScenarioError} that says where it is wrong. */
+export function readScenario(json: string): Scenario {
+  let input: unknown;
+  try {
+    input = parseJson(json);
+  } catch (error) {
+    throw new ScenarioError(`this is not JSON: ${(error as Error).message}`, { cause: error });
+  }
+  const {
+    version: _version,
+    failure: _failure,
+    $schema: _schema,
+    ...output
+  } = read(SCENARIO_FILE, input, (problems) => new ScenarioError(problems));
+  const scenario = {
+    ...output,
+    network: { ...FAST_NETWORK, ...output.network },
+    disk: { ...FAST_DISK, ...output.disk },
+    clocks: output.clocks.map((clock) => ({ ...STEADY_CLOCK, ...clock })),
+  } as Scenario;
+  const [problem] = problemsOf(scenario);
+  if (problem !== undefined) throw new ScenarioError(problem);
+  return scenario;
+}
+
+/** Serializes a scenario for {@link readScenario}, without defaults, and with one line per step and fault. */
+export function writeScenario(scenario: Scenario): string {
+  const lines: string[] = [];
+  const short = {
+    ...scenario,
+    network: withoutDefaults(scenario.network, FAST_NETWORK),
+    disk: withoutDefaults(scenario.disk, FAST_DISK),
+    clocks: scenario.clocks.map((clock) => withoutDefaults(clock, STEADY_CLOCK)),
+  };
+  for (const [key, value] of Object.entries(withoutDefaults(short, { ...DEFAULT_SCENARIO, network: {}, disk: {} }))) {
+    if (key !== "clients" && key !== "faults" && key !== "procedure")
+      lines.push(`  ${JSON.stringify(key)}: ${line(value)}`);
+  }
+  if (scenario.procedure !== undefined) {
+    const { steps, ...head } = scenario.procedure;
+    lines.push(`  "procedure": ${line(head).slice(0, -2)}, "steps": ${list(steps, "    ")} }`);
+  }
+  if (scenario.clients.length > 0) {
+    const clients = scenario.clients.map(({ steps, ...plan }) => {
+      const own = Object.entries(withoutDefaults(plan, DEFAULT_CLIENT));
+      const head = own.map(([key, value]) => `${JSON.stringify(key)}: ${line(value)}, `);
+      // `at` and `op` are written first.
+      const inOrder = steps.map(({ at, op, ...rest }) => ({ at, op, ...rest }));
+      return `    { ${head.join("")}"steps": ${list(inOrder, "      ")} }`;
+    });
+    lines.push(`  "clients": [\n${clients.join(",\n")}\n  ]`);
+  }
+  if (scenario.faults.length > 0) lines.push(`  "faults": ${list(scenario.faults, "    ")}`);
+  return `{\n${lines.join(",\n")}\n}\n`;
+}
+
+function list(items: readonly unknown[], indent: string): string {
+  if (items.length === 0) return "[]";
+  return `[\n${items.map((item) => `${indent}${line(item)}`).join(",\n")}\n${indent.slice(2)}]`;
+}
+
+function line(value: unknown): string {
+  return JSON.stringify(value, plain, 1).replace(/\n\s*/g, " ").replace(/\[ /g, "[").replace(/ \]/g, "]");
+}
+
+/** The fields of `value` that differ from `defaults`. */
+export function withoutDefaults(value: object, defaults: object): object {
+  const known = defaults as Readonly<Record<string, unknown>>;
+  const kept = Object.entries(value).filter(
+    ([key, one]) => JSON.stringify(one, plain) !== JSON.stringify(known[key], plain),
+  );
+  return Object.fromEntries(kept);
+}

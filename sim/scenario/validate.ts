@@ -1,0 +1,73 @@
+/** Problems that the schema cannot find, because they involve several fields. */
+import { allowsProbes, clientsOf, DONE_WITHIN, serversOf } from "./scenario.ts";
+import { problemsOfSteps, PROCEDURE_FAULTS } from "./procedure.ts";
+import type { Procedure } from "./procedure.ts";
+import { SERVER_ROLES } from "../faults/roles.ts";
+import type { Scenario } from "./scenario.ts";
+import { hostsOf } from "../faults/table.ts";
+import { hostsOfWhen } from "../faults/when.ts";
+import { whyNotInLibrary } from "../workload/library/operations.ts";
+export function* problemsOf(scenario: Scenario): Iterable<string> {
+  const { clients, faults, calmAt } = scenario;
+  const servers = serversOf(scenario);
+  if (scenario.standalone === true && servers.length > 1) yield 'standalone: expected "voters": 1 and no observers';
+  if (scenario.procedure !== undefined) yield* problemsOfProcedure(scenario, scenario.procedure);
+  if (scenario.weights !== undefined && scenario.config.reconfigEnabled === true)
+    yield "weights: cannot be combined with reconfigEnabled";
+  if (scenario.probes !== undefined && !allowsProbes(scenario))
+    yield "probes: cannot be combined with connectionTokens, or with settings that refuse or delay clients";
+  if (scenario.phases !== undefined && scenario.standalone === true) yield "phases: a standalone server has none";
+  const needsService = [
+    scenario.phases?.find((name) => name !== "quorum"),
+    scenario.probes?.[0],
+    scenario.trouble,
+  ].some((one) => one !== undefined);
+  if (needsService && scenario.phases?.includes("service") === false)
+    yield 'phases: the later phases, "probes" and "trouble" need "service"; add it to the list';
+  const allHosts = [...servers, ...clientsOf(scenario)];
+  const roles = scenario.standalone === true ? ["servers"] : SERVER_ROLES;
+  const unknownHosts = (names: readonly string[], where: string, hosts: readonly string[]): string[] =>
+    names.flatMap((name) =>
+      hosts.includes(name) ? [] : [`${where}: there is no ${name}; there are ${hosts.join(", ")}`],
+    );
+  for (const [i, { when, fault }] of faults.entries()) {
+    const role = hostsOfWhen(when).find((name) => SERVER_ROLES.includes(name));
+    if (role !== undefined) yield `faults.${i}.when: a trigger names a host; only the fault can name the role ${role}`;
+    yield* unknownHosts(hostsOf(faults[i]!), `faults.${i}`, [...allHosts, ...roles]);
+    if (fault.kind === "twin" && fault.id > servers.length) {
+      yield `faults.${i}.fault.id: no server has the id ${fault.id}; expected 1 to ${servers.length}`;
+    }
+    if ("at" in when && when.at >= calmAt) {
+      yield `faults.${i}.when.at: all faults heal at ${calmAt} ms; use an earlier time or a later "calmAt"`;
+    }
+    if ("logs" in when)
+      yield `faults.${i}.when.logs: clients of scenarios log nothing; processes of vivarium/testing do`;
+  }
+  const last = calmAt + DONE_WITHIN;
+  for (const [i, { steps, plays, library = false, readOnly = false }] of clients.entries()) {
+    if (steps.length > 0 && plays !== undefined) yield `clients.${i}: expected either steps or a recipe that it plays`;
+    if (library && readOnly) yield `clients.${i}: "library" cannot be combined with "readOnly"`;
+    for (const [k, step] of steps.entries()) {
+      const where = `clients.${i}.steps.${k}`;
+      const refusal = library ? whyNotInLibrary(step) : undefined;
+      if (refusal !== undefined) yield `${where}: ${refusal}; change the step, or remove "library"`;
+      if (step.op === "reconnect" && step.to !== undefined) yield* unknownHosts([step.to], where, servers);
+      if (step.at > last)
+        yield `${where}.at: clients must finish by ${last} ms; use an earlier time or a later "calmAt"`;
+    }
+  }
+}
+
+function* problemsOfProcedure(scenario: Scenario, procedure: Procedure): Iterable<string> {
+  const keys = ["standalone", "phases", "trouble", "probes", "weights", "quorumSasl", "observers"] as const;
+  const other = scenario.clients.length > 0 ? "clients" : keys.find((key) => Boolean(scenario[key]));
+  if (other !== undefined) yield `procedure: cannot be combined with "${other}"`;
+  const { reconfigEnabled = false, skipAcl = false } = scenario.config;
+  if (procedure.steps.some(({ op }) => op === "reconfig") && !(reconfigEnabled && skipAcl))
+    yield 'procedure: "reconfig" needs the settings reconfigEnabled and skipAcl';
+  for (const [i, { fault }] of scenario.faults.entries()) {
+    if (!PROCEDURE_FAULTS.includes(fault.kind) || ("host" in fault && fault.host.startsWith("client")))
+      yield `faults.${i}: a procedure takes only these faults, of servers: ${PROCEDURE_FAULTS.join(", ")}`;
+  }
+  yield* problemsOfSteps(procedure, serversOf(scenario));
+}
