@@ -5,7 +5,8 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { Ensemble } from "../test/interop/support/ensemble.ts";
-import { eventually, Process, temporaryDirectory } from "../test/interop/support/processes.ts";
+import { until } from "../test/support/until.ts";
+import { Process, temporaryDirectory } from "../test/interop/support/processes.ts";
 import { COMMAND } from "../test/support/project.ts";
 
 const ROUNDS = 7;
@@ -15,7 +16,7 @@ async function vivarium(): Promise<number> {
   const cwd = temporaryDirectory("ready");
   const began = performance.now();
   const chaos = new Process(process.execPath, [COMMAND, "chaos", "--", "touch", "ready"], { cwd });
-  await eventually("the command runs", 60_000, () => existsSync(path.join(cwd, "ready")));
+  await until("the command runs", () => existsSync(path.join(cwd, "ready")), 60_000);
   const took = performance.now() - began;
   await chaos.ended;
   return took;

@@ -8,7 +8,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { whole } from "../../cli/options/integer.ts";
 import { connect } from "../../net/client.ts";
 import { Ensemble, type EnsembleOptions } from "../../test/interop/support/ensemble.ts";
-import { eventually } from "../../test/interop/support/processes.ts";
+import { until } from "../../test/support/until.ts";
 import type { ServerKind } from "../../test/interop/support/servers.ts";
 import { script } from "../../test/support/script.ts";
 import { simulatedFailover } from "./simulated.ts";
@@ -76,7 +76,7 @@ class Load {
 async function killOnce(ensemble: Ensemble, load: Load): Promise<number> {
   const leader = await ensemble.awaitLeader(FAILOVER_TIMEOUT);
   const before = load.writes;
-  await eventually("the load goes on", FAILOVER_TIMEOUT, () => load.writes > before + SESSIONS);
+  await until("the load goes on", () => load.writes > before + SESSIONS, FAILOVER_TIMEOUT);
   const killed = leader.kill();
   const at = performance.now();
   const end = at + FAILOVER_TIMEOUT;

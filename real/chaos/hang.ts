@@ -1,10 +1,10 @@
 /** Explains a hang: the watches that each hanging client waits on, and who owns those nodes. */
-import { connect } from "node:net";
 import { formatSession } from "../../core/base/ids.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { printable } from "../../core/base/printable.ts";
 import type { Session } from "../control/sessions.ts";
 import type { Watch } from "./watches.ts";
+import { fourLetterWord } from "../servers/four-letter-word.ts";
 
 /** The session of each ephemeral node, as `0x…`. */
 export type Owners = ReadonlyMap<string, string>;
@@ -13,17 +13,8 @@ const SHOWN_MAX = 10;
 const DUMP_MS = 5000;
 
 /** Asks a server with `dump`, which needs no session and no permission. Undefined if it does not serve. */
-export function readOwners(port: number): Promise<Owners | undefined> {
-  return new Promise((resolve) => {
-    let text = "";
-    const socket = connect({ port, host: "127.0.0.1" }).setEncoding("utf8");
-    socket.setTimeout(DUMP_MS, () => socket.destroy());
-    socket.on("data", (more: string) => (text += more)).on("error", () => {});
-    socket.on("close", () => resolve(parseOwners(text))).write("dump");
-  });
-}
-
-function parseOwners(dump: string): Owners | undefined {
+export async function readOwners(port: number): Promise<Owners | undefined> {
+  const dump = (await fourLetterWord(port, "dump", DUMP_MS)) ?? "";
   const listed = /^Sessions with Ephemerals.*\n([^]*?)^Connections dump:/m.exec(dump)?.[1];
   if (listed === undefined) return undefined;
   const owners = new Map<string, string>();

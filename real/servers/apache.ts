@@ -5,7 +5,6 @@
 import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
-import { connect } from "node:net";
 import path from "node:path";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Micros } from "../../sim/base/time.ts";
@@ -16,26 +15,25 @@ import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { LocalServer } from "./layout.ts";
 import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
+import { fourLetterWord, modeOf } from "./four-letter-word.ts";
 
 /** Where Debian's packages libzookeeper-java, libslf4j-java and liblog4j1.2-java have it; the first names the rest. */
 export const DEBIAN_JARS: readonly string[] = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map(
   (jar) => `/usr/share/java/${jar}`,
 );
-const FLAGS = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+export const SMALL_JVM: readonly string[] = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 /** Old releases have log4j, newer ones logback. */
-const LOG_SETTINGS = {
-  "log4j.properties": `log4j.rootLogger=WARN, OUT
+const LOG4J = `log4j.rootLogger=WARN, OUT
 log4j.appender.OUT=org.apache.log4j.ConsoleAppender
 log4j.appender.OUT.layout=org.apache.log4j.PatternLayout
 log4j.appender.OUT.layout.ConversionPattern=%d{ISO8601} %-5p [%t:%C{1}@%L] - %m%n
-`,
-  "logback.xml": `<configuration>
+`;
+const LOGBACK = `<configuration>
   <appender name="OUT" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%d %-5p [%t:%C{1}@%L] - %m%n</pattern></encoder></appender>
   <root level="WARN"><appender-ref ref="OUT"/></root>
 </configuration>
-`,
-};
+`;
 /** Ticks are short here, and a JVM takes its time. */
 const LINES: readonly string[] = ["admin.enableServer=false", "initLimit=100", "syncLimit=20"];
 const ASK_MS = 50;
@@ -71,6 +69,18 @@ export function apacheLines({ preAllocSize = 0, ...config }: Scenario["config"])
   return [...LINES, ...settings.flatMap(([key, value]) => (isPlain(value) ? `${key}=${value}` : []))];
 }
 
+/** Writes the log settings into `directory`, and returns the arguments of `java`. `log4j`: further lines of settings. */
+export function prepareApache(
+  { directory, configFile }: Pick<LocalServer, "directory" | "configFile">,
+  classPath: string,
+  flags: readonly string[] = SMALL_JVM,
+  log4j = "",
+): string[] {
+  fs.writeFileSync(path.join(directory, "log4j.properties"), LOG4J + log4j);
+  fs.writeFileSync(path.join(directory, "logback.xml"), LOGBACK);
+  return [...flags, "-cp", `${directory}:${classPath}`, MAIN, configFile];
+}
+
 export class ApacheProcess implements Launched {
   readonly ready = true;
   readonly #server: LocalServer;
@@ -94,11 +104,8 @@ export class ApacheProcess implements Launched {
   /** Starts it: nothing else is ever asked. */
   answer(): void {
     if (this.#child !== undefined) return;
-    const { directory, configFile, logFile } = this.#server;
-    for (const [name, text] of Object.entries(LOG_SETTINGS)) fs.writeFileSync(path.join(directory, name), text);
-    const log = fs.openSync(logFile, "a");
-    const classPath = `${directory}:${this.#classPath}`;
-    const child = spawn("java", [...FLAGS, "-cp", classPath, MAIN, configFile], {
+    const log = fs.openSync(this.#server.logFile, "a");
+    const child = spawn("java", prepareApache(this.#server, this.#classPath), {
       stdio: ["ignore", log, log],
       detached: true,
     });
@@ -108,7 +115,7 @@ export class ApacheProcess implements Launched {
       child.pid === undefined
         ? undefined
         : spawn("sh", ["-c", WATCH, String(child.pid)], { stdio: ["pipe", "ignore", "ignore"], detached: true });
-    const asking = setInterval(() => this.#ask(), ASK_MS);
+    const asking = setInterval(() => void this.#poll(), ASK_MS);
     this.#gone = new Promise((resolve) => {
       const ended = (code: number | null, signal: NodeJS.Signals | null, why?: string): void => {
         clearInterval(asking);
@@ -131,17 +138,10 @@ export class ApacheProcess implements Launched {
     return fs.readFileSync(this.#server.logFile, "utf8").slice(-COMPLAINT_MAX).trim();
   }
 
-  #ask(): void {
-    const socket = connect({ port: this.#server.clientPort, host: "127.0.0.1" });
-    let answer = "";
-    socket.setTimeout(ANSWER_MS, () => socket.destroy());
-    socket.on("connect", () => socket.write("srvr"));
-    socket.on("data", (text: Buffer) => (answer += text.toString()));
-    socket.on("error", () => {});
-    socket.on("close", () => void (answer !== "" && this.#heard(answer)));
-  }
-  #heard(answer: string): void {
-    const mode = /^Mode: (.*)$/m.exec(answer)?.[1];
+  async #poll(): Promise<void> {
+    const answer = await fourLetterWord(this.#server.clientPort, "srvr", ANSWER_MS);
+    if (answer === undefined) return;
+    const mode = modeOf(answer);
     const code = { leader: ROLE_CODES.leading, follower: ROLE_CODES.following, observer: ROLE_CODES.observing }[
       mode ?? ""
     ];

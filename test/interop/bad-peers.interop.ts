@@ -9,9 +9,10 @@ import { afterEach, expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
-import { eventually, freePort, Process, temporaryDirectory } from "./support/processes.ts";
+import { until } from "../support/until.ts";
+import { freePort, type Process, temporaryDirectory } from "./support/processes.ts";
 import { RawClient } from "./support/raw-client.ts";
-import { repositoryPath, type ServerKind } from "./support/servers.ts";
+import { type ServerKind, launchServer } from "./support/servers.ts";
 
 const TIMEOUT = 30_000;
 const OURS: readonly ServerKind[] = ["vivarium", "vivarium", "vivarium"];
@@ -123,8 +124,7 @@ async function startStranger(id: number, lines: readonly string[]): Promise<Proc
     ...lines,
   ];
   writeFileSync(join(directory, "zoo.cfg"), config.join("\n"));
-  const program = process.env["INTEROP_PROGRAM"] ?? repositoryPath("dist/cli/main.js");
-  return new Process(process.execPath, [program, "serve", join(directory, "zoo.cfg")]);
+  return launchServer("vivarium", directory);
 }
 
 test.each([
@@ -137,7 +137,7 @@ test.each([
     .map((member) => `server.${member.id}=127.0.0.1:${member.quorumPort}:${member.electionPort}`);
   lines.push(`server.${id}=127.0.0.1:${await freePort()}:${await freePort()}`);
   stranger = await startStranger(id, lines);
-  await eventually("the stranger looks for a leader", TIMEOUT, () => stranger!.output.includes("looking for a leader"));
+  await until("the stranger looks for a leader", () => stranger!.output.includes("looking for a leader"), TIMEOUT);
   for (let i = 0; i < 3; i++) {
     const victim = i === 1 ? await ensemble!.awaitLeader(TIMEOUT) : members[i]!;
     await victim.kill();
@@ -160,7 +160,7 @@ test("a member whose configuration has other addresses for the others", { timeou
     proper.replaceAll(/^(server\.[23]=127\.0\.0\.1):\d+:\d+/gm, `$1:${quorum}:${election}`),
   );
   odd.launch();
-  await eventually("it looks for a leader", TIMEOUT, () => (odd.log().match(/looking for a leader/g)?.length ?? 0) > 1);
+  await until("it looks for a leader", () => (odd.log().match(/looking for a leader/g)?.length ?? 0) > 1, TIMEOUT);
   await load!.awaitProgress(TIMEOUT);
   await odd.kill();
   writeFileSync(odd.configFile, proper);
@@ -190,7 +190,7 @@ test.each(EPOCHS)("a member whose $what", { timeout: 120_000 }, async ({ file, c
   else writeFileSync(path, content);
   member.launch();
   if (!serves) {
-    await eventually("it refuses", TIMEOUT, () => !member.running);
+    await until("it refuses", () => !member.running, TIMEOUT);
     expect(member.exitCode).not.toBe(0);
     // It says which file, and what to write into it.
     expect(member.log()).toMatch(/^vivarium: .*\/acceptedEpoch (is unusable|holds \d).*write into it/im);
@@ -252,12 +252,12 @@ test("a quorum that is lost and comes back: nobody serves alone, sessions live o
   const leader = await ensemble!.awaitLeader(TIMEOUT);
   const others = members.filter((member) => member !== leader);
   await Promise.all(others.map((member) => member.kill()));
-  await eventually("the leader steps down", TIMEOUT, async () => (await leader.mode()) === undefined);
+  await until("the leader steps down", async () => (await leader.mode()) === undefined, TIMEOUT);
   const { acknowledged } = load!.ledger;
   await expect(RawClient.connect(leader.clientPort)).rejects.toThrow(/closed/);
   // Far longer than anything a server waits for.
-  const until = Date.now() + 6000;
-  await eventually("time passes", TIMEOUT, () => Date.now() > until);
+  const end = Date.now() + 6000;
+  await until("time passes", () => Date.now() > end, TIMEOUT);
   expect(load!.ledger.acknowledged).toBe(acknowledged);
   expect(await leader.mode()).toBeUndefined();
   for (const member of others) member.launch();

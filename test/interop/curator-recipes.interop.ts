@@ -19,7 +19,7 @@ import {
 } from "../../recipes/index.ts";
 import { CuratorPeer } from "./support/curator-peer.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 import { serverUnderTest } from "./support/servers.ts";
 
 const ROUNDS = Number(process.env["ROUNDS"] ?? "30");
@@ -206,15 +206,19 @@ test("one group, and one shared number", { timeout: TIMEOUT }, async () => {
     const member = new GroupMember(sessions, "/group", "node", "here");
     await Promise.all([member.ready(), insist(() => curator.ask("join", "/group", "java"))]);
     const theirs = (): Promise<string> => curator.ask("members", "/group");
-    await eventually("both see both", 20_000, async () => {
-      return member.members.size === 2 && (await theirs()) === "{java=java, node=here}";
-    });
+    await until(
+      "both see both",
+      async () => {
+        return member.members.size === 2 && (await theirs()) === "{java=java, node=here}";
+      },
+      20_000,
+    );
     await member.close();
-    await eventually("Curator is alone", 20_000, async () => (await theirs()) === "{java=java}");
+    await until("Curator is alone", async () => (await theirs()) === "{java=java}", 20_000);
     await curator.ask("release", "/group");
     await insist(() => curator.ask("count", "/number", count));
     const seen = (): number => new DataView((number.value ?? new Uint8Array(4)).buffer).getInt32(0);
-    await eventually("we see Curator's number", 20_000, () => seen() === count);
+    await until("we see Curator's number", () => seen() === count, 20_000);
   }, "before");
   await sessions.close();
 });

@@ -8,7 +8,8 @@ import { afterEach, describe, expect, test } from "vitest";
 import type { RawAcl } from "../../core/protocol/data.ts";
 import type { CreateOp, Data } from "../campaigns/differential/ops.ts";
 import { runJava } from "./support/java.ts";
-import { eventually, temporaryDirectory } from "./support/processes.ts";
+import { until } from "../support/until.ts";
+import { temporaryDirectory } from "./support/processes.ts";
 import { dumpTree, RawClient, type Session } from "./support/raw-client.ts";
 import { classPathWith, type RunningServer, type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
 
@@ -132,9 +133,13 @@ async function populate(port: number): Promise<Session[]> {
   await zk.ask({ type: 19, path: "/reaped", data: null, acl: OPEN, flags: 4 });
   await zk.ask(create("/reaped/child"));
   await zk.ask({ type: 2, path: "/reaped/child", version: -1 });
-  await eventually("the container is reaped", 20_000, async () => {
-    return (await zk.send({ type: 3, path: "/reaped", watch: false }))?.err === -101;
-  });
+  await until(
+    "the container is reaped",
+    async () => {
+      return (await zk.send({ type: 3, path: "/reaped", watch: false }))?.err === -101;
+    },
+    20_000,
+  );
   // Once more, so that the last thing is in the log only.
   await zk.ask(create("/last", "last"));
   zk.drop();

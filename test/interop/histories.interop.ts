@@ -25,9 +25,9 @@ import {
   withClient,
   write,
 } from "./support/deployment.ts";
-import { Ensemble, type Member, QUICK, type Settings } from "./support/ensemble.ts";
+import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
+import { serverUnderTest, startServer, type ServerKind, type Settings } from "./support/servers.ts";
 import { run } from "./support/processes.ts";
-import { type ServerKind, serverUnderTest, startServer } from "./support/servers.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ServerFixture } from "./support/fixture.ts";
 import { compileJava, runJava, startJava } from "./support/java.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 
 const PARTS = [
   "nodes",
@@ -28,7 +28,7 @@ test("the Java client does everything it can do", async () => {
 
 test("the Java client's session and watches survive a restart of the server", async () => {
   const client = startJava(await compileJava("JavaClient"), "JavaClient", [server.address, "restart"]);
-  await eventually("the client is ready", 30_000, () => client.output.includes("ready") || client.code !== undefined);
+  await until("the client is ready", () => client.output.includes("ready") || client.code !== undefined, 30_000);
   await server.restart();
   expect(await client.ended, client.output).toBe(0);
   expect(client.output).toContain("ok restart");

@@ -5,7 +5,7 @@
 import { afterEach, expect, test } from "vitest";
 import { Load, treeOf } from "../campaigns/chaos/load.ts";
 import { Ensemble, type EnsembleOptions, type Member, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 import { RawClient } from "./support/raw-client.ts";
 import type { ServerKind } from "./support/servers.ts";
 
@@ -145,8 +145,10 @@ test.each([
   const client = await RawClient.connect(lonely.clientPort);
   for (const other of [one, two]) proxy!.block(lonely.name, other.name);
   const answer = client.send(create("/alone"));
-  await eventually("the others elect another leader", TIMEOUT, async () =>
-    (await Promise.all([one.mode(), two.mode()])).includes("leader"),
+  await until(
+    "the others elect another leader",
+    async () => (await Promise.all([one.mode(), two.mode()])).includes("leader"),
+    TIMEOUT,
   );
   await lonely.kill();
   expect(await answer).toBeUndefined();
@@ -236,17 +238,25 @@ test.each([
   await watcher.ask({ type: 9, path: "/" });
   const began = Date.now();
   // Kept alive by nothing but its pings for twice its timeout.
-  await eventually("pings keep it", 10_000, async () => {
-    const { err } = (await watcher.send({ type: 3, path: "/short", watch: false }))!;
-    expect(err).toBe(0);
-    return Date.now() - began > 4000;
-  });
+  await until(
+    "pings keep it",
+    async () => {
+      const { err } = (await watcher.send({ type: 3, path: "/short", watch: false }))!;
+      expect(err).toBe(0);
+      return Date.now() - began > 4000;
+    },
+    10_000,
+  );
   client.drop();
   for (const member of members) {
     const reader = await RawClient.connect(member.clientPort);
-    await eventually(`gone at member ${member.id}`, 10_000, async () => {
-      return (await reader.send({ type: 3, path: "/short", watch: false }))?.err === NO_NODE;
-    });
+    await until(
+      `gone at member ${member.id}`,
+      async () => {
+        return (await reader.send({ type: 3, path: "/short", watch: false }))?.err === NO_NODE;
+      },
+      10_000,
+    );
     await reader.closeSession();
   }
   await watcher.closeSession();
@@ -275,7 +285,7 @@ test.each([
   const kills = 4;
   for (let kill = 1; kill <= kills; kill++) {
     const goal = (world.writes * kill) / kills;
-    await eventually(`${goal} writes`, 120_000, () => ledger.acknowledged >= goal);
+    await until(`${goal} writes`, () => ledger.acknowledged >= goal, 120_000);
     load.check();
     const leader = await ensemble!.awaitLeader(TIMEOUT);
     const victim = kill % 2 === 0 ? leader : members.find((member) => member !== leader)!;

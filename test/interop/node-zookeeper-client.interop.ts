@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Client, NodeEvent, NodeStat } from "../support/node-zookeeper-client.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 import { ServerFixture } from "./support/fixture.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 
 const { PERSISTENT, PERSISTENT_SEQUENTIAL, EPHEMERAL } = zookeeper.CreateMode as Record<string, number>;
 const { NODE_CREATED, NODE_DATA_CHANGED, NODE_CHILDREN_CHANGED, NODE_DELETED } = zookeeper.Event as Record<
@@ -63,8 +63,7 @@ test("nodes are made, read, changed and removed", async () => {
 test("watches fire", async () => {
   const events: NodeEvent[] = [];
   const see = (event: NodeEvent): void => void events.push(event);
-  const arrived = (count: number): Promise<void> =>
-    eventually(`${count} events`, 10_000, () => events.length === count);
+  const arrived = (count: number): Promise<unknown> => until(`${count} events`, () => events.length === count, 10_000);
   await call((done) => zk.exists("/w", see, done as never));
   await call((done) => zk.create("/w", null, OPEN, PERSISTENT!, done as never));
   await arrived(1);

@@ -27,9 +27,9 @@ import {
   withClient,
   write,
 } from "./support/deployment.ts";
-import { Ensemble, type Member, type Settings } from "./support/ensemble.ts";
+import { Ensemble, type Member } from "./support/ensemble.ts";
+import { serverUnderTest, type Settings } from "./support/servers.ts";
 import { freePort, run, temporaryDirectory } from "./support/processes.ts";
-import { serverUnderTest } from "./support/servers.ts";
 
 const KIND = serverUnderTest();
 const IS_OURS = KIND === "vivarium";

@@ -4,7 +4,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import { Ensemble, type Member, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 import type { ServerKind } from "./support/servers.ts";
 
 const V: ServerKind = "vivarium";
@@ -42,11 +42,7 @@ async function verify(members: readonly Member[]): Promise<void> {
   await load!.awaitProgress(TIMEOUT);
   const first = await configAt(members[0]!);
   for (const member of members) {
-    await eventually(
-      `member ${member.id} has the configuration`,
-      TIMEOUT,
-      async () => (await configAt(member)) === first,
-    );
+    await until(`member ${member.id} has the configuration`, async () => (await configAt(member)) === first, TIMEOUT);
   }
   const named = [...first.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id)).toSorted((a, b) => a - b);
   expect(named, first).toEqual(members.map(({ id }) => id));
@@ -85,7 +81,7 @@ test.each([
     await verify([one, two, three, four]);
 
     await again(() => admin!.reconfig({ joining: [Ensemble.lineOf(four, "observer")] }));
-    await eventually("it observes", TIMEOUT, async () => (await four.mode()) === "observer");
+    await until("it observes", async () => (await four.mode()) === "observer", TIMEOUT);
     await verify([one, two, three, four]);
 
     await again(() => admin!.reconfig({ leaving: [4] }));
@@ -103,13 +99,16 @@ test.each([
 
 /** The leader may change under it; what a lost answer hid was done, and is done again. */
 async function again(reconfig: () => Promise<unknown>): Promise<void> {
-  await eventually("reconfig succeeds", TIMEOUT, () =>
-    reconfig().then(
-      () => true,
-      (error: { readonly code?: string }) => {
-        if (error.code === "BADARGUMENTS") throw error;
-        return false;
-      },
-    ),
+  await until(
+    "reconfig succeeds",
+    () =>
+      reconfig().then(
+        () => true,
+        (error: { readonly code?: string }) => {
+          if (error.code === "BADARGUMENTS") throw error;
+          return false;
+        },
+      ),
+    TIMEOUT,
   );
 }

@@ -8,7 +8,7 @@ import { logsIn, snapshotsIn } from "../../core/storage/files.ts";
 import { Load } from "../campaigns/chaos/load.ts";
 import type { Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 
 function filesOf({ dataDir }: Member) {
   const directory = path.join(dataDir, "version-2");
@@ -53,12 +53,12 @@ test.each([
     const repairs = () => member.log().split(REPAIR_FINISHED).length;
     const before = repairs();
     const damage = DAMAGE[round % DAMAGE.length]!;
-    await eventually("the log grows", 60_000, () => filesOf(member).used > 8192);
+    await until("the log grows", () => filesOf(member).used > 8192, 60_000);
     await member.kill();
     damage(filesOf(member), prng);
     member.launch();
     await ensemble.awaitServing(60_000);
-    await eventually(`round ${round}: ${damage.name} is repaired`, 10_000, () => repairs() === before + 1);
+    await until(`round ${round}: ${damage.name} is repaired`, () => repairs() === before + 1, 10_000);
     await load.awaitProgress(30_000);
     await load.verify(ensemble.members);
   }

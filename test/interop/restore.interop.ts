@@ -8,7 +8,7 @@ import { connect } from "../../net/client.ts";
 import { addAdminServers } from "./support/admin.ts";
 import type { EnsembleOptions, Member } from "./support/ensemble.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 
 /** RESTORE_NODES=1000000 is the full size. */
 const NODES = Number(process.env["RESTORE_NODES"] ?? 100_000);
@@ -118,7 +118,7 @@ test("a tree that the others adopt while its server stands still counts as resto
   await create(others[0], "later");
   first.resume();
   expect((await reply).status).toBe(200);
-  await eventually("it follows", 60_000, async () => (await first.mode()) === "follower");
+  await until("it follows", async () => (await first.mode()) === "follower", 60_000);
   expect(await namesAt(first)).toEqual(["later"]);
   expect(first.log().split(RESTORE_STORED).length - 1).toBe(1);
 });

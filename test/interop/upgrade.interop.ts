@@ -8,7 +8,7 @@ import { Load } from "../campaigns/chaos/load.ts";
 import { COMMAND } from "../support/project.ts";
 import { addAdminServers } from "./support/admin.ts";
 import { Ensemble, QUICK } from "./support/ensemble.ts";
-import { eventually } from "./support/processes.ts";
+import { until } from "../support/until.ts";
 import { buildRelease } from "./support/release.ts";
 
 const RELEASES = ["9c2241f", "ed0b5ce", "ecc76f8"];
@@ -33,7 +33,7 @@ test.each(RELEASES)("upgrading from %s and back loses no write and no session", 
   fs.writeFileSync(path.join(first.dataDir, "version-2/rewriting"), REPAIR_REQUESTED);
   if (release === "9c2241f") {
     first.launch("vivarium", RELEASED);
-    await eventually("the release refuses to start", 30_000, () => first.exitCode === 3);
+    await until("the release refuses to start", () => first.exitCode === 3, 30_000);
   }
 
   for (const program of [COMMAND, RELEASED]) {

@@ -6,6 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { text } from "node:stream/consumers";
 import { onTestFinished, vi } from "vitest";
+import { modeOf } from "../../real/servers/four-letter-word.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import { connect } from "../../net/client.ts";
 import type { ConnectOptions } from "../../net/client.ts";
@@ -108,7 +109,7 @@ export async function startThree(...lines: string[]): Promise<Site[]> {
 /** Waits until all serve, and returns them with the leader first. */
 export function leaderFirst(sites: readonly Site[]): Promise<Site[]> {
   return eventually(async () => {
-    const modes = await Promise.all(sites.map(async (site) => /Mode: (\w+)/.exec(await site.word("srvr"))?.[1]));
+    const modes = await Promise.all(sites.map(async (site) => modeOf(await site.word("srvr"))));
     const leader = sites[modes.indexOf("leader")];
     if (leader === undefined || modes.includes(undefined))
       throw new Error(sites.map(({ log }) => log.slice(-2000)).join("\n"));

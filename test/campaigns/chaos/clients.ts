@@ -1,6 +1,7 @@
 /** kazoo, Apache's Java client and Curator as company of the load: programs in test/interop/clients that check themselves. */
 import { compileJava, startJava } from "../../interop/support/java.ts";
-import { eventually, Process } from "../../interop/support/processes.ts";
+import { until } from "../../support/until.ts";
+import { Process } from "../../interop/support/processes.ts";
 import { CURATOR_JARS, repositoryPath } from "../../interop/support/servers.ts";
 
 const TIMEOUT = 60_000;
@@ -76,7 +77,7 @@ export class RealClients {
   async #await(what: string, condition: (process: Process) => boolean): Promise<void> {
     for (const { name, process } of this.#clients) {
       try {
-        await eventually(`${name} ${what}`, TIMEOUT, () => condition(process) || process.code !== undefined);
+        await until(`${name} ${what}`, () => condition(process) || process.code !== undefined, TIMEOUT);
       } catch (error) {
         throw new Error(`${String(error)}: ${process.output}`, { cause: error });
       }

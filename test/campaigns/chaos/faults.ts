@@ -1,6 +1,7 @@
 /** The rounds: sequences of fault records, and the progress expected in between. {@link settle} ends their faults. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../core/base/prng.ts";
+import { pick } from "../../../sim/base/random.ts";
 import type { Ensemble, Member } from "../../interop/support/ensemble.ts";
 import { CLIENTS } from "../../interop/support/ensemble.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
@@ -40,10 +41,6 @@ export async function settle({ ensemble, load, kindOf, progress }: World): Promi
 }
 
 const leaderOf = ({ ensemble }: World): Promise<Member> => ensemble.awaitLeader(SERVE_TIMEOUT);
-
-function pick<T>(prng: Prng, from: readonly T[]): T {
-  return from[prng.below(from.length)]!;
-}
 
 async function followerOf(world: World): Promise<Member> {
   const leader = await leaderOf(world);

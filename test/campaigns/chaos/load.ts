@@ -2,7 +2,7 @@
 import { Prng } from "../../../core/base/prng.ts";
 import { readStringVector } from "../../../core/protocol/data.ts";
 import type { Ensemble, Member } from "../../interop/support/ensemble.ts";
-import { eventually } from "../../interop/support/processes.ts";
+import { until } from "../../support/until.ts";
 import { type Answer, dumpTree, RawClient } from "../../interop/support/raw-client.ts";
 import { type FrozenWorker, Ledger } from "./ledger.ts";
 import { Wanderer } from "./wanderer.ts";
@@ -58,7 +58,7 @@ export class Load {
   async awaitProgress(timeout: number): Promise<number> {
     const since = performance.now();
     try {
-      await eventually("", timeout, () => this.ledger.latestBegin > since);
+      await until("", () => this.ledger.latestBegin > since, timeout);
     } catch {
       throw new Error(`no write succeeded within ${timeout} ms\n${this.#ensemble.tails()}`);
     }
@@ -69,7 +69,7 @@ export class Load {
   async pause(): Promise<void> {
     const all = [...this.#workers, this.#wanderer!];
     for (const one of all) one.pause();
-    await eventually("the load pauses", 60_000, () => all.every(({ isIdle }) => isIdle));
+    await until("the load pauses", () => all.every(({ isIdle }) => isIdle), 60_000);
   }
 
   resume(): void {
@@ -100,11 +100,17 @@ export class Load {
   async awaitAbandoned(members: readonly Member[], timeout: number): Promise<void> {
     for (const member of members) {
       const client = await connectDirectly(member);
-      await eventually(`abandoned sessions expire, seen at member ${member.id}`, timeout, async () => {
-        await client.ask({ type: 9, path: "/" });
-        const answers = await Promise.all(this.#abandoned.map((path) => client.send({ type: 3, path, watch: false })));
-        return answers.every((answer) => answer?.err === -101);
-      });
+      await until(
+        `abandoned sessions expire, seen at member ${member.id}`,
+        async () => {
+          await client.ask({ type: 9, path: "/" });
+          const answers = await Promise.all(
+            this.#abandoned.map((path) => client.send({ type: 3, path, watch: false })),
+          );
+          return answers.every((answer) => answer?.err === -101);
+        },
+        timeout,
+      );
       await client.closeSession();
     }
     this.#abandoned.length = 0;
@@ -167,10 +173,14 @@ export class Load {
 
 async function connectDirectly(member: Member): Promise<RawClient> {
   let client: RawClient | undefined;
-  await eventually(`member ${member.id} (${member.kind}) takes a session`, CONNECT_TIMEOUT, async () => {
-    client = await RawClient.connect(member.clientPort).catch(() => undefined);
-    return client !== undefined;
-  });
+  await until(
+    `member ${member.id} (${member.kind}) takes a session`,
+    async () => {
+      client = await RawClient.connect(member.clientPort).catch(() => undefined);
+      return client !== undefined;
+    },
+    CONNECT_TIMEOUT,
+  );
   return client!;
 }
 

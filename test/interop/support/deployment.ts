@@ -8,10 +8,11 @@ import { connect } from "../../../net/client.ts";
 import { blocksOf } from "../../docs/blocks.ts";
 import { COMMAND } from "../../support/project.ts";
 import { until } from "../../support/until.ts";
-import type { Member, Settings } from "./ensemble.ts";
+import type { Member } from "./ensemble.ts";
+import type { Settings } from "./servers.ts";
 import { Ensemble, QUICK } from "./ensemble.ts";
 import { fourLetterWord, freePort, Process, run } from "./processes.ts";
-import { DEFAULTS, repositoryPath, type ServerKind } from "./servers.ts";
+import { DEFAULTS, repositoryPath, type ServerKind, linesOf } from "./servers.ts";
 
 export const TIMEOUT = 60_000;
 export const RECONFIG: Settings = { reconfigEnabled: true, standaloneEnabled: false };
@@ -84,7 +85,7 @@ export class Deployment {
       ...this.#settings,
       ...settings,
     };
-    const lines = Object.entries(all).map(([key, value]) => `${key}=${value}`);
+    const lines = linesOf(all);
     for (const name of fs.readdirSync(directory)) if (name.startsWith("zoo.cfg")) fs.rmSync(path.join(directory, name));
     fs.writeFileSync(member.configFile, [...lines, ...listed.map((each) => Ensemble.lineOf(each)), ""].join("\n"));
   }

@@ -2,19 +2,19 @@
  * Ensembles of real processes on loopback, each member ours or Apache ZooKeeper 3.9, as one likes from start to
  * start over the same data directory. Between the members, and between clients and members, lies a {@link CutProxy}.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
+import { modeOf } from "../../../real/servers/four-letter-word.ts";
 import { CutProxy } from "../../../real/proxy/fault-proxy.ts";
-import { eventually, fourLetterWord, freePort, Process, temporaryDirectory } from "./processes.ts";
-import { DEFAULTS, LOG4J, repositoryPath, serverClassPath, type ServerKind } from "./servers.ts";
+import { until } from "../../support/until.ts";
+import { fourLetterWord, freePort, type Process, temporaryDirectory } from "./processes.ts";
+import { DEFAULTS, type LaunchOptions, launchServer, linesOf, type ServerKind, type Settings } from "./servers.ts";
 
 /** What the proxy calls every client; servers go by their names. */
 export const CLIENTS = "clients";
 
-export type Settings = Readonly<Record<string, string | number | boolean>>;
-
-export interface EnsembleOptions {
+export interface EnsembleOptions extends Pick<LaunchOptions, "javaFlags" | "apache38"> {
   /** One for each member, whose ids count from 1. */
   readonly kinds: readonly ServerKind[];
   /** Ids of members that do not vote. */
@@ -29,13 +29,8 @@ export interface EnsembleOptions {
   readonly config?: Settings;
   /** Without a proxy all members have one configuration, as reconfig needs it. */
   readonly proxied?: boolean;
-  /** Of Java members. */
-  readonly javaFlags?: readonly string[];
-  /** Java members are Debian's 3.8. */
-  readonly apache38?: boolean;
 }
 
-const SMALL_JVM = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 /** How soon a member that is alive answers `srvr`. */
 const WORD_TIMEOUT = 1000;
 /** A leader of Java's listens only once it knows that it leads, which others may know sooner. */
@@ -56,7 +51,8 @@ const DIGEST_ALARM = /digests? (mismatch|(are|is) not matching|differs?)/i;
  */
 const JAVA_LEAVES = /\[main:|ZooKeeperServer@\d+\] - shutting down|Peer state changed: .* synchronization - snap/;
 const JAVA_BEGINS = /QuorumPeer@\d+\] - ((FOLLOWING|LEADING|OBSERVING)\b|Peer state changed: \w+ - broadcast)/;
-const JAVA_ROLES = `log4j.logger.org.apache.zookeeper.server.ZooKeeperServer=INFO
+const JAVA_LOGGING = `log4j.rootLogger=${process.env["INTEROP_LOG"] ?? "WARN"}, OUT
+log4j.logger.org.apache.zookeeper.server.ZooKeeperServer=INFO
 log4j.logger.org.apache.zookeeper.server.quorum.QuorumPeer=INFO
 `;
 
@@ -112,30 +108,11 @@ export class Member {
   }
 
   /** Starts the process, as `kind` from now on; does not wait for it to serve. */
-  launch(kind: ServerKind = this.kind, program: string = programFile()): void {
+  launch(kind: ServerKind = this.kind, program?: string): void {
     if (this.running) throw new Error(`member ${this.id} runs already`);
     this.kind = kind;
     this.#paused = false;
-    const options = { outputFile: join(this.directory, "out") };
-    this.#process =
-      kind === "vivarium"
-        ? new Process(process.execPath, [program, "serve", this.configFile], options)
-        : new Process("java", this.#javaArguments(), options);
-  }
-
-  #javaArguments(): readonly string[] {
-    writeFileSync(
-      join(this.directory, "log4j.properties"),
-      LOG4J.replace("WARN", process.env["INTEROP_LOG"] ?? "WARN") + JAVA_ROLES,
-    );
-    return [
-      ...(this.#options.javaFlags ?? SMALL_JVM),
-      `-Dzookeeper.log.dir=${this.directory}`,
-      "-cp",
-      serverClassPath(this.directory, this.#options.apache38 === true),
-      "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-      this.configFile,
-    ];
+    this.#process = launchServer(kind, this.directory, { ...this.#options, log4j: JAVA_LOGGING, program });
   }
 
   async kill(): Promise<void> {
@@ -172,16 +149,12 @@ export class Member {
 
   /** leader, follower, observer or read-only; undefined while it does not serve. */
   async mode(): Promise<string | undefined> {
-    return /^Mode: (.*)$/m.exec((await this.word("srvr")) ?? "")?.[1];
+    return modeOf(await this.word("srvr"));
   }
 
-  /** What it has printed and logged since its directory was made: of each file what there is, or the end. */
+  /** The end of its output, over all restarts. */
   log(characters = Infinity): string {
-    return ["out", "zookeeper.log"]
-      .map((name) => join(this.directory, name))
-      .filter((path) => existsSync(path))
-      .map((path) => readFileSync(path, "utf8").slice(-characters))
-      .join("\n");
+    return this.#process?.output.slice(-characters) ?? "";
   }
 
   /** Lines that no fault of the surroundings explains. */
@@ -207,11 +180,6 @@ function listens(port: number): Promise<boolean> {
     });
     socket.once("error", () => resolve(false));
   });
-}
-
-/** Our program; INTEROP_PROGRAM names another build's dist/cli/main.js. */
-function programFile(): string {
-  return process.env["INTEROP_PROGRAM"] ?? repositoryPath("dist/cli/main.js");
 }
 
 export class Ensemble {
@@ -248,7 +216,7 @@ export class Ensemble {
       const first = present.find(({ id }) => id === options.first);
       if (first !== undefined) {
         first.launch();
-        await eventually("the first member listens", timeout, () => first.listens());
+        await until("the first member listens", () => first.listens(), timeout);
       }
       for (const member of present) if (member !== first) member.launch();
       await ensemble.awaitServing(timeout, present);
@@ -279,8 +247,7 @@ export class Ensemble {
       const client = this.proxy === undefined ? `${role || ":participant"};127.0.0.1:${other.clientPort}` : role;
       settings[`server.${other.id}`] = `127.0.0.1:${quorum}:${election}${client}`;
     }
-    const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
-    writeFileSync(member.configFile, lines.join(""));
+    writeFileSync(member.configFile, [...linesOf(settings), ""].join("\n"));
   }
 
   /** At which ports `member` finds `other`. */
@@ -327,10 +294,14 @@ export class Ensemble {
   async awaitLeader(timeout: number, not?: Member): Promise<Member> {
     let leader: Member | undefined;
     try {
-      await eventually("there is a leader", timeout, async () => {
-        leader = await this.leader();
-        return leader !== undefined && leader !== not;
-      });
+      await until(
+        "there is a leader",
+        async () => {
+          leader = await this.leader();
+          return leader !== undefined && leader !== not;
+        },
+        timeout,
+      );
     } catch (error) {
       throw new Error(`${String(error)}\n${this.tails()}`, { cause: error });
     }
@@ -341,12 +312,16 @@ export class Ensemble {
   async awaitServing(timeout: number, members: readonly Member[] = this.members): Promise<void> {
     let modes: readonly (string | undefined)[] = [];
     try {
-      await eventually("", timeout, async () => {
-        const dead = members.find(({ running }) => !running);
-        if (dead !== undefined) throw new Error(`member ${dead.id} ended with ${dead.exitCode}`);
-        modes = await Promise.all(members.map((member) => member.mode()));
-        return !modes.includes(undefined) && modes.filter((mode) => mode === "leader").length <= 1;
-      });
+      await until(
+        "",
+        async () => {
+          const dead = members.find(({ running }) => !running);
+          if (dead !== undefined) throw new Error(`member ${dead.id} ended with ${dead.exitCode}`);
+          modes = await Promise.all(members.map((member) => member.mode()));
+          return !modes.includes(undefined) && modes.filter((mode) => mode === "leader").length <= 1;
+        },
+        timeout,
+      );
     } catch (error) {
       const seen = members.map(({ id, kind }, index) => `${id} (${kind}) ${modes[index] ?? "silent"}`).join(", ");
       throw new Error(`not all serve within ${timeout} ms: ${seen}; ${String(error)}\n${this.tails()}`, {

@@ -1,5 +1,6 @@
 /** Compiles and runs the Java programs in clients/. */
 import { join } from "node:path";
+import { SMALL_JVM } from "../../../real/servers/apache.ts";
 import { Process, run, temporaryDirectory } from "./processes.ts";
 import { classPathWith, repositoryPath } from "./servers.ts";
 import { writeFileSync } from "node:fs";
@@ -21,7 +22,7 @@ export async function compileJava(name: string, jars: readonly string[] = []): P
   return classPath;
 }
 
-const FLAGS = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8"];
+const FLAGS = [...SMALL_JVM, "-Dfile.encoding=UTF-8"];
 
 export function runJava(
   classPath: string,

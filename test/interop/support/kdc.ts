@@ -1,7 +1,8 @@
 /** An MIT Kerberos KDC on loopback, for the realm EXAMPLE.TEST. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually, freePort, Process, run, temporaryDirectory } from "./processes.ts";
+import { until } from "../../support/until.ts";
+import { freePort, Process, run, temporaryDirectory } from "./processes.ts";
 
 export interface Kdc {
   readonly krb5Config: string;
@@ -45,10 +46,10 @@ EXAMPLE.TEST = {
     input: principals.map((name) => `addprinc -randkey ${name}\nktadd -k ${keyTab} ${name}\n`).join(""),
   });
   const kdc = new Process("krb5kdc", ["-n"], { env });
-  await eventually(
+  await until(
     "the KDC issues a ticket",
-    30_000,
     async () => (await run("kinit", ["-kt", keyTab, "-c", ticketCache, principals[0]!], { env })).code === 0,
+    30_000,
   );
   return { krb5Config, keyTab, ticketCache, process: kdc };
 }

@@ -4,11 +4,10 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 
+export { fourLetterWord } from "../../../real/servers/four-letter-word.ts";
 export { freePort } from "../../../real/servers/free-port.ts";
 
 /** Output kept per process: enough for a stack trace or two. */
@@ -122,30 +121,4 @@ export function temporaryDirectory(label: string): string {
 export function removeDirectory(directory: string): void {
   directories.delete(directory);
   rmSync(directory, { recursive: true, force: true });
-}
-
-/** The answer to a four-letter word; undefined when nobody answers within `timeout` ms. */
-export function fourLetterWord(port: number, word: string, timeout = 5000): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const socket = connect({ port, host: "127.0.0.1" });
-    let answer = "";
-    socket.setEncoding("utf8").setTimeout(timeout, () => socket.destroy());
-    socket.on("connect", () => socket.write(word));
-    socket.on("data", (text: string) => (answer += text));
-    socket.on("error", () => resolve(undefined));
-    socket.on("close", () => resolve(answer === "" ? undefined : answer));
-  });
-}
-
-/** Polls until `condition` holds; fails with `what` after `timeout` ms. */
-export async function eventually(
-  what: string,
-  timeout: number,
-  condition: () => boolean | Promise<boolean>,
-): Promise<void> {
-  const end = Date.now() + timeout;
-  while (!(await condition())) {
-    if (Date.now() > end) throw new Error(`not within ${timeout} ms: ${what}`);
-    await delay(20);
-  }
 }

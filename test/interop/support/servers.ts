@@ -3,28 +3,41 @@
  * interop tests run against ours unless INTEROP_SERVER=apache, which is how the tests themselves are tested.
  * APACHE_CLASSPATH and VIVARIUM_APACHE put another version of Apache's in its place: see real/servers/apache.ts.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { apacheClassPath, DEBIAN_JARS } from "../../../real/servers/apache.ts";
-import { ROOT } from "../../support/project.ts";
-import { eventually, fourLetterWord, freePort, Process, temporaryDirectory } from "./processes.ts";
+import { modeOf } from "../../../real/servers/four-letter-word.ts";
+import { apacheClassPath, DEBIAN_JARS, prepareApache, SMALL_JVM } from "../../../real/servers/apache.ts";
+import { COMMAND, ROOT } from "../../support/project.ts";
+import { until } from "../../support/until.ts";
+import { fourLetterWord, freePort, Process, temporaryDirectory } from "./processes.ts";
 
 export type ServerKind = "vivarium" | "apache";
 
-export interface ServerOptions {
+export type Settings = Readonly<Record<string, string | number | boolean>>;
+
+export interface LaunchOptions {
+  /** Flags for the JVM of an Apache server. */
+  readonly javaFlags?: readonly string[];
+  /** Use Debian's 3.8 as the Apache server. */
+  readonly apache38?: boolean;
+  /** Further lines of an Apache server's log settings. */
+  readonly log4j?: string;
+  /** The dist/cli/main.js of our server. Default: INTEROP_PROGRAM, or this checkout's. */
+  readonly program?: string | undefined;
+}
+
+export interface ServerOptions extends Pick<LaunchOptions, "apache38"> {
   readonly port?: number;
   /** Where configuration, logs and (unless `dataDir` is given) data go; a temporary directory by default. */
   readonly directory?: string;
   readonly dataDir?: string;
   /** Lines of zoo.cfg over the defaults below. */
-  readonly config?: Readonly<Record<string, string | number | boolean>>;
+  readonly config?: Settings;
   /** What Apache takes only as a Java system property and ours as a key of zoo.cfg. */
-  readonly properties?: Readonly<Record<string, string | number | boolean>>;
+  readonly properties?: Settings;
   /** How long it may take to serve, ms. */
   readonly startTimeout?: number;
-  /** Apache's server is Debian's 3.8. */
-  readonly apache38?: boolean;
 }
 
 export interface RunningServer {
@@ -49,7 +62,7 @@ export const CURATOR_JARS: readonly string[] = [join(INSTALLED, "curator/*")];
 /** Super is `super:adm`. */
 const SUPER_DIGEST = "super:r6E2C++zNwVMDz3XvPehmL0jqnY=";
 
-export const DEFAULTS: Readonly<Record<string, string | number | boolean>> = {
+export const DEFAULTS: Settings = {
   tickTime: 2000,
   clientPortAddress: "127.0.0.1",
   maxClientCnxns: 0,
@@ -61,13 +74,6 @@ export const DEFAULTS: Readonly<Record<string, string | number | boolean>> = {
 
 /** A server of Apache's that is still starting may accept `srvr` and never answer: it is asked again after so many ms. */
 const WORD_TIMEOUT = 500;
-
-export const LOG4J = `log4j.rootLogger=WARN, FILE
-log4j.appender.FILE=org.apache.log4j.FileAppender
-log4j.appender.FILE.File=\${zookeeper.log.dir}/zookeeper.log
-log4j.appender.FILE.layout=org.apache.log4j.PatternLayout
-log4j.appender.FILE.layout.ConversionPattern=%d{ISO8601} %-5p [%t:%C{1}@%L] - %m%n
-`;
 
 export function repositoryPath(...parts: readonly string[]): string {
   return join(ROOT, ...parts);
@@ -86,26 +92,21 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
   const directory = options.directory ?? temporaryDirectory(kind);
   const dataDir = options.dataDir ?? join(directory, "data");
   mkdirSync(dataDir, { recursive: true });
-  const config: Record<string, string | number | boolean> = {
-    ...DEFAULTS,
-    ...options.config,
-    dataDir,
-    clientPort: port,
-  };
-  if (kind === "vivarium") Object.assign(config, options.properties);
-  const configFile = join(directory, "zoo.cfg");
-  writeFileSync(
-    configFile,
-    lines(config, (key, value) => `${key}=${value}\n`),
-  );
-  const process_ = kind === "apache" ? apache(directory, configFile, options) : vivarium(configFile);
-  const logFile = join(directory, "zookeeper.log");
-  const log = (): string => process_.output + (existsSync(logFile) ? readFileSync(logFile, "utf8") : "");
+  const { properties = {} } = options;
+  const config = { ...DEFAULTS, ...options.config, dataDir, clientPort: port, ...(kind === "vivarium" && properties) };
+  writeFileSync(join(directory, "zoo.cfg"), [...linesOf(config), ""].join("\n"));
+  const javaFlags = [...SMALL_JVM, "-Xmx512m", ...linesOf(properties).map((line) => `-D${line}`)];
+  const process_ = launchServer(kind, directory, { ...options, javaFlags });
+  const log = (): string => process_.output;
   try {
-    await eventually(`${kind} serves on port ${port}`, options.startTimeout ?? 60_000, async () => {
-      if (process_.code !== undefined) throw new Error(`${kind} ended with ${process_.code} at start`);
-      return (await fourLetterWord(port, "srvr", WORD_TIMEOUT))?.includes("Mode: ") === true;
-    });
+    await until(
+      `${kind} serves on port ${port}`,
+      async () => {
+        if (process_.code !== undefined) throw new Error(`${kind} ended with ${process_.code} at start`);
+        return modeOf(await fourLetterWord(port, "srvr", WORD_TIMEOUT));
+      },
+      options.startTimeout ?? 60_000,
+    );
   } catch (error) {
     await process_.stop("SIGKILL");
     throw new Error(`${String(error)}\n${log().slice(-4000)}`, { cause: error });
@@ -122,26 +123,14 @@ export async function startServer(kind: ServerKind, options: ServerOptions = {})
   };
 }
 
-function apache(directory: string, configFile: string, { properties = {}, apache38 = false }: ServerOptions): Process {
-  writeFileSync(join(directory, "log4j.properties"), LOG4J);
-  const flags = lines(properties, (key, value) => `-D${key}=${value}\n`)
-    .split("\n")
-    .filter(Boolean);
-  return new Process("java", [
-    "-Xmx512m",
-    "-XX:+UseSerialGC",
-    "-XX:TieredStopAtLevel=1",
-    `-Dzookeeper.log.dir=${directory}`,
-    ...flags,
-    "-cp",
-    serverClassPath(directory, apache38),
-    "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-    configFile,
-  ]);
-}
-
-function vivarium(configFile: string): Process {
-  return new Process(process.execPath, [repositoryPath("dist/cli/main.js"), "serve", configFile]);
+/** Starts a server on the zoo.cfg in `directory`, as an operator would. Its output is appended to the file `out` there. */
+export function launchServer(kind: ServerKind, directory: string, options: LaunchOptions = {}): Process {
+  const { javaFlags, apache38, log4j, program = process.env["INTEROP_PROGRAM"] ?? COMMAND } = options;
+  const configFile = join(directory, "zoo.cfg");
+  const output = { outputFile: join(directory, "out") };
+  if (kind === "vivarium") return new Process(process.execPath, [program, "serve", configFile], output);
+  const classPath = apache38 === true ? DEBIAN_JARS.join(":") : classPathWith();
+  return new Process("java", prepareApache({ directory, configFile }, classPath, javaFlags, log4j), output);
 }
 
 /** The directory of the release that `apache` stands for. */
@@ -153,11 +142,6 @@ export function apacheRelease(): string {
   );
 }
 
-/** `directory` holds the server's log settings. */
-export function serverClassPath(directory: string, apache38: boolean): string {
-  return apache38 ? [directory, ...DEBIAN_JARS].join(":") : classPathWith(directory);
-}
-
 /** Class path of Apache's server, client and tools; `extra` come first. Fails when a jar is missing. */
 export function classPathWith(...extra: readonly string[]): string {
   const missing = extra.find((file) => !existsSync(file.replace(/\*$/, "")));
@@ -165,8 +149,6 @@ export function classPathWith(...extra: readonly string[]): string {
   return [...extra, apacheClassPath(apacheRelease())].join(":");
 }
 
-function lines<T>(record: Readonly<Record<string, T>>, line: (key: string, value: T) => string): string {
-  return Object.entries(record)
-    .map(([key, value]) => line(key, value))
-    .join("");
+export function linesOf(settings: Settings): string[] {
+  return Object.entries(settings).map(([key, value]) => `${key}=${value}`);
 }
