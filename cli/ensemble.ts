@@ -13,7 +13,7 @@ import { ExitCode, StartError } from "../net/start-error.ts";
 import { connectString, layOut } from "../real/servers/layout.ts";
 import type { LocalServer } from "../real/servers/layout.ts";
 import { Member } from "../real/servers/member.ts";
-import type { Ending } from "../real/servers/member.ts";
+import type { ProcessEnd } from "../real/servers/member.ts";
 import { configLines } from "./options/config-line.ts";
 import { LOG_LEVELS } from "./options/log-levels.ts";
 import { HAS_TERMINAL, isEcho } from "../real/servers/signals.ts";
@@ -119,7 +119,7 @@ class LocalEnsemble {
     const events = {
       started: (member: Member) => this.#started(member),
       reported: (member: Member, report: Report) => this.#reported(member, report),
-      ended: (member: Member, ending: Ending) => this.#ended(member, ending),
+      ended: (member: Member, ending: ProcessEnd) => this.#ended(member, ending),
     };
     const program = fileURLToPath(new URL("./main.js", import.meta.url));
     const command = [program, "serve", "--supervised", "--strict", "--log-level", options.logLevel];
@@ -191,16 +191,14 @@ class LocalEnsemble {
 `);
   }
 
-  #ended(member: Member, { code, signal, complaint }: Ending): void {
+  #ended(member: Member, { code, signal, stderr }: ProcessEnd): void {
     if (this.#stopping) return;
     const { id, logFile } = member.server;
     const { started } = this.#statuses.get(id) ?? { started: false };
     const how = signal === null ? `exit code ${code}` : signal;
     // What never came up will not do so by itself, unless somebody has stopped it.
     if (!started && signal === null && code !== 0) {
-      process.stderr.write(
-        `vivarium: server ${id}: ${complaint === "" ? `${how}; see ${logFile}` : strip(complaint)}\n`,
-      );
+      process.stderr.write(`vivarium: server ${id}: ${stderr === "" ? `${how}; see ${logFile}` : strip(stderr)}\n`);
       return void this.#stop(code ?? ExitCode.unexpected);
     }
     this.#statuses.delete(id);
@@ -245,6 +243,6 @@ function say(line: string): void {
 }
 
 /** Our own prefix comes before it. */
-function strip(complaint: string): string {
-  return complaint.replace(/^vivarium: /, "");
+function strip(stderr: string): string {
+  return stderr.replace(/^vivarium: /, "");
 }

@@ -1,4 +1,4 @@
-/** A client of the simulator on real TCP: the same actor, which takes the same steps and writes down what it hears. */
+/** Runs one of the simulator's clients on real TCP. It takes the same steps and records the same history. */
 import type { SimClient } from "../sim/workload/client.ts";
 import type { Program } from "../sim/workload/program.ts";
 import { LocalHost } from "./local-host.ts";
@@ -11,7 +11,7 @@ export class RealClient extends LocalHost {
     this.client = client;
   }
 
-  /** Does something else from now on. */
+  /** Replaces its program. */
   play(program: Program): void {
     this.client.setProgram(program);
     this.run((cx) => this.client.wake(cx));

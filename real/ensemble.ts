@@ -1,8 +1,8 @@
-/** Real servers behind a proxy: laid out on this machine, started together, found by whoever is to be cut off from them. */
+/** Configures and starts an ensemble of real server processes, with all their traffic going through the fault proxy. */
 import type { Micros } from "../sim/base/time.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { serversOf } from "../sim/scenario/scenario.ts";
-import { CutProxy } from "./proxy/fault-proxy.ts";
+import { FaultProxy } from "./proxy/fault-proxy.ts";
 import { ServerEvents } from "./observe/event-log.ts";
 import type { LayoutOptions, LocalServer, PeerPorts } from "./servers/layout.ts";
 import { layOut } from "./servers/layout.ts";
@@ -11,17 +11,17 @@ import { ServerProcess } from "./servers/server-process.ts";
 import { monotonicMicros } from "./servers/messages.ts";
 import { RealWorld } from "./world.ts";
 
-/** A server that was just started listens in a moment. */
-const START_PATIENCE_MS = 2000;
+/** How long the proxy retries a connection to a server that is still starting. */
+const START_RETRY_MS = 2000;
 
 const launchOurs: Launch = (server, events) => new ServerProcess(server, events);
 
-/** Waits for `condition`, or says `otherwise`. */
-export type Expect = (otherwise: string, condition: () => boolean) => Promise<void>;
+/** Waits for `condition`, and fails with the message `message` if it times out. */
+export type Expect = (message: string, condition: () => boolean) => Promise<void>;
 
 export class RealEnsemble {
   readonly names: readonly string[];
-  readonly network: CutProxy;
+  readonly network: FaultProxy;
   readonly events: ServerEvents;
   readonly world: RealWorld;
   readonly #voters: number;
@@ -31,17 +31,17 @@ export class RealEnsemble {
   began: Micros = monotonicMicros();
   serves = false;
 
-  /** `failed` hears of servers that end by themselves. `launch`: whose servers; ours if nothing is said. */
+  /** `failed` is called when a server exits unexpectedly. `launch` starts a server process: by default, ours. */
   constructor(scenario: Scenario, failed: (what: string, server: string) => void, launch: Launch = launchOurs) {
     this.#launch = launch;
     this.names = serversOf(scenario);
     this.#voters = scenario.voters;
-    this.network = new CutProxy(scenario.seed);
+    this.network = new FaultProxy(scenario.seed);
     this.events = new ServerEvents(this.names, failed);
     this.world = new RealWorld(scenario, this.network, this.events);
   }
 
-  /** `lines`: further ones for every zoo.cfg. */
+  /** Creates the servers' directories. `lines` are added to every zoo.cfg. */
   async layOut(
     dataDir: string,
     lines: readonly string[] = [],
@@ -49,7 +49,7 @@ export class RealEnsemble {
   ): Promise<readonly LocalServer[]> {
     const { names, network } = this;
     const routes = async (one: LocalServer, other: LocalServer): Promise<PeerPorts> => {
-      const shared = { from: names[one.id - 1]!, to: names[other.id - 1]!, patience: START_PATIENCE_MS };
+      const shared = { from: names[one.id - 1]!, to: names[other.id - 1]!, retryFor: START_RETRY_MS };
       return {
         quorumPort: await network.open({ ...shared, port: "quorum", target: other.quorumPort }),
         electionPort: await network.open({ ...shared, port: "election", target: other.electionPort }),
@@ -61,7 +61,10 @@ export class RealEnsemble {
     return this.#locals;
   }
 
-  /** All at once, the one with the highest id a moment before: it leads first, as it mostly does in the simulator. */
+  /**
+   * Starts the voter with the highest id just before the others, so that it leads first, as it usually does in the
+   * simulator.
+   */
   async start(expect: Expect): Promise<void> {
     const { events } = this;
     const { servers, struck } = this.world;
@@ -72,23 +75,23 @@ export class RealEnsemble {
     await expect(`${first.name} does not start`, () => events.hasRecovered(first.name));
     for (const server of servers) server.start();
     // A fault may wait for a point of the very first election.
-    await expect("no initial leader", () => struck.size > 0 || events.isUnited);
+    await expect("no initial leader", () => struck.size > 0 || events.allFollowLeader);
     this.began = monotonicMicros();
     this.serves = true;
   }
 
-  /** At which ports a client finds the servers. `fixed`: those to use instead of free ones. */
+  /** Opens a proxy port to each server for this client. `fixed`: ports to use instead of free ones. */
   async portsFor(client: string, fixed: readonly number[] = []): Promise<ReadonlyMap<string, number>> {
     const ports = new Map<string, number>();
     for (const [i, { clientPort }] of this.#locals.entries()) {
       const to = this.names[i]!;
-      const route = { from: client, to, port: "client", patience: START_PATIENCE_MS } as const;
+      const route = { from: client, to, port: "client", retryFor: START_RETRY_MS } as const;
       ports.set(to, await this.network.open({ ...route, target: clientPort }, fixed[i]));
     }
     return ports;
   }
 
-  /** Kills the servers without waiting for anybody: this process is about to end. */
+  /** Kills the servers without waiting for them, because this process is about to exit. */
   abandon(): void {
     for (const server of this.world.servers) server.crash();
   }

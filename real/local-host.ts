@@ -1,6 +1,6 @@
 /**
- * A host in this process, on real TCP, for actors that keep nothing on disk. What stops or ends a process is done to its
- * actor's events: they wait, or never come, as in the simulator.
+ * Runs a diskless actor in this process, on real TCP. As in the simulator, a pause queues the actor's events and a
+ * crash drops them.
  */
 import type { Actor, CloseCause, ConnId, Context, Millis } from "../core/actor.ts";
 import { NetHost } from "../net/host/host.ts";
@@ -11,17 +11,17 @@ import { monotonicMicros } from "./servers/messages.ts";
 
 export class LocalHost implements AnyHost {
   readonly name: string;
-  /** It has none that anybody would miss. */
+  /** A stub, since the actor stores nothing. */
   readonly disk: AnyHost["disk"] = { copy: () => new Map(), replace: () => {} };
   readonly #boot: () => Actor;
   readonly #ready: Promise<void> | undefined;
   #host: NetHost | undefined;
-  #standing: Standing | undefined;
+  #pausable: Pausable | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** When it last went on after it stood still, by {@link monotonicMicros}. */
+  /** When its last pause ended, by {@link monotonicMicros}. */
   resumedAt: Micros = -Infinity;
 
-  /** `boot` gives the actor of each new process, whose first event waits for `ready`. */
+  /** `boot` creates the actor at each start. Its first event waits for `ready`. */
   constructor(name: string, boot: () => Actor, ready?: Promise<void>) {
     this.name = name;
     this.#boot = boot;
@@ -32,17 +32,17 @@ export class LocalHost implements AnyHost {
     return this.#host !== undefined;
   }
   get paused(): boolean {
-    return this.#standing?.isStill ?? false;
+    return this.#pausable?.isPaused ?? false;
   }
   runs(actor: Actor): boolean {
-    return this.#standing?.actor === actor;
+    return this.#pausable?.actor === actor;
   }
 
   start(): void {
     clearTimeout(this.#timer);
     if (this.#host !== undefined) return;
-    this.#standing = new Standing(this.#boot());
-    const host = new NetHost(this.#standing);
+    this.#pausable = new Pausable(this.#boot());
+    const host = new NetHost(this.#pausable);
     this.#host = host;
     void host.halted.then(() => {
       if (this.#host === host) this.crash();
@@ -56,18 +56,18 @@ export class LocalHost implements AnyHost {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.start(), delay / MICROS_PER_MILLI);
   }
-  /** An event of the caller's own. */
+  /** Runs `event` as one of the actor's events. */
   run(event: (cx: Context) => void): void {
-    const standing = this.#standing;
-    this.#host?.run((cx) => standing?.happen(cx, event));
+    const pausable = this.#pausable;
+    this.#host?.run((cx) => pausable?.dispatch(cx, event));
   }
 
-  /** No further event, and its sockets are closed. */
+  /** Closes its sockets and delivers no further event. */
   crash(): void {
     clearTimeout(this.#timer);
     void this.#host?.kill();
     this.#host = undefined;
-    this.#standing = undefined;
+    this.#pausable = undefined;
   }
   requestStop(): void {
     this.#host?.requestStop();
@@ -76,70 +76,70 @@ export class LocalHost implements AnyHost {
   /** Only servers have ids. */
   pose(): void {}
   pause(lasts: Micros): void {
-    const standing = this.#standing;
-    if (standing === undefined) return;
-    standing.isStill = true;
-    if (lasts !== Infinity) setTimeout(() => this.#resume(standing), lasts / MICROS_PER_MILLI).unref();
+    const pausable = this.#pausable;
+    if (pausable === undefined) return;
+    pausable.isPaused = true;
+    if (lasts !== Infinity) setTimeout(() => this.#resume(pausable), lasts / MICROS_PER_MILLI).unref();
   }
   heal(): void {
-    if (this.#standing !== undefined) this.#resume(this.#standing);
+    if (this.#pausable !== undefined) this.#resume(this.#pausable);
   }
 
-  #resume(standing: Standing): void {
-    if (!standing.isStill || standing !== this.#standing) return;
-    standing.isStill = false;
+  #resume(pausable: Pausable): void {
+    if (!pausable.isPaused || pausable !== this.#pausable) return;
+    pausable.isPaused = false;
     this.resumedAt = monotonicMicros();
-    this.#host?.run((cx) => standing.catchUp(cx));
+    this.#host?.run((cx) => pausable.flush(cx));
   }
 }
 
-/** An actor that can stand still. */
-class Standing implements Actor {
+/** Wraps an actor, and queues its events while it is paused. */
+class Pausable implements Actor {
   readonly actor: Actor;
-  #late: ((cx: Context) => void)[] = [];
-  isStill = false;
+  #queued: ((cx: Context) => void)[] = [];
+  isPaused = false;
 
   constructor(actor: Actor) {
     this.actor = actor;
   }
 
-  /** Now, or when it goes on. */
-  happen(cx: Context, event: (cx: Context) => void): void {
-    if (this.isStill) this.#late.push(event);
+  /** Runs the event now, or when the pause ends. */
+  dispatch(cx: Context, event: (cx: Context) => void): void {
+    if (this.isPaused) this.#queued.push(event);
     else event(cx);
   }
-  catchUp(cx: Context): void {
-    const late = this.#late;
-    this.#late = [];
-    for (const event of late) event(cx);
+  flush(cx: Context): void {
+    const queued = this.#queued;
+    this.#queued = [];
+    for (const event of queued) event(cx);
   }
 
   onStarted(cx: Context): void {
-    this.happen(cx, (then) => this.actor.onStarted(then));
+    this.dispatch(cx, (later) => this.actor.onStarted(later));
   }
   onAccepted(): void {}
   onConnected(cx: Context, conn: ConnId): void {
-    this.happen(cx, (then) => this.actor.onConnected(then, conn));
+    this.dispatch(cx, (later) => this.actor.onConnected(later, conn));
   }
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void {
-    // Lent for this call only.
-    const kept = this.isStill ? bytes.slice() : bytes;
-    this.happen(cx, (then) => this.actor.onReceived(then, conn, kept));
+    // The host reuses the buffer after this call.
+    const kept = this.isPaused ? bytes.slice() : bytes;
+    this.dispatch(cx, (later) => this.actor.onReceived(later, conn, kept));
   }
   onDrained(cx: Context, conn: ConnId): void {
-    this.happen(cx, (then) => this.actor.onDrained(then, conn));
+    this.dispatch(cx, (later) => this.actor.onDrained(later, conn));
   }
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
-    this.happen(cx, (then) => this.actor.onClosed(then, conn, cause));
+    this.dispatch(cx, (later) => this.actor.onClosed(later, conn, cause));
   }
   onDiskDone(): void {}
   onDeadline(cx: Context): void {
-    if (!this.isStill) this.actor.onDeadline(cx);
+    if (!this.isPaused) this.actor.onDeadline(cx);
   }
   onStopRequested(cx: Context): void {
-    this.happen(cx, (then) => this.actor.onStopRequested(then));
+    this.dispatch(cx, (later) => this.actor.onStopRequested(later));
   }
   deadline(): Millis {
-    return this.isStill ? Infinity : this.actor.deadline();
+    return this.isPaused ? Infinity : this.actor.deadline();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A scenario's hosts and network as real processes and sockets. Faults act on it by the same code as on the simulator; those
- * that have no counterpart here are named before anything begins, and left out.
+ * Applies a scenario's faults to real processes and sockets, with the same code as in the simulator. Faults without a
+ * real counterpart are listed before the run, and skipped.
  */
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/start-error.ts";
@@ -18,22 +18,22 @@ import type { Scenario } from "../sim/scenario/scenario.ts";
 import { FEATURES } from "../sim/scenario/scenario.ts";
 import type { LocalServer } from "./servers/layout.ts";
 import { LocalHost } from "./local-host.ts";
-import type { Ending } from "./servers/member.ts";
+import type { ProcessEnd } from "./servers/member.ts";
 import type { RealClient } from "./clients.ts";
-import type { CutProxy } from "./proxy/fault-proxy.ts";
+import type { FaultProxy } from "./proxy/fault-proxy.ts";
 import type { Launch } from "./servers/server-process.ts";
 import type { ServerEvents } from "./servers/controller.ts";
 import { RealServer } from "./servers/controller.ts";
-import type { Fact, Orders, Point } from "./servers/messages.ts";
+import type { Fact, StartOptions, Point } from "./servers/messages.ts";
 import { pointOf, reaches } from "./servers/messages.ts";
 
-export interface WorldEvents extends Pick<ServerEvents, "told" | "logged"> {
+export interface WorldEvents extends Pick<ServerEvents, "fact" | "logged"> {
   struck(fault: Fault): void;
-  /** `byItself`: nobody had killed or stopped it. */
-  ended(server: RealServer, ending: Ending, byItself: boolean): void;
+  /** `unexpected`: no fault had killed or stopped it. */
+  ended(server: RealServer, ending: ProcessEnd, unexpected: boolean): void;
 }
 
-/** Why a fault cannot be had for real; undefined: it can. */
+/** Why a fault cannot be injected into real processes; undefined if it can. */
 export function whyNotReal(scheduled: ScheduledFault): string | undefined {
   const { when, fault } = scheduled;
   if (kindOf(fault).real === undefined) return "there is no such fault for real processes";
@@ -42,7 +42,7 @@ export function whyNotReal(scheduled: ScheduledFault): string | undefined {
   return "its trigger cannot be observed outside the process";
 }
 
-/** What is left out of a scenario, or is milder, a line each. */
+/** One line for each part of a scenario that a real run skips or weakens. */
 export function differencesOf(
   scenario: Pick<Scenario, "config" | "clocks" | "faults" | "trouble" | (typeof FEATURES)[number]> &
     Partial<Pick<Scenario, "clients" | "procedure">>,
@@ -72,45 +72,45 @@ export function differencesOf(
   return [...differences, ...ofFaults];
 }
 
-/** A machine keeps its power, and nobody counts a process's events. */
+/** Reduces a crash to a plain kill: power loss and a second crash after n events need the simulator. */
 function asReal(fault: Fault): Fault {
   if (fault.kind !== "crash" || (fault.power ?? fault.again) === undefined) return fault;
   const { power: _power, again: _again, ...killed } = fault;
   return killed;
 }
 
-/** How soon an operator starts a server that stopped in good order. */
+/** The delay before a server restarts after a clean shutdown. */
 const OPERATOR_DELAY = 150_000;
 const REPLACED_AFTER = 2_000_000;
-const EXIT_ASKED = 0;
+const EXIT_CLEAN = 0;
 
 export class RealWorld implements AnyWorld {
-  readonly network: CutProxy;
-  /** What is owed although its faults strike. */
-  readonly budget: Waivers;
+  readonly network: FaultProxy;
+  /** The guarantees that the scenario's faults waive. */
+  readonly waivers: Waivers;
   readonly #scenario: Scenario;
   readonly #events: WorldEvents;
   readonly #hosts: Map<string, AnyHost> = new Map();
   readonly servers: RealServer[] = [];
   readonly clients: RealClient[] = [];
-  /** Which of the scenario's faults have struck. */
+  /** The indexes of the scenario's faults that were injected. */
   readonly struck: Set<number> = new Set();
   #points: readonly Point[];
-  /** Points that servers do not know of: they go on when they have told the fact. */
-  #heard: { readonly point: Pick<Point, "when" | "left">; readonly act: Action }[] = [];
-  /** Points that are read off what is said on the network. */
-  readonly #said: PacketTriggers<Action>;
+  /** Triggers on facts that were armed after the start. The servers do not know them, so they do not block there. */
+  #lateTriggers: { readonly point: Pick<Point, "when" | "left">; readonly act: Action }[] = [];
+  /** Triggers on packets. */
+  readonly #packets: PacketTriggers<Action>;
   readonly #writes: WriteTriggers<Action>;
   readonly #instants: Timers = new Set();
   readonly #ends: Timers = new Set();
 
-  constructor(scenario: Scenario, network: CutProxy, events: WorldEvents) {
+  constructor(scenario: Scenario, network: FaultProxy, events: WorldEvents) {
     this.#scenario = scenario;
     this.network = network;
     this.#events = events;
     const faults = scenario.faults.filter((one) => whyNotReal(one) === undefined);
-    this.budget = waiversFor({ ...scenario, faults });
-    this.#said = new PacketTriggers<Action>(network, (act) => act());
+    this.waivers = waiversFor({ ...scenario, faults });
+    this.#packets = new PacketTriggers<Action>(network, (act) => act());
     this.#writes = new WriteTriggers<Action>(network, (act) => act());
     for (const one of faults) if ("says" in one.when || "client" in one.when) this.arm(one);
     this.#points = scenario.faults.flatMap((fault, i) =>
@@ -120,7 +120,7 @@ export class RealWorld implements AnyWorld {
 
   addServer(name: string, local: LocalServer, launch: Launch): void {
     const { config, ensemble } = this.#scenario;
-    const orders = (): Orders => ({
+    const startOptions = (): StartOptions => ({
       name,
       configFile: local.configFile,
       config,
@@ -131,11 +131,11 @@ export class RealWorld implements AnyWorld {
       ({ fault }) =>
         traitsOf(fault).restarts && kindOf(fault).real !== undefined && kindOf(fault).hostsOf(fault).includes(name),
     );
-    const server = new RealServer(name, local, launch, restarts.length, orders, {
+    const server = new RealServer(name, local, launch, restarts.length, startOptions, {
       started: () => this.network.setPresent(name, true),
-      told: (_server, fact) => this.#told(server, fact),
+      fact: (_server, fact) => this.#onFact(server, fact),
       logged: (_server, log) => this.#events.logged(server, log),
-      waits: (_server, fault) => this.#reached(server, fault),
+      blocked: (_server, fault) => this.#reached(server, fault),
       ended: (_server, ending, killed) => this.#ended(server, ending, killed),
     });
     this.network.setPresent(name, false);
@@ -158,35 +158,35 @@ export class RealWorld implements AnyWorld {
     return this.#hosts.values();
   }
 
-  /** From now on the scenario's instants come. */
+  /** Arms the scenario's timed faults. */
   begin(): void {
     for (const scheduled of this.#scenario.faults) {
       if ("at" in scheduled.when && whyNotReal(scheduled) === undefined) this.arm(scheduled);
     }
   }
 
-  /** One more than the scenario has, and that can be had for real. Instants count from now. */
+  /** Arms an additional fault, which real processes must support. Times count from now. */
   arm({ when, fault }: ScheduledFault): void {
     this.on(when, () => this.strike(fault));
   }
   /** Calls `act` once, at a trigger. A packet that triggers it has not been forwarded yet. */
   on(when: When, act: Action): void {
     if ("at" in when) later(this.#instants, when.at, act);
-    else if ("says" in when) this.#said.arm(when, act);
+    else if ("says" in when) this.#packets.arm(when, act);
     else if ("client" in when) this.#writes.arm(when, act);
-    else if ("fact" in when) this.#heard.push({ point: { when, left: when.nth }, act });
+    else if ("fact" in when) this.#lateTriggers.push({ point: { when, left: when.nth }, act });
   }
   /** Call before the servers start if `says` triggers will be armed later. */
   decodeAllPackets(): void {
-    this.#said.keepListening();
+    this.#packets.keepListening();
   }
   after(delay: Millis, end: () => void): void {
     if (delay !== Infinity) later(this.#ends, delay, end);
   }
   disarm(): void {
     this.#points = [];
-    this.#heard = [];
-    this.#said.disarm();
+    this.#lateTriggers = [];
+    this.#packets.disarm();
     this.#writes.disarm();
     cancel(this.#ends);
   }
@@ -201,7 +201,7 @@ export class RealWorld implements AnyWorld {
     (kindOf(real) as RealFaultKind<FaultRecord>).inject(this, real);
   }
 
-  /** For good: no process is left when it resolves. `now`: without giving them time. */
+  /** Resolves when all processes have exited. `now`: SIGKILL instead of SIGTERM. */
   async end(now: boolean): Promise<void> {
     cancel(this.#instants);
     cancel(this.#ends);
@@ -210,32 +210,32 @@ export class RealWorld implements AnyWorld {
     this.network.close();
   }
 
-  #told(server: RealServer, fact: Fact): void {
-    // The server counts for itself; its next process has to be told how far it got.
+  #onFact(server: RealServer, fact: Fact): void {
+    // The server counts down its own copy. This one is for its next process.
     for (const point of this.#points) if (point.when.host === server.name) reaches(point, fact.name, fact.a);
-    this.#events.told(server, fact);
-    const reached = this.#heard.filter(
+    this.#events.fact(server, fact);
+    const reached = this.#lateTriggers.filter(
       ({ point }) => point.when.host === server.name && reaches(point, fact.name, fact.a),
     );
     if (reached.length === 0) return;
-    this.#heard = this.#heard.filter((one) => !reached.includes(one));
+    this.#lateTriggers = this.#lateTriggers.filter((one) => !reached.includes(one));
     for (const { act } of reached) act();
   }
 
   #reached(server: RealServer, fault: number): void {
-    // It may have been healed meanwhile.
+    // The trigger may have been disarmed meanwhile.
     if (this.#points.some((point) => point.fault === fault)) this.strike(this.#scenario.faults[fault]!.fault);
     server.release();
   }
 
-  #ended(server: RealServer, ending: Ending, killed: boolean): void {
+  #ended(server: RealServer, ending: ProcessEnd, killed: boolean): void {
     this.network.setPresent(server.name, false);
-    const asked = ending.code === EXIT_ASKED;
-    // What cannot be read any more is moved away, and the server gets everything from the others.
-    const forgets = ending.code === ExitCode.dataDirectory && isWaived(this.budget, "memory", server.name);
-    this.#events.ended(server, ending, !killed && !asked && !forgets);
-    if (forgets) server.disk.replace(new Map());
-    if (!killed && (asked || forgets)) server.startLater(asked ? OPERATOR_DELAY : REPLACED_AFTER);
+    const isClean = ending.code === EXIT_CLEAN;
+    // As an operator would, wipe an unreadable data directory so that the server syncs from the leader.
+    const isWiped = ending.code === ExitCode.dataDirectory && isWaived(this.waivers, "memory", server.name);
+    this.#events.ended(server, ending, !killed && !isClean && !isWiped);
+    if (isWiped) server.disk.replace(new Map());
+    if (!killed && (isClean || isWiped)) server.startLater(isClean ? OPERATOR_DELAY : REPLACED_AFTER);
   }
 }
 

@@ -24,7 +24,7 @@ export interface Summary {
   readonly sometimes: Readonly<Record<string, number>>;
   /** Properties that no run exercised. */
   readonly unexercised: readonly string[];
-  /** The pairs of a fault and a kind of point that the processes passed, such as `lost reply at "ann: reply to create /a"`. */
+  /** The pairs of a fault and a kind of point that the processes passed, such as `lost-reply at "ann: reply to create /a"`. */
   readonly faultPoints: {
     readonly seen: number;
     readonly tried: number;
@@ -51,7 +51,7 @@ export interface Goal {
 export class RunCoverage {
   readonly goals: Map<string, Goal> = new Map();
   readonly faults: string[] = [];
-  /** Surprises, shown as warnings or in the failure report. */
+  /** Unexpected conditions, shown as warnings or in the failure report. */
   readonly notes: Set<string> = new Set();
   expiries = 0;
   restarts = 0;
@@ -147,7 +147,7 @@ export class Coverage {
   #hasGeneratedFaults = false;
   #points: Readonly<PointCoverage> = {};
 
-  /** Adds what only the whole search knows. */
+  /** Adds the fault-point coverage and the warnings of the search over all runs. */
   addSearch(points: Readonly<PointCoverage>, warnings: readonly string[]): void {
     this.#points = points;
     for (const warning of warnings) this.#notes.add(warning);

@@ -47,8 +47,16 @@ export function scaledFault(
   return { when, fault: "down" in fault ? { ...fault, down: scaled(fault.down, plan) } : fault };
 }
 
+export function isolate(host: string, from: readonly string[], lasts: Millis, oneWay = false): Fault {
+  return { kind: "partition", groups: [[host], [...from]], oneWay, lasts };
+}
+
 /** Faults between a listening process and its possible callers. */
-export function drawServiceFaults(prng: Prng, service: string, { clients, from, to, only }: Trouble): ScheduledFault[] {
+export function drawServiceFaults(
+  prng: Prng,
+  service: string,
+  { clients, from, to, only }: FaultScope,
+): ScheduledFault[] {
   const callers = clients.filter((name) => name !== service);
   const kinds = (["cut", "partition"] as const).filter((kind) => only?.includes(kind) ?? true);
   if (callers.length === 0 || from >= to) return [];
@@ -68,23 +76,20 @@ export function drawServiceFaults(prng: Prng, service: string, { clients, from, 
 }
 
 /**
- * One process is out for longer than its session, and all else is healthy. Failover bugs need a successor that makes progress,
- * which dense schedules rarely allow.
+ * Pauses or isolates one process for longer than its session, with no other fault. Failover bugs need a successor that
+ * makes progress, which dense schedules rarely allow.
  */
-export function drawOutage(prng: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
+export function drawOutage(prng: Prng, { servers, clients, from, to, only }: FaultScope): ScheduledFault[] {
   const host = pick(prng, clients);
   const lasts = LONGEST - prng.below(LONGEST / 2);
   const others = prng.chance(1, 2) ? clients.filter((name) => name !== host) : [];
-  const outages: Fault[] = [
-    { kind: "pause", host, lasts },
-    { kind: "partition", groups: [[host], [...servers, ...others]], oneWay: false, lasts },
-  ];
+  const outages: Fault[] = [{ kind: "pause", host, lasts }, isolate(host, [...servers, ...others], lasts)];
   const allowed = outages.filter(({ kind }) => only?.includes(kind) ?? true);
   if (allowed.length === 0 || from >= to) return [];
   return [{ when: { at: from + prng.below(Math.ceil((to - from) / 4)) }, fault: pick(prng, allowed) }];
 }
 
-export interface Trouble {
+export interface FaultScope {
   readonly servers: readonly string[];
   readonly clients: readonly string[];
   readonly from: Millis;
@@ -93,76 +98,77 @@ export interface Trouble {
   readonly only?: readonly string[] | undefined;
 }
 
-/** How long clients are left alone or stand still: a moment, or longer than sessions last. */
+/** The longest pause or partition of a client: twice the default session timeout. */
 const LONGEST: Millis = 4000;
-/** Milliseconds in a second, which is a lot for a clock. */
+/** The largest clock drift, in milliseconds per second. Real clocks drift less. */
 const DRIFT_MAX = 10;
 
-export function drawClientFaults(prng: Prng, { servers, clients, from, to, only }: Trouble): ScheduledFault[] {
+export function drawClientFaults(prng: Prng, { servers, clients, from, to, only }: FaultScope): ScheduledFault[] {
   const kinds = only ?? CLIENT_FAULTS;
   for (const kind of kinds) requireKind(kind);
-  const moments = Array.from({ length: 1 + prng.below(3) }, () => from + prng.below(Math.max(1, to - from)));
+  const times = Array.from({ length: 1 + prng.below(3) }, () => from + prng.below(Math.max(1, to - from)));
   const moment = (draw: Prng): Millis =>
-    Math.min(to - 1, moments[draw.below(moments.length)]! + draw.below(draw.chance(1, 2) ? 50 : 500));
+    Math.min(to - 1, times[draw.below(times.length)]! + draw.below(draw.chance(1, 2) ? 50 : 500));
   const faults = drawFaults(prng, { servers, voters: servers, clients, moment }, kinds, CLIENT_VISIBLE);
-  const drawn = faults.map(({ when, fault }) => ({ when, fault: bearable(fault) }));
+  const drawn = faults.map(({ when, fault }) => ({ when, fault: weakened(fault) }));
   if (clients.length === 0) return drawn;
   const lasts = LONGEST - prng.below(LONGEST / 2);
-  // Whichever of the two may be drawn.
-  const isParted = prng.chance(1, 2) ? kinds.includes("partition") : !kinds.includes("pause");
-  const away = (name: string): Fault =>
-    isParted
-      ? { kind: "partition", groups: [[name], [...servers]], oneWay: false, lasts }
-      : { kind: "pause", host: name, lasts };
+  // A partition or a pause, whichever the allowed kinds permit.
+  const isPartition = prng.chance(1, 2) ? kinds.includes("partition") : !kinds.includes("pause");
+  const outageOf = (name: string): Fault =>
+    isPartition ? isolate(name, servers, lasts) : { kind: "pause", host: name, lasts };
   // To expose two holders, the first one's session must expire inside its section. Any client may be first.
   if (prng.chance(1, 2)) {
-    const nth = seldomLate(prng, 4);
+    const nth = drawSmall(prng, 4);
     for (const name of clients) {
-      const when: When = isParted ? { process: name, nth, logs: ENTERS } : { client: name, nth, write: "answered" };
-      drawn.push({ when, fault: away(name) });
+      const when: When = isPartition ? { process: name, nth, logs: ENTERS } : { client: name, nth, write: "answered" };
+      drawn.push({ when, fault: outageOf(name) });
     }
   }
-  // Early enough for others to go on without them before all is well again.
+  // Start early, so that the other clients can take over before the faults heal.
   if (prng.chance(1, 2)) {
-    drawn.push({ when: { at: from + prng.below(Math.ceil((to - from) / 2)) }, fault: away(pick(prng, clients)) });
+    drawn.push({ when: { at: from + prng.below(Math.ceil((to - from) / 2)) }, fault: outageOf(pick(prng, clients)) });
   }
-  // Those are schedules for servers, which leave clients rather in peace.
+  // `drawFaults` aims mostly at servers, so add faults for the clients.
   for (let more = prng.below(4); more > 0; more--) {
     const name = pick(prng, clients);
     const when: When = prng.chance(1, 2) ? drawRequest(prng, name) : { at: moment(prng) };
-    drawn.push(...drawTrouble(prng, name, servers, "at" in when).map((fault) => ({ when, fault })));
+    drawn.push(...drawClientFault(prng, name, servers, "at" in when).map((fault) => ({ when, fault })));
   }
   return drawn.filter(({ fault }) => kinds.includes(fault.kind));
 }
 
-/** From 1 on, the first ones most of the time: most code under test asks for little. */
-function seldomLate(prng: Prng, most: number): number {
+/** From 1 to `most`, biased toward small numbers, since most code under test makes few requests. */
+function drawSmall(prng: Prng, most: number): number {
   return 1 + prng.below(1 + prng.below(most));
 }
 
-/** When a client asks for something, or is about to be answered. */
+/** A trigger at one of the client's reads, or at a stage of one of its writes. */
 function drawRequest(prng: Prng, client: string): When {
-  const nth = seldomLate(prng, 12);
+  const nth = drawSmall(prng, 12);
   return prng.chance(1, 2)
     ? { client, nth, write: pick(prng, ["committed", "applied", "answered"]) }
     : { says: pick(prng, ["getData", "getChildren", "exists"]), from: client, nth };
 }
 
-/** What happens to one client. `mayWait`: also what only holds up what is on its way, and loses nothing. */
-function drawTrouble(prng: Prng, name: string, servers: readonly string[], mayWait: boolean): readonly Fault[] {
+/** A fault for one client. `mayWait` also allows pauses and partitions, which delay messages but lose none. */
+function drawClientFault(prng: Prng, name: string, servers: readonly string[], mayWait: boolean): readonly Fault[] {
   const lasts = 1 + prng.below(prng.chance(1, 2) ? LONGEST : 200);
   if (mayWait && prng.chance(1, 2)) {
     if (prng.chance(1, 2)) return [{ kind: "pause", host: name, lasts }];
-    return [{ kind: "partition", groups: [[name], [...servers]], oneWay: prng.chance(1, 4), lasts }];
+    return [isolate(name, servers, lasts, prng.chance(1, 4))];
   }
   if (prng.chance(1, 2)) return [{ kind: "crash", host: name, seed: 0, down: lasts }];
-  // Whichever it is connected to.
+  // Cut it from every server, since its current one is not known.
   const how = prng.chance(1, 2) ? "reset" : "half";
   return servers.map((to) => ({ kind: "cut", from: name, to, how }));
 }
 
-/** Without what is an operator's business: holes in a log, and clocks that no machine has. */
-function bearable(fault: Fault): Fault {
+/**
+ * Weakens faults that only an operator could repair: a power loss leaves no holes in a log, and clock drift stays
+ * realistic.
+ */
+function weakened(fault: Fault): Fault {
   if (fault.kind === "drift")
     return { ...fault, permille: Math.sign(fault.permille) * Math.min(Math.abs(fault.permille), DRIFT_MAX) };
   if (fault.kind !== "crash") return fault;

@@ -25,10 +25,10 @@ const PENDING = "the check has not returned";
 
 /** All time limits count from the same instant. */
 export async function runFinalChecks(world: World): Promise<void> {
-  if (world.violation !== undefined || world.promises.length === 0) return;
+  if (world.violation !== undefined || world.finalChecks.length === 0) return;
   world.heal();
   await awaitQuorum(world);
-  await checkAll(world, world.promises, "after all faults healed");
+  await checkAll(world, world.finalChecks, "after all faults healed");
 }
 
 /**
@@ -42,13 +42,13 @@ export async function outlastAbandonedSessions(world: World): Promise<void> {
   const end = world.now + 1.5 * Math.max(...abandoned.map(({ timeout }) => timeout));
   while (world.violation === undefined && world.now < end && world.abandonedSessions().length > 0)
     await world.pass(5 * POLL);
-  const ofState = world.promises.filter(({ isHistory }) => isHistory !== true);
+  const ofState = world.finalChecks.filter(({ isHistory }) => isHistory !== true);
   await checkAll(world, ofState, "after the abandoned sessions expired");
 }
 
 /** Histories grow while services run on. */
 export function checkHistories(world: World): void {
-  for (const { property, missing, isHistory } of world.promises) {
+  for (const { property, missing, isHistory } of world.finalChecks) {
     const what = isHistory === true && world.violation === undefined ? world.observe(missing) : undefined;
     if (typeof what === "string") world.reportViolation(property, what);
   }

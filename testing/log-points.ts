@@ -1,4 +1,4 @@
-/** Faults that wait until a process under test writes a line into the story. */
+/** Faults that are triggered when a process under test logs a line. */
 import type { Fault } from "../sim/faults/table.ts";
 import type { LogPoint } from "../sim/faults/when.ts";
 
@@ -18,7 +18,7 @@ export class LogPoints {
     this.#waiting = [];
   }
 
-  /** What strikes now that this line is written. */
+  /** Returns the faults that this line triggers. */
   reached(process: string, text: string): readonly Fault[] {
     const due: Fault[] = [];
     for (const waiting of this.#waiting) {

@@ -2,6 +2,7 @@
  * Validates the kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything.
  */
 import * as v from "valibot";
+import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { FAULT_KINDS, faultSchema, scheduledFaultSchema } from "../sim/faults/table.ts";
@@ -13,7 +14,7 @@ import type { ProcessOptions } from "./simulated-process.ts";
 import { findFakeTimers } from "./runtime/real-work.ts";
 import type { SimulateOptions } from "./simulate.ts";
 
-const kinds = v.array(oneOf(FAULT_KINDS.map(({ kind }) => kind)));
+const kinds = v.array(oneOf([...new Set([...FAULT_KINDS.map(({ kind }) => kind), ...KINDS_BY_NAME.keys()])]));
 const AT_CALL: Schema<ScheduledFault> = exactly({
   when: exactly({ process: text, nth: count, passes: text }),
   fault: faultSchema,
@@ -59,11 +60,11 @@ export function validateOptions(options: SimulateOptions, body: unknown, faultPe
   const parsed = read(OPTIONS, JSON.parse(json), refuse);
   if (parsed.exhaustive === true && parsed.faults !== undefined && typeof parsed.faults[0] !== "string")
     throw refuse("exhaustive generates the faults: omit the option faults, or list kinds in it");
-  const calmAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
+  const healAt = parsed.faultPeriod ?? parsed.troubleFor ?? scaled(faultPeriod, parsed);
   for (const [i, fault] of (parsed.faults ?? []).entries()) {
-    if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < calmAt) continue;
+    if (typeof fault === "string" || !("at" in fault.when) || fault.when.at < healAt) continue;
     throw refuse(
-      `faults.${i}.when.at: the fault period ends at ${calmAt} ms; use an earlier time or raise faultPeriod`,
+      `faults.${i}.when.at: the fault period ends at ${healAt} ms; use an earlier time or raise faultPeriod`,
     );
   }
 }

@@ -75,7 +75,7 @@ export function eventually(
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
   const describe = (value: unknown): string | undefined =>
     value ? undefined : `it does not hold (${describeValue(value)})`;
-  world.promises.push({ property, within, staysFor, missing: () => whenKnown(holds(), describe) });
+  world.finalChecks.push({ property, within, staysFor, missing: () => whenKnown(holds(), describe) });
 }
 
 function whenKnown<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {
@@ -91,7 +91,7 @@ export function noOrphans(world: World, path: string, within: Millis = world.sca
       : `${left.slice(0, 5).join(", ")} ${left.length === 1 ? "is" : "are"} still there`;
   };
   expectNodes(world, `no orphans below ${path}`, path, "below");
-  world.promises.push({ property: `no orphans below ${path}`, within, missing });
+  world.finalChecks.push({ property: `no orphans below ${path}`, within, missing });
 }
 
 type Cached = ReadonlyMap<string, string | null>;
@@ -116,7 +116,7 @@ export function converges(
     return gone === undefined ? undefined : `the cache has ${gone}, which is not there`;
   };
   expectNodes(world, property, path, "at");
-  world.promises.push({ property, within, missing: () => whenKnown(cache(), compare) });
+  world.finalChecks.push({ property, within, missing: () => whenKnown(cache(), compare) });
 }
 
 /**
@@ -134,7 +134,7 @@ export function linearizable<State, Input, Output>(
     if (verdict.kind === "undecided") return "undecided: too many concurrent operations; use fewer processes or calls";
     return verdict.kind === "violation" ? verdict.explanation : undefined;
   };
-  world.promises.push({ property, within: 0, missing, isHistory: true });
+  world.finalChecks.push({ property, within: 0, missing, isHistory: true });
   const goal = world.coverage.goal("property", property, `"${property}" was never exercised: no call returned`);
   // Timestamps must increase strictly, or a call made right after a reply would count as concurrent with it.
   let latest: Micros = 0;

@@ -15,11 +15,11 @@ import { catchUncaught } from "./runtime/uncaught.ts";
 import type { BackendOptions } from "./backend/simulated.ts";
 import { SimulatedBackend } from "./backend/simulated.ts";
 import type { Violation } from "./violation.ts";
-import { EVERYBODY_GETS_DONE } from "./violation.ts";
+import { LIVENESS } from "./violation.ts";
 import { World } from "./world.ts";
 
 export interface RunPlan extends BackendOptions {
-  /** An exact schedule, or the kinds to generate one from. Default: `CLIENT_FAULTS`. */
+  /** An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`. */
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
   /** The schedule in `faults` was generated in an earlier run, and is armed at the same point as there. */
   readonly drawn?: boolean;
@@ -41,10 +41,10 @@ export interface RunPlan extends BackendOptions {
 export interface Outcome {
   readonly coverage: RunCoverage;
   readonly violation: Violation | undefined;
-  /** As they were written or drawn. */
+  /** The schedule, as the test wrote it or as it was generated. */
   readonly faults: readonly ScheduledFault[];
   readonly drawn: boolean;
-  /** Over every event. */
+  /** A hash of every event. */
   readonly hash: number;
   readonly events: number;
   /** Milliseconds of virtual time. */
@@ -112,15 +112,14 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
   if (!isQuiet) {
     world.heal();
     if (!(await world.pass(doneWithin, isDone))) {
-      world.reportViolation(
-        EVERYBODY_GETS_DONE,
-        `${doneWithin} ms after the last fault not done: ${world.busy.join(", ")}`,
-      );
+      const { busy } = world;
+      const verb = busy.length === 1 ? "has" : "have";
+      world.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
     }
   }
   // Before the recovery period, which would otherwise add to their time limits.
   await runFinalChecks(world);
-  if (plan.jobsOnly !== true && (hasServices() || world.promises.length > 0)) await outlastAbandonedSessions(world);
+  if (plan.jobsOnly !== true && (hasServices() || world.finalChecks.length > 0)) await outlastAbandonedSessions(world);
   if (world.violation === undefined && hasServices()) await recover(world, doneWithin);
   if (world.violation === undefined) world.requireHosts();
   coverage.expiries += world.backend.expiries;
@@ -149,8 +148,8 @@ async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolea
 
 /** Lets services run on after the faults: a paused one acts on stale state now, and a crash loop must end. */
 async function recover(world: World, within: Millis): Promise<void> {
-  if (world.calmSince === Infinity) world.heal();
-  const since = world.calmSince;
+  if (world.healedAt === Infinity) world.heal();
+  const since = world.healedAt;
   await world.pass(Math.max(0, since + RECOVERY - world.now));
   const unstable = (): Supervisor[] => world.supervisors.filter((supervisor) => supervisor.isUnstable(since));
   const end = world.now + Math.min(within, world.scaled(DONE_WITHIN));

@@ -1,5 +1,6 @@
 /** `simulate`: runs a test for seed after seed. The first failure is shrunk, reported and saved. */
 import { inspect } from "node:util";
+import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";
 import "./register.ts";
 import type { Summary } from "./coverage.ts";
@@ -109,6 +110,8 @@ export async function runTest<Values>(
     values: given,
     ...plan
   } = options;
+  if (typeof plan.faults?.[0] === "string")
+    plan.faults = (plan.faults as string[]).flatMap((fault) => KINDS_BY_NAME.get(fault) ?? fault);
   const settings = readSettings(process.env);
   const from = settings.seed ?? toSeed(first);
   const requested = options.runs === 1 ? undefined : settings.runs;

@@ -62,7 +62,7 @@ export class SimulatedProcess<T = unknown> {
   get done(): Promise<T> {
     const caller = running();
     if (caller?.variables === undefined) return this.#done;
-    // Another process hears of it only while it can run.
+    // Another process gets the result only while it is alive and not paused.
     return new Promise((resolve, reject) => {
       const inCaller =
         <Value>(settle: (value: Value) => void) =>

@@ -49,7 +49,7 @@ export class Supervisor {
   #isDownForGood = false;
   #isRedeploying = false;
   /** Its `beforeExit` listeners have run. */
-  #hasHadLastTurn = false;
+  #hasEmittedBeforeExit = false;
   #startedAt: Millis = 0;
   #shortestFailedStart: Millis = Infinity;
 
@@ -106,7 +106,7 @@ export class Supervisor {
       world.coverage.sessionOpened(requested, granted, world.plan);
     };
     if (this.#isRedeploying) this.downAfterStop = Infinity;
-    this.#isRedeploying = this.#hasHadLastTurn = false;
+    this.#isRedeploying = this.#hasEmittedBeforeExit = false;
     this.#phase = "main";
     this.#startedAt = world.now;
     return (this.process.actor = actor);
@@ -153,8 +153,8 @@ export class Supervisor {
       );
     }
     if (this.#phase === "returned" && !actor.exitCode) this.#phase = "main";
-    else if (!this.#hasHadLastTurn && actor.events.listenerCount("beforeExit") > 0) {
-      this.#hasHadLastTurn = true;
+    else if (!this.#hasEmittedBeforeExit && actor.events.listenerCount("beforeExit") > 0) {
+      this.#hasEmittedBeforeExit = true;
       actor.later(() => void actor.events.emit("beforeExit", actor.exitCode ?? 0));
     }
     // A job that has returned is not waited for, so the run could end before a task.

@@ -21,8 +21,8 @@ export interface NodeSeen {
 const OWN = "/zookeeper";
 const TEXT = new TextDecoder();
 
-/** Nodes from `below` on, in order of depth and name. */
-export function seeNodes(tree: DataTree, below: string): ReadonlyMap<string, NodeSeen> {
+/** The subtree at `below`, in order of depth and name. */
+export function subtreeOf(tree: DataTree, below: string): ReadonlyMap<string, NodeSeen> {
   const seen = new Map<string, NodeSeen>();
   const waiting = [below];
   for (const path of waiting) {
@@ -37,12 +37,12 @@ export function seeNodes(tree: DataTree, below: string): ReadonlyMap<string, Nod
   return seen;
 }
 
-/** Whether `path` is `below` itself, or one of the nodes from there on. */
+/** Whether `path` is `below` or one of its descendants. */
 export function isBelow(path: string, below: string): boolean {
   return path === below || path.startsWith(below === "/" ? below : `${below}/`);
 }
 
-/** As if so many sequential nodes had come and gone below `path`: the next one has this number. */
+/** Sets the number of the next sequential node below `path`. */
 export function countFrom(tree: DataTree, path: string, next: number): void {
   const child = `${path}/counted`;
   const header = { clientId: SESSION_NONE, cxid: 0, zxid: tree.lastProcessedZxid, time: 0 } as const;

@@ -15,14 +15,15 @@ export interface Violation {
 /** Reports a violation of `property`, which ends the run. Only the first one counts. */
 export type ReportViolation = (property: string, what: string) => void;
 
-/** The property that every run has. */
-export const EVERYBODY_GETS_DONE = "everybody gets done";
-
-/** The prefix of the property of `exclusive`. Saved runs and users' tests name properties, so these cannot change. */
+// Saved runs and users' tests match on the values of these two, so only `wordingOf` can reword them.
+/** The property that every run has: all processes finish after the faults heal. */
+export const LIVENESS = "everybody gets done";
+/** The prefix of the property of `exclusive`. */
 export const ONE_AT_A_TIME = "one at a time: ";
 
 /** A violation as reports word it. */
 export function wordingOf({ property, what }: Violation): { readonly invariant: string; readonly what: string } {
+  if (property === LIVENESS) return { invariant: "liveness is violated", what };
   if (!property.startsWith(ONE_AT_A_TIME)) return { invariant: property, what };
   return { invariant: "mutual exclusion is violated", what: `${what} "${property.slice(ONE_AT_A_TIME.length)}"` };
 }

@@ -30,7 +30,7 @@ import type { Main, ProcessControl, ProcessOptions } from "./simulated-process.t
 import { SimulatedProcess } from "./simulated-process.ts";
 import type { NodeSeen } from "./tree.ts";
 import type { ReportViolation, Violation } from "./violation.ts";
-import { describeError, describeValue, EVERYBODY_GETS_DONE, TreeUnavailable, valueOf } from "./violation.ts";
+import { describeError, describeValue, LIVENESS, TreeUnavailable, valueOf } from "./violation.ts";
 
 /** Options of {@link World.arm} and {@link World.loseReply}. */
 export interface ArmOptions {
@@ -86,7 +86,7 @@ export class World implements ProcessControl {
   #environment: Environment | undefined;
   #violation: Violation | undefined;
   /** When all faults were last healed. */
-  #calmSince: Millis = Infinity;
+  #healedAt: Millis = Infinity;
 
   /** @internal */
   constructor(plan: RunPlan, backend: Backend) {
@@ -251,7 +251,7 @@ export class World implements ProcessControl {
   }
   /** Ends all faults and restarts the servers that are down. */
   heal(): void {
-    this.#calmSince = this.now;
+    this.#healedAt = this.now;
     this.#points.disarm();
     this.calls.disarm();
     this.backend.heal();
@@ -266,7 +266,7 @@ export class World implements ProcessControl {
         await (await this.connect(key)).close();
         this.coverage.expiries++;
       } catch (error) {
-        // It was over already.
+        // The session had already expired.
         if (!isZooKeeperError(error, "SESSIONEXPIRED")) throw error;
       }
     }
@@ -342,8 +342,7 @@ export class World implements ProcessControl {
       this.look();
       return this.violation !== undefined || isOver();
     });
-    if (end === "endless")
-      this.reportViolation(EVERYBODY_GETS_DONE, "the event limit was reached before the run ended");
+    if (end === "endless") this.reportViolation(LIVENESS, "the event limit was reached before the run ended");
     return end !== "late";
   }
   /** Sessions that may still be open, although no running process is connected with them. */
@@ -354,7 +353,7 @@ export class World implements ProcessControl {
     );
   }
   /** @internal Checked once the faults have healed and all processes have finished. */
-  readonly promises: FinalCheck[] = [];
+  readonly finalChecks: FinalCheck[] = [];
   /** Calls `listener` with each line that a process adds to the timeline. */
   onLog(listener: (process: string, text: string) => void): void {
     this.#logs.push(listener);
@@ -378,8 +377,8 @@ export class World implements ProcessControl {
     });
   }
   /** @internal */
-  get calmSince(): Millis {
-    return this.#calmSince;
+  get healedAt(): Millis {
+    return this.#healedAt;
   }
   /** Describes each unfinished process and what it waits for. */
   get busy(): readonly string[] {

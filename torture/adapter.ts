@@ -7,7 +7,7 @@ export interface Adapter {
   /** The client's name in reports. */
   readonly name: string;
   /** Resolves once there is a session. Called by code of a simulated process. */
-  connect(its: Environment, asked: SessionOptions): Promise<Session>;
+  connect(env: Environment, options: SessionOptions): Promise<Session>;
   /** The client's own recipes. A mode whose recipe is missing is skipped. */
   readonly recipes: Recipes;
 }
@@ -47,7 +47,7 @@ export interface Session {
   close(): Promise<void>;
 }
 type Mode = "persistent" | "persistent_sequential" | "ephemeral" | "ephemeral_sequential" | "container";
-/** Called once, when what was read has changed. */
+/** Called once, when the watched node or its list of children changes. */
 export type Watch = () => void;
 
 /** The part of a node's stat that the modes use. */

@@ -3,8 +3,8 @@
  *
  * ```js
  * for (const mode of MODES) {
- *   const scene = mode.careful(adapter);
- *   if (scene) assert.equal(await torture(mode, scene, { first: 1, count: 20 }), undefined);
+ *   const test = mode.careful(adapter);
+ *   if (test) assert.equal(await torture(mode, test, { first: 1, count: 20 }), undefined);
  * }
  * ```
  */

@@ -2,7 +2,7 @@ import type { RunPlan } from "../testing/run.ts";
 import type { World } from "../testing/index.ts";
 import type { Adapter } from "./adapter.ts";
 
-/** The body of a simulation: processes, what happens to them, and what must hold. */
+/** The body of a simulation: it starts processes, injects faults and declares properties. */
 export type ModeTest = (world: World) => unknown;
 
 /** A known failure of ZooKeeper client code, as a test for any client. */
@@ -15,7 +15,7 @@ export interface Mode {
   readonly reported: string;
   /** Whether the client library or the application must handle it. */
   readonly whose: "client" | "user";
-  /** The property that naive code violates. */
+  /** The property that naive code violates, as in `violation.property`. */
   readonly breaks: string;
   /** The options of its runs. */
   readonly plan: ModePlan;
@@ -27,26 +27,26 @@ export interface Mode {
 /** The options of a mode's runs: faults, time limits and server settings. */
 export type ModePlan = Omit<RunPlan, "seed" | "listeners">;
 
-interface Play<Part> extends Omit<Mode, "naive" | "careful" | "plan"> {
+interface ModeDefinition<Part> extends Omit<Mode, "naive" | "careful" | "plan"> {
   readonly plan?: ModePlan;
-  /** One scene for both: they differ in one part only. */
-  readonly play: (world: World, part: Part) => unknown;
+  /** The test. The naive and the careful version differ only in the `part` that it gets. */
+  readonly test: (world: World, part: Part) => unknown;
   readonly naive: (client: Adapter) => Part;
   readonly careful: (client: Adapter) => Part | undefined;
 }
 
 /** Defines a mode. No faults are generated unless `plan` asks for them. */
-export function mode<Part>({ play, naive, careful, plan, ...about }: Play<Part>): Mode {
+export function mode<Part>({ test, naive, careful, plan, ...about }: ModeDefinition<Part>): Mode {
   return {
     ...about,
     plan: { faults: [], jobsOnly: true, doneWithin: 10_000, ...plan },
     naive(client) {
       const part = naive(client);
-      return (world) => play(world, part);
+      return (world) => test(world, part);
     },
     careful(client) {
       const part = careful(client);
-      return part === undefined ? undefined : (world) => play(world, part);
+      return part === undefined ? undefined : (world) => test(world, part);
     },
   };
 }

@@ -13,12 +13,12 @@ import { readConnectResponse, readReplyHeader, readWatcherEvent, Xids } from "..
 import type { Environment } from "../testing/index.ts";
 import type { SessionOptions, Session, Watch } from "./adapter.ts";
 
-/** What scenes ask of a client that only looks. */
-export type Looking = Pick<Session, "exists" | "children" | "close">;
-export type ConnectToLook = (its: Environment, asked: SessionOptions) => Promise<Looking>;
+/** The calls of a read-only client. */
+export type ReadOnlySession = Pick<Session, "exists" | "children" | "close">;
+export type ConnectReadOnly = (env: Environment, options: SessionOptions) => Promise<ReadOnlySession>;
 
-export const connectNaively: ConnectToLook = async (_its, asked) => {
-  const library = new NaiveLibrary(asked);
+export const connectNaively: ConnectReadOnly = async (_its, options) => {
+  const library = new NaiveLibrary(options);
   await library.connected;
   return library;
 };
@@ -34,11 +34,11 @@ const REPLY_MAX = 200_000;
 const RETRY_DELAY = 50;
 const ROOT = new Chroot("/");
 
-class NaiveLibrary implements Looking {
+class NaiveLibrary implements ReadOnlySession {
   readonly connected: Promise<void>;
   #onConnected: () => void = () => {};
   readonly #servers: readonly string[];
-  readonly #asked: SessionOptions;
+  readonly #options: SessionOptions;
   readonly #packets: PacketWriter = new PacketWriter();
   readonly #watches: Map<string, Watch> = new Map();
   #waiting: Call[] = [];
@@ -51,15 +51,15 @@ class NaiveLibrary implements Looking {
   #lastZxid: Zxid = 0 as Zxid;
   #next = 0;
 
-  constructor(asked: SessionOptions) {
-    this.#servers = asked.hosts.split(",");
-    this.#asked = asked;
+  constructor(options: SessionOptions) {
+    this.#servers = options.hosts.split(",");
+    this.#options = options;
     this.connected = new Promise((resolve) => (this.#onConnected = resolve));
-    this.#dial();
+    this.#connect();
     const ping = setInterval(() => {
       if (this.#isClosed) clearInterval(ping);
       else if (this.#isConnected) this.#socket!.write(PING);
-    }, asked.sessionTimeout / 3);
+    }, options.sessionTimeout / 3);
   }
 
   exists(path: string, watch: Watch = () => {}): Promise<undefined> {
@@ -82,16 +82,16 @@ class NaiveLibrary implements Looking {
     });
   }
 
-  #dial(): void {
+  #connect(): void {
     const [host, port] = this.#servers[this.#next++ % this.#servers.length]!.split(":");
     const socket = (this.#socket = net.connect({ host: host!, port: Number(port) }));
     this.#frames = new FrameBuffer(REPLY_MAX);
     socket.on("connect", () => {
-      const greeting = this.#packets.connect(this.#lastZxid, this.#asked.sessionTimeout, this.#session, false);
-      socket.write(greeting.take());
+      const request = this.#packets.connect(this.#lastZxid, this.#options.sessionTimeout, this.#session, false);
+      socket.write(request.take());
     });
     socket.on("data", (chunk) => this.#onData(chunk));
-    // What has to be done about an error is done when the socket closes.
+    // The close handler deals with errors.
     socket.on("error", () => {});
     socket.on("close", () => this.#onClose());
   }
@@ -101,7 +101,7 @@ class NaiveLibrary implements Looking {
     const lost = this.#pending;
     this.#pending = [];
     for (const { reject } of lost) reject(Object.assign(new Error("connection lost"), { code: "CONNECTIONLOSS" }));
-    if (!this.#isClosed) setTimeout(() => this.#dial(), RETRY_DELAY);
+    if (!this.#isClosed) setTimeout(() => this.#connect(), RETRY_DELAY);
   }
 
   #onData(chunk: Uint8Array): void {
@@ -112,15 +112,15 @@ class NaiveLibrary implements Looking {
       if (status === "partial") return this.#frames.keep();
       const reader = new Reader(this.#frames.bytes, this.#frames.start, this.#frames.end);
       if (this.#isConnected) this.#onPacket(reader);
-      else this.#onGreeting(reader);
+      else this.#onConnectResponse(reader);
     }
   }
 
-  #onGreeting(reader: Reader): void {
+  #onConnectResponse(reader: Reader): void {
     const { sessionId, passwd, timeOut } = readConnectResponse(reader);
     if (timeOut <= 0) {
       this.#isClosed = true;
-      return this.#asked.onState?.("lost");
+      return this.#options.onState?.("lost");
     }
     this.#isConnected = true;
     this.#onConnected();

@@ -4,10 +4,10 @@ import { isCode } from "./adapter.ts";
 import type { Closable, Held, Lock, Recipe } from "./recipes.ts";
 
 export function naiveLock(client: Adapter): Recipe<Lock> {
-  return async (its, path, asked) => new NaiveLocksmith(await client.connect(its, asked), path);
+  return async (env, path, options) => new NaiveLock(await client.connect(env, options), path);
 }
 
-export class NaiveLocksmith implements Lock, Closable {
+export class NaiveLock implements Lock, Closable {
   readonly #zk: Session;
   readonly #path: string;
 
@@ -17,13 +17,13 @@ export class NaiveLocksmith implements Lock, Closable {
   }
 
   async acquire(): Promise<Held> {
-    return this.standBehind(await again(() => this.#zk.create(`${this.#path}/lock-`, "", "ephemeral_sequential")));
+    return this.awaitTurn(await retrying(() => this.#zk.create(`${this.#path}/lock-`, "", "ephemeral_sequential")));
   }
 
-  acquireWithin(patience: number): Promise<Held | undefined> {
+  acquireWithin(timeoutMs: number): Promise<Held | undefined> {
     return Promise.race([
       this.acquire(),
-      new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), patience)),
+      new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), timeoutMs)),
     ]);
   }
 
@@ -35,14 +35,14 @@ export class NaiveLocksmith implements Lock, Closable {
     return {
       held: true,
       release: () => this.#zk.delete(own).catch(() => {}),
-      write: async (path, data) => void (await again(() => this.#zk.set(path, data))),
+      write: async (path, data) => void (await retrying(() => this.#zk.set(path, data))),
     };
   }
 
-  /** Waits for the turn of a node that exists. */
-  async standBehind(own: string): Promise<Held> {
+  /** Waits until the node `own` is first in the queue. */
+  async awaitTurn(own: string): Promise<Held> {
     for (;;) {
-      const names = byNumber(await again(() => this.#zk.children(this.#path)));
+      const names = byNumber(await retrying(() => this.#zk.children(this.#path)));
       const before = names[names.indexOf(own.slice(this.#path.length + 1)) - 1];
       if (before === undefined) return this.#holding(own);
       await changeOf(this.#zk, `${this.#path}/${before}`);
@@ -50,9 +50,9 @@ export class NaiveLocksmith implements Lock, Closable {
   }
 }
 
-/** The first child by its number. */
+/** The child with the lowest sequence number. */
 export async function firstOf(zk: Session, path: string): Promise<string | undefined> {
-  const [first] = byNumber(await again(() => zk.children(path)));
+  const [first] = byNumber(await retrying(() => zk.children(path)));
   return first && `${path}/${first}`;
 }
 
@@ -65,11 +65,11 @@ function byNumber(names: readonly string[]): string[] {
 export async function changeOf(zk: Session, path: string): Promise<void> {
   let changed = (): void => {};
   const change = new Promise<void>((resolve) => (changed = resolve));
-  if ((await again(() => zk.exists(path, changed))) !== undefined) await change;
+  if ((await retrying(() => zk.exists(path, changed))) !== undefined) await change;
 }
 
-/** Makes a call until it has an answer. */
-export async function again<T>(call: () => Promise<T>): Promise<T> {
+/** Repeats a call after each connection loss. */
+export async function retrying<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();

@@ -1,4 +1,4 @@
-/** Client libraries that make mistakes: another library, with some of its calls changed. */
+/** Wrappers that give a correct client library a known bug. */
 import type { Adapter, SessionOptions, Session, Watch } from "./adapter.ts";
 
 export function withConnect(client: Adapter, connect: Adapter["connect"]): Adapter {
@@ -19,19 +19,26 @@ export function sessionWith(session: Session, changes: Partial<Session>): Sessio
   };
 }
 
-/** Servers forget a connection's watches with the connection, and this library does not set them again. */
-export function forgetfulOfWatches(client: Adapter): Adapter {
-  return withConnect(client, async (its, asked) => {
+/** Never reports an expiry. Apache's clients learn of one only from a server, so not while they cannot connect. */
+export function withoutExpiryReport(client: Adapter): Adapter {
+  return withConnect(client, (env, options) =>
+    client.connect(env, { ...options, onState: (state) => void (state !== "lost" && options.onState?.(state)) }),
+  );
+}
+
+/** Servers drop a connection's watches when it closes, and this library does not set them again. */
+export function withoutWatchRestore(client: Adapter): Adapter {
+  return withConnect(client, async (env, options) => {
     let connection = 0;
     const onState: SessionOptions["onState"] = (state) => {
       if (state === "suspended") connection++;
-      asked.onState?.(state);
+      options.onState?.(state);
     };
     const ofConnection = (watch: Watch | undefined): Watch | undefined => {
       const own = connection;
       return watch && (() => void (own === connection && watch()));
     };
-    const session = await client.connect(its, { ...asked, onState });
+    const session = await client.connect(env, { ...options, onState });
     return sessionWith(session, {
       get: (path, watch) => session.get(path, ofConnection(watch)),
       exists: (path, watch) => session.exists(path, ofConnection(watch)),

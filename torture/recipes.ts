@@ -4,9 +4,9 @@ import type { SessionOptions } from "./adapter.ts";
 
 /** Starts a recipe inside a simulated process, with its own connection. By default `path` exists and is empty. */
 export type Recipe<Part, More extends readonly unknown[] = []> = (
-  its: Environment,
+  env: Environment,
   path: string,
-  asked: SessionOptions,
+  options: SessionOptions,
   ...more: More
 ) => Promise<Part & Closable>;
 

@@ -4,6 +4,7 @@ import { Recorder } from "../testing/report/recorder.ts";
 import { runOnce } from "../testing/run.ts";
 import type { Violation } from "../testing/violation.ts";
 import type { Mode, ModeTest } from "./mode.ts";
+import { reworded } from "./properties.ts";
 
 /** A range of consecutive seeds. */
 export interface Seeds {
@@ -21,24 +22,25 @@ export interface Failure {
   readonly violation: Violation;
 }
 
-/** Runs `scene` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
-export async function torture({ plan }: Mode, scene: ModeTest, { first, count }: Seeds): Promise<Failure | undefined> {
+/** Runs `test` for each seed. Resolves with the first failure, or undefined if all pass. Deterministic. */
+export async function torture({ plan }: Mode, test: ModeTest, { first, count }: Seeds): Promise<Failure | undefined> {
   for (let seed = first; seed < first + count; seed++) {
-    const { violation } = await runOnce({ ...plan, seed }, scene);
+    const { violation } = await runOnce({ ...plan, seed }, test);
     if (violation !== undefined) return { seed, violation };
   }
   return undefined;
 }
 
 /** Runs one seed and resolves with its timeline as text. */
-export async function timelineOfSeed({ plan, title }: Mode, scene: ModeTest, seed: number): Promise<string> {
+export async function timelineOfSeed({ plan, title }: Mode, test: ModeTest, seed: number): Promise<string> {
   const recorder = new Recorder();
-  const outcome = await runOnce({ ...plan, seed }, scene, recorder);
-  return recorder.tell(title, outcome);
+  const outcome = await runOnce({ ...plan, seed }, test, recorder);
+  return recorder.format(title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) });
 }
 
 /** Writes the run page of one seed, and returns a line that says where. */
-export async function draw({ plan, title }: Mode, scene: ModeTest, seed: number, file: string): Promise<string> {
+export async function draw({ plan, title }: Mode, test: ModeTest, seed: number, file: string): Promise<string> {
   const recorder = new Recorder();
-  return recorder.draw(file, title, await runOnce({ ...plan, seed }, scene, recorder));
+  const outcome = await runOnce({ ...plan, seed }, test, recorder);
+  return recorder.draw(file, title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) });
 }

@@ -21,18 +21,18 @@ const TEXT = new TextDecoder();
 /** The adapter for this package's client and recipes. */
 export const VIVARIUM: Adapter = {
   name: "vivarium",
-  connect: async (its, asked) => sessionOf(await open(its, asked)),
+  connect: async (env, options) => sessionOf(await open(env, options)),
   recipes: {
-    async lock(its, path, asked) {
-      const zk = await open(its, asked);
-      return locksmithOf(zk, new Mutex(zk, path));
+    async lock(env, path, options) {
+      const zk = await open(env, options);
+      return lockRecipeOf(zk, new Mutex(zk, path));
     },
-    async semaphore(its, path, asked, permits) {
-      const zk = await open(its, asked);
-      return locksmithOf(zk, new Semaphore(zk, path, permits));
+    async semaphore(env, path, options, permits) {
+      const zk = await open(env, options);
+      return lockRecipeOf(zk, new Semaphore(zk, path, permits));
     },
-    async latch(its, path, asked) {
-      const sessions = new Sessions((carried) => open(its, asked, carried));
+    async latch(env, path, options) {
+      const sessions = new Sessions((carried) => open(env, options, carried));
       const latch = new LeaderLatch(sessions, path);
       return {
         get leads() {
@@ -44,18 +44,18 @@ export const VIVARIUM: Adapter = {
         },
       };
     },
-    async barrier(its, path, asked, count) {
-      const zk = await open(its, asked);
+    async barrier(env, path, options, count) {
+      const zk = await open(env, options);
       const barrier = new DoubleBarrier(zk, path, count);
       return { enter: () => barrier.enter(), close: () => zk.close() };
     },
-    async counter(its, path, asked) {
-      const zk = await open(its, asked);
+    async counter(env, path, options) {
+      const zk = await open(env, options);
       const counter = new Counter(zk, path);
       return { add: (delta) => counter.add(delta), close: () => zk.close() };
     },
-    async queue(its, path, asked) {
-      const zk = await open(its, asked);
+    async queue(env, path, options) {
+      const zk = await open(env, options);
       const queue = new Queue(zk, path);
       return {
         offer: (text) => queue.offer(text),
@@ -66,13 +66,13 @@ export const VIVARIUM: Adapter = {
         close: () => zk.close(),
       };
     },
-    registration(its, path, asked, data) {
-      const sessions = new Sessions((carried) => open(its, asked, carried));
+    registration(env, path, options, data) {
+      const sessions = new Sessions((carried) => open(env, options, carried));
       const node = new PersistentNode(sessions, path, data);
       return Promise.resolve({ close: () => node.close().then(() => sessions.close()) });
     },
-    cache(its, path, asked) {
-      const sessions = new Sessions((carried) => open(its, asked, carried));
+    cache(env, path, options) {
+      const sessions = new Sessions((carried) => open(env, options, carried));
       const cache = new TreeCache(sessions, path);
       return Promise.resolve({
         contents: () => new Map(Array.from(cache.nodes, ([node, { data }]) => [node, data && TEXT.decode(data)])),
@@ -82,17 +82,17 @@ export const VIVARIUM: Adapter = {
   },
 };
 
-/** To know of a session how far it has seen. */
+/** The client behind each session, for its last seen zxid. */
 const CLIENTS: WeakMap<Session, ZooKeeper> = new WeakMap();
 
-function open(its: Environment, asked: SessionOptions, carried: Carried = {}): Promise<ZooKeeper> {
-  const { hosts, sessionTimeout, onState, after } = asked;
+function open(env: Environment, options: SessionOptions, carried: Carried = {}): Promise<ZooKeeper> {
+  const { hosts, sessionTimeout, onState, after } = options;
   const lastZxidSeen = after && CLIENTS.get(after)?.lastZxidSeen;
-  return its.connect({
+  return env.connect({
     hosts,
     sessionTimeout,
     lastZxidSeen,
-    // In proportion: by default both are thirty times as long.
+    // Keeps the ratio of the defaults: 1 s to a session timeout of 30 s.
     reconnectDelayMax: Math.ceil(sessionTimeout / 30),
     onState: (state) => onState?.(stateOf(state)),
     ...carried,
@@ -122,11 +122,11 @@ function sessionOf(zk: ZooKeeper): Session {
   return session;
 }
 
-function locksmithOf(zk: ZooKeeper, lock: Mutex | Semaphore): LockRecipe & Closable {
+function lockRecipeOf(zk: ZooKeeper, lock: Mutex | Semaphore): LockRecipe & Closable {
   return {
     acquire: async () => heldOf(zk, await lock.acquire()),
-    async acquireWithin(patience) {
-      const signal = timeout(patience);
+    async acquireWithin(timeoutMs) {
+      const signal = timeout(timeoutMs);
       try {
         return heldOf(zk, await lock.acquire({ signal }));
       } catch (error) {

@@ -135,8 +135,16 @@ function repeated(text: string, before: readonly string[] = []): readonly string
   return [...before, notEmpty(text)];
 }
 
+/** The kinds by which `simulate` selects the same faults. */
+const BY_KIND = new Map<string, Category>([
+  ["cut", "lost-reply"],
+  ["slow", "latency"],
+]);
+
 function categories(text: string): Category[] {
-  const names = (text === "none" ? [] : text.split(",").map((name) => name.trim())) as Category[];
+  const names = (
+    text === "none" ? [] : text.split(",").map((name) => BY_KIND.get(name.trim()) ?? name.trim())
+  ) as Category[];
   if (names.every((name) => CATEGORIES.includes(name))) return names;
   throw new InvalidArgumentError(`Write none, or some of ${CATEGORIES.join(",")}.`);
 }

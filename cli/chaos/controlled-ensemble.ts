@@ -18,26 +18,30 @@ import { serveControl } from "../../real/chaos/control-server.ts";
 import { Sections } from "../../real/chaos/sections.ts";
 import { START_MS, waitFor } from "../../real/chaos/wait.ts";
 
-type Say = (line: string) => void;
+type Print = (line: string) => void;
 
 const RESTART_MICROS = 1_000_000;
 
 /** Runs until a signal. Returns 1 if mutual exclusion was violated; throws a {@link StartError}. */
-export async function runControlled(options: EnsembleOptions, say: Say): Promise<number> {
+export async function runControlled(options: EnsembleOptions, print: Print): Promise<number> {
   const { servers: voters, observers, dataDir, basePort, restart } = options;
   const stop = new AbortController();
   const { signal } = stop;
   const stopped = once(signal, "abort");
   const exited = (what: string, server: string): void => {
     if (!ensemble.serves) return stop.abort(new StartError(what, ExitCode.unexpected));
-    say(`${what.replace(/: $/, "")}; ${restart ? "restarting it" : "POST /heal restarts it"}`);
+    print(`${what.replace(/: $/, "")}; ${restart ? "restarting it" : "POST /heal restarts it"}`);
     if (restart) ensemble.world.host(server).startLater(RESTART_MICROS);
   };
-  const ensemble = new RealEnsemble(scenario({ name: "ensemble", voters, observers }), exited, launcher(options, say));
+  const ensemble = new RealEnsemble(
+    scenario({ name: "ensemble", voters, observers }),
+    exited,
+    launcher(options, print),
+  );
   // There is no timeline, so events need not pile up.
   ensemble.events.ordered.close();
   const injector = new Injector(ensemble);
-  injector.onStruck = ({ fault }) => say(`fault: ${describeFault(fault)}`);
+  injector.onStruck = ({ fault }) => print(`fault: ${describeFault(fault)}`);
   const sections = new Sections(injector);
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(name, () => {
@@ -61,9 +65,9 @@ export async function runControlled(options: EnsembleOptions, say: Say): Promise
         ExitCode.invocation,
       );
     const hosts = injector.clients.get(await injector.addClient(locals.map(({ proxyPort }) => proxyPort!)));
-    await ensemble.start(async (otherwise, condition) => {
+    await ensemble.start(async (message, condition) => {
       if (!(await waitFor(condition, START_MS, signal)))
-        throw new StartError(`${otherwise} after ${START_MS} ms`, ExitCode.unexpected);
+        throw new StartError(`${message} after ${START_MS} ms`, ExitCode.unexpected);
     });
     const { url, token } = control;
     // Fixtures wait for this file, so it must appear complete.
@@ -87,28 +91,28 @@ export async function runControlled(options: EnsembleOptions, say: Say): Promise
     rmSync(file, { force: true });
     await ensemble.world.end(!ensemble.serves);
   }
-  say("every server has stopped");
+  print("every server has stopped");
   if (sections.violation === undefined) return 0;
-  say(`mutual exclusion was violated: ${sections.violation.what}`);
+  print(`mutual exclusion was violated: ${sections.violation.what}`);
   return 1;
 }
 
-function launcher({ logLevel }: EnsembleOptions, say: Say): Launch {
+function launcher({ logLevel }: EnsembleOptions, print: Print): Launch {
   return (server, events) =>
     new ServerProcess(
       server,
       {
         ended: (ending) => events.ended(ending),
-        said(line) {
-          if (line.kind === "fact" && line.name === "established") say(`server ${server.id} leads, epoch ${line.a}`);
-          events.said(line);
+        message(line) {
+          if (line.kind === "fact" && line.name === "established") print(`server ${server.id} leads, epoch ${line.a}`);
+          events.message(line);
         },
       },
       {
         logLevel,
         reported(report) {
           if (report.kind === "started" && report.adminPort !== undefined)
-            say(`status page of server ${server.id}: http://127.0.0.1:${report.adminPort}/`);
+            print(`status page of server ${server.id}: http://127.0.0.1:${report.adminPort}/`);
         },
       },
     );

@@ -97,7 +97,7 @@ export class Invocation {
       pace: this.#campaign.pace,
       signal,
       renderPage: (page) => renderPage({ recording: recordRun(page) }),
-      say: console.log,
+      print: console.log,
     });
     this.#saved = saved;
     this.#finished = true;

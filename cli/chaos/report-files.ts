@@ -1,4 +1,7 @@
-/** `report.json` and `junit.xml` in `--out`. They replace those of an earlier invocation, and nobody else's. */
+/**
+ * Writes `report.json` and `junit.xml` in `--out`. It overwrites the reports of an earlier invocation, but never
+ * another tool's files.
+ */
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 import type { ChaosReport } from "../../real/chaos/report.ts";

@@ -7,8 +7,8 @@ import { missingOf, missingResultOf } from "../../scenarios/named-scenario.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
 import { formatIneffective } from "../../sim/timeline/ineffective.ts";
-import type { RealOptions, RealReport } from "../../real/play.ts";
-import { playForReal } from "../../real/play.ts";
+import type { RealOptions, RealReport } from "../../real/run-scenario.ts";
+import { runOnRealServers } from "../../real/run-scenario.ts";
 import { differencesOf, whyNotReal } from "../../real/world.ts";
 import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { recordRun } from "../../viewer/record/run.ts";
@@ -45,7 +45,7 @@ export async function replayForReal(
   const interrupt = (): void => interrupted.abort(new Interrupted());
   for (const signal of SIGNALS) process.once(signal, interrupt);
   try {
-    const report = await playForReal(scenario, { ...replay, signal: interrupted.signal });
+    const report = await runOnRealServers(scenario, { ...replay, signal: interrupted.signal });
     await show(report.story);
     for (const line of remarksOn(replay, report)) print(line);
     const hosts = { servers: serversOf(scenario), clients: clientsOf(scenario) };

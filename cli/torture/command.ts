@@ -11,7 +11,8 @@ import { loadAdapter } from "./trial.ts";
 import { WorkerPool } from "../workers/pool.ts";
 import { seedUpTo } from "../options/seed.ts";
 import { whole } from "../options/integer.ts";
-import { headlineOf } from "../../testing/violation.ts";
+import { wordingOf } from "../../testing/violation.ts";
+import { reworded } from "../../torture/properties.ts";
 
 export interface TortureOptions extends Trials {
   readonly only?: readonly Mode[];
@@ -92,8 +93,10 @@ export async function runTorture(options: TortureOptions, terminal: Terminal): P
     for (const timeline of timelines) print(`\n${timeline}\n`);
     for (const page of pages) print(`    ${page}`);
     const again = `vivarium torture${file === undefined ? "" : ` --client ${file}`} --only ${number}`;
-    const explain = ({ seed, violation }: Failure, who: string): void =>
-      void failures.push(`${number}${who}: ${headlineOf(violation)}\n    ${again} --from ${seed} --seeds 1 --timeline`);
+    const explain = ({ seed, violation }: Failure, who: string): void => {
+      const { invariant, what } = wordingOf(reworded(violation));
+      failures.push(`${number}${who}: ${invariant}: ${what}\n    ${again} --from ${seed} --seeds 1 --timeline`);
+    };
     if (naive !== undefined && naive.violation.property !== breaks) explain(naive, ", a naive client");
     if (typeof careful !== "string") explain(careful, "");
   };

@@ -4,7 +4,7 @@ import { grouped } from "../../sim/base/text.ts";
 import type { Struck } from "../control/injector.ts";
 import type { Planned } from "../control/records.ts";
 import { categoryOf } from "./faults.ts";
-import type { Patience } from "./phases.ts";
+import type { HangLimits } from "./phases.ts";
 import type { Search } from "./placement.ts";
 import { Placer } from "./placement.ts";
 import { shareNodes } from "./points.ts";
@@ -20,28 +20,28 @@ export interface Ran {
   readonly outcome: Outcome;
   /** The run without faults that a search begins with. */
   readonly isBaseline: boolean;
-  /** How many faults of each category acted. */
+  /** By category: how many faults took effect. */
   readonly struck: Readonly<Record<string, number>>;
-  /** The scheduled faults that never struck, or had no effect. */
+  /** The scheduled faults that were never injected, or had no effect. */
   readonly missed: readonly Planned[];
 }
 
 export interface Summary {
-  /** The run without faults does not count. */
+  /** The number of runs that passed, apart from the baseline. */
   readonly passed: number;
   readonly struck: Readonly<Record<string, number>>;
   readonly missed: number;
   readonly entries: number;
   readonly faultPoints: Coverage;
-  /** Of the run without faults; `tried`: those whose reply was lost in some run. */
+  /** The baseline's writes, and how many of them lost their reply in some run. */
   readonly writes: { readonly recorded: number; readonly tried: number };
   readonly warnings: readonly string[];
 }
 
 export class Campaign {
   failed: Ran | undefined;
-  /** The longest among the runs that passed; undefined while none has. */
-  pace: Patience | undefined;
+  /** The longest duration and silence among the runs that passed; undefined while none has. */
+  pace: HangLimits | undefined;
   readonly #workload: Workload;
   readonly #given: Settings | Schedule;
   readonly #search: Search;
@@ -90,7 +90,7 @@ export class Campaign {
       entries: this.#entries,
       faultPoints: this.#placer?.coverage ?? {},
       writes: this.#placer?.writes ?? { recorded: 0, tried: 0 },
-      warnings: [...this.#warnings, ...(this.failed === undefined && this.#passed > 0 ? this.#doubts() : [])],
+      warnings: [...this.#warnings, ...(this.failed === undefined && this.#passed > 0 ? this.#weakPassWarnings() : [])],
     };
   }
 
@@ -128,8 +128,8 @@ export class Campaign {
     return ran;
   }
 
-  /** Why a pass shows less than it seems to. */
-  *#doubts(): Iterable<string> {
+  /** Warnings that the runs passed without testing much. */
+  *#weakPassWarnings(): Iterable<string> {
     if (Object.keys(this.#struck).length === 0 && (this.#missed > 0 || this.#placer !== undefined))
       yield "no fault struck, so these runs tested no fault handling.";
     const { beyond = 0, within = 0 } = this.#placer?.points ?? {};

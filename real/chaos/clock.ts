@@ -1,4 +1,4 @@
-/** The time that a command has had to itself: the clock stands still while one of our faults holds it up. */
+/** Measures a command's time for its timeout. The clock stops while an injected fault may be delaying the command. */
 import type { Millis } from "../../core/actor.ts";
 import type { ControlFault } from "../control/records.ts";
 import type { Schedule } from "./schedule.ts";
@@ -10,18 +10,18 @@ const REQUESTED_TIMEOUTS = 10;
 
 export class RunClock {
   elapsed: Millis = 0;
-  /** The time that did not count. */
-  excused: Millis = 0;
-  /** Of the silences that have ended. */
+  /** The time under faults, which does not count. */
+  underFaults: Millis = 0;
+  /** The longest {@link silence} that has ended. */
   longestSilence: Millis = 0;
-  readonly #excusedMax: Millis;
+  readonly #underFaultsMax: Millis;
   #now: Millis;
   #faultsEnd: Millis = -Infinity;
   #activeAt: Millis = 0;
 
   constructor({ faults, timeout, sessionTimeout }: Schedule, now: Millis) {
     this.#now = now;
-    this.#excusedMax = faults.reduce(
+    this.#underFaultsMax = faults.reduce(
       (sum, { fault }) => sum + durationOf(fault) + (fault.kind === "expire" ? 3 * sessionTimeout : 0),
       REQUESTED_TIMEOUTS * timeout * 1000,
     );
@@ -35,10 +35,10 @@ export class RunClock {
   /** `isExpiring`: a session is being kept away until it expires. */
   advance(now: Millis, isExpiring: boolean): void {
     if (isExpiring) this.#faultsEnd = Math.max(this.#faultsEnd, now + RECOVERY_MS);
-    const underFault = Math.max(0, Math.min(now, this.#faultsEnd) - this.#now);
-    const excused = Math.min(underFault, this.#excusedMax - this.excused);
-    this.excused += excused;
-    this.elapsed += now - this.#now - excused;
+    const overlap = Math.max(0, Math.min(now, this.#faultsEnd) - this.#now);
+    const underFaults = Math.min(overlap, this.#underFaultsMax - this.underFaults);
+    this.underFaults += underFaults;
+    this.elapsed += now - this.#now - underFaults;
     this.#now = now;
   }
 
@@ -56,7 +56,7 @@ export class RunClock {
   }
 }
 
-/** With its recovery. A fault that never ends excuses nothing, or the run would not end either. */
+/** A fault's duration plus recovery. A fault that never ends counts as 0, or the run could never time out. */
 function durationOf(fault: ControlFault): Millis {
   const times = Object.entries(fault).filter(([key]) => ["lasts", "down", "stale", "age"].includes(key));
   const total = times.reduce((sum, [, time]) => sum + (time as Millis), RECOVERY_MS);

@@ -48,7 +48,7 @@ export class Commands {
     }
   }
 
-  /** No fault can name it. */
+  /** The check is not a host of the world, so no fault can target it. */
   async startCheck(command: readonly string[]): Promise<CommandHost> {
     const ports = await this.#injector.ensemble.portsFor(CHECK);
     const host = this.#add(CHECK, command, [...ports.values()].map((port) => `127.0.0.1:${port}`).join(","));

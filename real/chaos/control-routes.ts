@@ -56,7 +56,7 @@ export function controlRoutes(injector: Injector, sections: Sections, signal: Ab
       injector.heal();
       if (
         await waitFor(
-          () => world.servers.every(({ running, stopping }) => running && !stopping) && events.isUnited,
+          () => world.servers.every(({ running, stopping }) => running && !stopping) && events.allFollowLeader,
           START_MS,
           signal,
         )

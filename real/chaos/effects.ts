@@ -1,4 +1,4 @@
-/** Tells the faults that acted from those that did not, and notices processes that signals do not reach. */
+/** Finds the injected faults that had no effect, and the client processes that signals do not reach. */
 import path from "node:path";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -11,7 +11,7 @@ import { waitFor } from "./wait.ts";
 import type { ControlFault } from "../control/records.ts";
 import { traitsOf } from "../../sim/faults/table.ts";
 
-/** What a process sent just before its pause has arrived by then. */
+/** Bytes that a process sent just before its pause arrive within this time. */
 const IN_FLIGHT_MS = 300;
 const DISCONNECT_MS = 3000;
 const WHY =
@@ -46,7 +46,7 @@ export class Effects {
   }
 
   /** A request or a ping of `client` has reached the proxy. */
-  spoke(client: string): void {
+  packetFrom(client: string): void {
     const pause = this.#pauses.get(client);
     if (pause === undefined || !this.#hosts.get(client)!.paused) return;
     if (this.#injector.struck.some(({ fault }) => holdsBytes(fault))) return;

@@ -1,7 +1,7 @@
 /** A failed run on disk: saves it, shrinks its schedule, and measures how often the result reproduces. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import type { Patience } from "./phases.ts";
+import type { HangLimits } from "./phases.ts";
 import { Refusal } from "./refusal.ts";
 import type { Outcome } from "./run.ts";
 import { runOnce } from "./run.ts";
@@ -15,11 +15,11 @@ export interface FailureOptions {
   readonly workload: Workload;
   /** The failure gets a new directory in this one. */
   readonly out: string;
-  /** Of the runs that passed. */
-  readonly pace: Patience | undefined;
+  /** The longest duration and silence among the runs that passed. */
+  readonly pace: HangLimits | undefined;
   readonly signal: AbortSignal;
   readonly renderPage: (page: Rendered["page"]) => string;
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
 }
 
 export class SavedFailure {
@@ -28,16 +28,16 @@ export class SavedFailure {
   outcome: Outcome;
   readonly #options: FailureOptions;
   readonly #original: Schedule;
-  /** Of a hang, so that a trial need not wait for the timeout. */
-  #patience: Patience | undefined;
+  /** Set for a hang: shorter limits, so that a trial need not wait for the timeout. */
+  #hangLimits: HangLimits | undefined;
 
-  /** Saves it. */
+  /** Saves the failure in a new directory. */
   constructor(failed: Outcome, options: FailureOptions) {
     this.outcome = failed;
     this.#options = options;
     mkdirSync(options.out, { recursive: true });
     this.directory = mkdtempSync(path.join(options.out, `seed-${failed.schedule.seed}-`));
-    if (failed.failure!.invariant === "command hangs") this.#patience = patienceFor(failed, options.pace);
+    if (failed.failure!.invariant === "command hangs") this.#hangLimits = hangLimitsFor(failed, options.pace);
     this.#original = failed.schedule;
     this.#save(failed);
   }
@@ -48,44 +48,44 @@ export class SavedFailure {
 
   /** No candidate starts after `seconds`. */
   async shrink(seconds: number): Promise<void> {
-    const { say, signal } = this.#options;
+    const { print, signal } = this.#options;
     const end = performance.now() + seconds * 1000;
     let suspected: Schedule | undefined;
     const isDone = await shrink(this.outcome, {
-      reproduce: (schedule) => this.#reproduce(schedule, this.#patience),
-      // The confirmation is a hang's second run.
-      times: this.#patience === undefined ? 2 : 1,
+      reproduce: (schedule) => this.#reproduce(schedule, this.#hangLimits),
+      // A hang is run once here, and confirmed once at the end.
+      times: this.#hangLimits === undefined ? 2 : 1,
       found: (outcome, wasRun) => {
-        if (this.#patience !== undefined && wasRun) suspected = outcome.schedule;
+        if (this.#hangLimits !== undefined && wasRun) suspected = outcome.schedule;
         else this.#save(outcome);
       },
       isOver: () => performance.now() >= end,
     });
     signal.throwIfAborted();
-    if (!isDone) say("Shrinking stopped at its time limit (--shrink-seconds).");
+    if (!isDone) print("Shrinking stopped at its time limit (--shrink-seconds).");
     if (suspected === undefined) return;
-    say(`Confirming the hang with the full timeout of ${suspected.timeout} s`);
+    print(`Confirming the hang with the full timeout of ${suspected.timeout} s`);
     const confirmed = await this.#reproduce(suspected, undefined);
     if (confirmed !== undefined) return this.#save(confirmed);
-    say("The smaller schedule did not hang, so it is not saved.");
-    this.#patience = undefined;
+    print("The smaller schedule did not hang, so it is not saved.");
+    this.#hangLimits = undefined;
   }
 
   /** Returns how many of the runs failed in the same way. */
   async repeat(times: number): Promise<number> {
     let reproduced = 0;
-    for (let i = 0; i < times; i++) if (await this.#reproduce(this.outcome.schedule, this.#patience)) reproduced++;
+    for (let i = 0; i < times; i++) if (await this.#reproduce(this.outcome.schedule, this.#hangLimits)) reproduced++;
     return reproduced;
   }
 
-  async #reproduce(schedule: Schedule, patience: Patience | undefined): Promise<Outcome | undefined> {
-    const { workload, signal, say } = this.#options;
+  async #reproduce(schedule: Schedule, hangLimits: HangLimits | undefined): Promise<Outcome | undefined> {
+    const { workload, signal, print } = this.#options;
     try {
-      const outcome = await runOnce(workload, schedule, signal, patience);
+      const outcome = await runOnce(workload, schedule, signal, hangLimits);
       return outcome.failure?.signature === this.outcome.failure!.signature ? outcome : undefined;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      say(`A run counts as not reproduced: ${error.message}`);
+      print(`A run counts as not reproduced: ${error.message}`);
       return undefined;
     } finally {
       // The command may clean the directory that `--out` is in, as `mvn clean` does.
@@ -110,11 +110,14 @@ export class SavedFailure {
   }
 }
 
-/** Twice what the command has needed so far, and time for an abandoned session to expire. */
-export function patienceFor(
+/**
+ * Limits for detecting a hang early: twice what the command has needed so far, plus time for an abandoned session to
+ * expire.
+ */
+export function hangLimitsFor(
   { pace, schedule }: Pick<Outcome, "pace" | "schedule">,
-  passing: Patience | undefined,
-): Patience {
+  passing: HangLimits | undefined,
+): HangLimits {
   return {
     silence: 2 * Math.max(pace.silence, passing?.silence ?? 0) + schedule.sessionTimeout,
     total: 2 * (passing?.total ?? Infinity) + schedule.sessionTimeout,

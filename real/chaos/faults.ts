@@ -28,9 +28,9 @@ interface Site {
   readonly when: When;
   /** A client, or `holder`. */
   readonly host: string;
-  /** With `clients` as the number of all commands. */
+  /** `clients` counts all commands, not only the copies. */
   readonly settings: Settings;
-  readonly random: Prng;
+  readonly prng: Prng;
 }
 
 export function faultNames(only: readonly Category[], servers: number): FaultName[] {
@@ -42,9 +42,9 @@ export function recordsOf(name: FaultName, site: Site): Planned[] {
   return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? [lateReconnect(site)] : [])];
 }
 
-function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers }, random }: Site): ControlFault {
+function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers }, prng }: Site): ControlFault {
   // Well above or well below the session timeout, so that the outcome recurs.
-  const lasts = Math.round(sessionTimeout * (host === HOLDER || random.chance(3, 4) ? 1.5 : 0.2));
+  const lasts = Math.round(sessionTimeout * (host === HOLDER || prng.chance(3, 4) ? 1.5 : 0.2));
   switch (name) {
     case "lost-reply":
       return { kind: "cut", from: host, to: "servers", how: "reset" };
@@ -57,11 +57,11 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
     case "outage":
       return { kind: "crash", host: servers > 1 ? "followers" : "servers", seed: 0, down: 2 * sessionTimeout };
     case "leader-kill":
-      return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + random.below(10)) };
+      return { kind: "crash", host: "leader", seed: 0, down: 100 * (1 + prng.below(10)) };
     case "leader-partition":
       return { kind: "partition", groups: [["leader"], ["followers"]], lasts: sessionTimeout };
     case "latency": {
-      const by = 5 + random.below(Math.floor(sessionTimeout / 20));
+      const by = 5 + prng.below(Math.floor(sessionTimeout / 20));
       return { kind: "slow", from: "servers", to: host, by, lasts: sessionTimeout };
     }
     case "container-removal": {
@@ -73,12 +73,13 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
 }
 
 /**
- * A new leader gives the sessions from before an outage a new timeout, although their clients have given them up. A client that
- * relies on such a session's nodes goes wrong as they vanish. So clients return just before that, however brief their work.
+ * A new leader restarts the timeouts of the sessions from before an outage, although their clients have abandoned them.
+ * A client that relies on such a session's nodes fails when they vanish. So clients are let back just before that,
+ * however brief their work.
  */
-function lateReconnect({ settings: { sessionTimeout, servers, clients }, random }: Site): Planned {
+function lateReconnect({ settings: { sessionTimeout, servers, clients }, prng }: Site): Planned {
   const when: When = servers > 1 ? { says: "NEWLEADER", nth: 1 } : { host: "server1", fact: "established", nth: 1 };
-  const lasts = Math.round((sessionTimeout * (65 + random.below(16))) / 100);
+  const lasts = Math.round((sessionTimeout * (65 + prng.below(16))) / 100);
   return { when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } };
 }
 

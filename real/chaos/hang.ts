@@ -26,7 +26,7 @@ export async function readOwners(port: number): Promise<Owners | undefined> {
   return owners;
 }
 
-/** Lines. */
+/** One line for each watch of the client, with the owner of the node. */
 export function describeWaiting(
   client: string,
   watches: readonly Watch[],

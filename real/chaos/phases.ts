@@ -1,4 +1,7 @@
-/** The course of a run once its commands have started, and its verdict: work under faults, heal, check, stop. */
+/**
+ * The phases of a chaos run after its commands have started: work under faults, heal, check, stop. Each can end in a
+ * failure.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { list } from "../../sim/base/text.ts";
 import type { Injector } from "../control/injector.ts";
@@ -19,14 +22,14 @@ export interface Failure {
   readonly what: string;
   /** Equal for failures that count as the same one. */
   readonly signature: string;
-  /** Whose output explains it. */
+  /** The clients whose output explains it. */
   readonly clients: readonly string[];
-  /** Where holders overlapped. */
+  /** The critical section in which holders overlapped. */
   readonly section?: string;
 }
 
 /** Limits below the timeout, beyond which a run is taken to hang. Neither counts time under faults. */
-export interface Patience {
+export interface HangLimits {
   readonly silence: Millis;
   readonly total: Millis;
 }
@@ -38,7 +41,7 @@ export interface Parts {
   readonly commands: Commands;
   readonly sections: Sections;
   readonly clock: RunClock;
-  readonly patience: Patience | undefined;
+  readonly hangLimits: HangLimits | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -53,7 +56,7 @@ const ENDED_EARLY =
 export class Phases {
   readonly #parts: Parts;
   readonly #copies: readonly string[];
-  /** Why a pass shows less than it seems to. */
+  /** Warnings that the run passed without testing much. */
   readonly warnings: string[] = [];
 
   constructor(parts: Parts) {
@@ -103,7 +106,7 @@ export class Phases {
     }
     injector.heal();
     const isUp = (): boolean => ensemble.world.servers.every(({ running, stopping }) => running && !stopping);
-    if (!(await waitFor(() => isUp() && ensemble.events.isUnited, START_MS, signal)))
+    if (!(await waitFor(() => isUp() && ensemble.events.allFollowLeader, START_MS, signal)))
       throw new Refusal(`not all servers follow one leader ${START_MS} ms after the faults were healed`);
     const isLate = after(RECONNECT_WITHIN);
     const isBack = (name: string): boolean =>
@@ -133,17 +136,18 @@ export class Phases {
 
   /** It is a hang if some commands are still `waiting` at the timeout. */
   async #expect(verb: string, waiting: () => readonly string[]): Promise<Failure | undefined> {
-    const { clock, schedule, patience } = this.#parts;
+    const { clock, schedule, hangLimits } = this.#parts;
     const began = clock.elapsed;
     clock.active();
     const isLate = (): boolean =>
       clock.elapsed - began > schedule.timeout * 1000 ||
-      (patience !== undefined && (clock.silence > patience.silence || clock.elapsed > patience.total));
+      (hangLimits !== undefined && (clock.silence > hangLimits.silence || clock.elapsed > hangLimits.total));
     const failure = await this.#until(() => waiting().length === 0 || isLate());
     const clients = waiting();
     if (failure !== undefined || clients.length === 0) return failure;
-    const excused = clock.excused > 0 ? `, not counting ${(clock.excused / 1000).toFixed(1)} s under faults` : "";
-    const what = `${list(clients)} did not ${verb} within ${schedule.timeout} s${excused}`;
+    const underFaults =
+      clock.underFaults > 0 ? `, not counting ${(clock.underFaults / 1000).toFixed(1)} s under faults` : "";
+    const what = `${list(clients)} did not ${verb} within ${schedule.timeout} s${underFaults}`;
     return {
       invariant: "command hangs",
       what,

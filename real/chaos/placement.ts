@@ -1,6 +1,6 @@
 /**
- * Makes each run's schedule from the planner's proposals. A real run costs seconds, so it gets several faults, and of many proposals
- * the least tried ones are taken. See docs/internals/search.md.
+ * Builds each run's fault schedule from the planner's proposals. A real run takes seconds, so it gets several faults,
+ * the least tried first. See docs/internals/search.md.
  */
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";
@@ -12,7 +12,7 @@ import type { ControlFault, Planned } from "../control/records.ts";
 import { HOLDER } from "../control/records.ts";
 import type { Category, FaultName } from "./faults.ts";
 import { EAGER_CONTAINER_CHECK, faultNames, recordsOf } from "./faults.ts";
-import { Landings, shapeOf } from "./landing.ts";
+import { Alignment, shapeOf } from "./alignment.ts";
 import type { Point, Recording } from "./points.ts";
 import { pointsOf, recoveryPointsOf, triggerOf } from "./points.ts";
 import type { Outcome } from "./run.ts";
@@ -29,7 +29,10 @@ export interface Search {
 type Recorded = Pick<Outcome, "schedule" | "recording" | "struck">;
 type Proposal = Placement<Recorded, Point>;
 
-/** Runs take turns. Never two of these: a client that wakes from a pause inside a partition cannot know in time that it lost its lock. */
+/**
+ * Runs rotate through these. A run never has two: a client that wakes from a pause inside a partition cannot know in
+ * time that it lost its lock.
+ */
 const TURNS = ["recovery", "expire", "outage", "partition", "pause"] as const;
 const LONG = ["expire", "outage", "partition", "pause"] as const;
 const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
@@ -37,7 +40,7 @@ const PROPOSALS = 5000;
 const LOST_REPLIES_MAX = 16;
 /** Steps between two lost replies of a client, so that one operation does not use up its retries. */
 const LOST_REPLIES_APART = 4;
-/** The share of the runs in which every write is to lose its reply once. The rest make up for triggers that missed. */
+/** Every write should lose its reply once within this share of the runs. The rest make up for triggers that missed. */
 const SWEEP = 0.6;
 
 export class Placer {
@@ -47,15 +50,15 @@ export class Placer {
   readonly #commands: number;
   readonly #search: Search;
   readonly #baseline: Recorded;
-  readonly #random: Prng;
+  readonly #prng: Prng;
   readonly #planner: Planner<Recorded, Point>;
   readonly #writes: readonly Point[];
   readonly #atStep: ReadonlyMap<Step | undefined, Point>;
   readonly #lostPerRun: number;
-  /** By fault name. A placement counts 1 at its kind and at its point, and a strike 1 more. */
+  /** By fault name, then by point or kind of point. Scheduling a fault counts 1, and injecting it 1 more. */
   readonly #tries = new Map<string, Map<string | Point, number>>();
   readonly #turns = new Map<FaultName, number>();
-  readonly #hit = new Set<Point>();
+  readonly #lostReply = new Set<Point>();
   /** By the shape of a step: whether the client repeated the request when its reply was last lost. */
   readonly #retried = new Map<string, boolean>();
   readonly #placed = new WeakMap<ControlFault, Proposal | "follows">();
@@ -69,8 +72,8 @@ export class Placer {
     this.#search = search;
     this.#baseline = baseline;
     this.#latest = baseline.recording;
-    this.#random = new Prng(settings.seed).fork("chaos");
-    this.#planner = new Planner(this.#random.fork("planner"));
+    this.#prng = new Prng(settings.seed).fork("chaos");
+    this.#planner = new Planner(this.#prng.fork("planner"));
     const allowed = faultNames(search.faults, settings.servers);
     const { points, beyond } = pointsOf(baseline.recording, allowed, settings.clients, search.span);
     this.points = { beyond, within: points.length };
@@ -85,9 +88,9 @@ export class Placer {
   get coverage(): Coverage {
     return this.#planner.coverage;
   }
-  /** Of the run without faults, and how many of them have lost their reply. */
+  /** The number of writes in the baseline, and how many of them have lost their reply. */
   get writes(): { readonly recorded: number; readonly tried: number } {
-    return { recorded: this.#writes.length, tried: this.#writes.filter((point) => this.#hit.has(point)).length };
+    return { recorded: this.#writes.length, tried: this.#writes.filter((point) => this.#lostReply.has(point)).length };
   }
 
   /** Null for a record that only completes another one; undefined for one that was not placed here. */
@@ -115,7 +118,7 @@ export class Placer {
     const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
     // Another election would set off the trigger that waits for the end of the outage.
     const short = SHORT.filter((name) => of(name).length > 0 && !(long === "outage" && name.startsWith("leader")));
-    if (!isAlone && short.length > 0 && (chosen.length + lost.length === 0 || this.#random.chance(2, 3)))
+    if (!isAlone && short.length > 0 && (chosen.length + lost.length === 0 || this.#prng.chance(2, 3)))
       chosen.push(this.#leastTried(of(this.#leastUsed(short))));
     const faults = [...chosen, ...lost]
       .sort((a, b) => a.point.step.at - b.point.step.at)
@@ -124,21 +127,22 @@ export class Placer {
     return { ...this.#settings, ...(isEager && { containerCheck: EAGER_CONTAINER_CHECK }), seed, faults };
   }
 
-  /** Counts the faults of a run of {@link next} that `acted`, and takes the points of its recoveries. */
+  /**
+   * Counts the faults that took effect (`acted`) in a run from {@link next}, and records the points of its recoveries.
+   */
   learn(run: Recorded, acted: readonly Struck[]): void {
-    const landings = new Landings(this.#baseline.recording, run.recording);
+    const alignment = new Alignment(this.#baseline.recording, run.recording);
     for (const { fault, when } of acted) {
       const placed = this.#placed.get(fault);
       if (placed === undefined || placed === "follows") continue;
       const mayMove = placed.schedule === this.#baseline && when !== undefined && "says" in when;
-      const landing = mayMove ? landings.of(placed.point.step, when) : undefined;
-      if (landing !== undefined && placed.fault === "lost-reply")
-        this.#retried.set(shapeOf(landing.step), landing.wasRetried);
-      const point = mayMove ? this.#atStep.get(landing?.step) : placed.point;
+      const hit = mayMove ? alignment.of(placed.point.step, when) : undefined;
+      if (hit !== undefined && placed.fault === "lost-reply") this.#retried.set(shapeOf(hit.step), hit.wasRetried);
+      const point = mayMove ? this.#atStep.get(hit?.step) : placed.point;
       if (!point?.faults.includes(placed.fault as FaultName)) continue;
       this.#planner.countTried(point, placed.fault);
       this.#count({ ...placed, point }, point === placed.point ? 1 : 2);
-      if (placed.fault === "lost-reply") this.#hit.add(point);
+      if (placed.fault === "lost-reply") this.#lostReply.add(point);
     }
     this.#latest = run.recording;
     if (!this.#search.faults.includes("lost-reply") || this.#search.span !== Infinity) return;
@@ -162,13 +166,13 @@ export class Placer {
     };
   }
 
-  /** A long fault comes as a client enters a critical section: every other time, and an outage three times in four. */
+  /** Prefers the entry to a critical section for every second long fault, and for three of four outages. */
   #aimed(name: FaultName, proposals: Proposal[]): Proposal[] {
     const turns = this.#turns.get(name) ?? 0;
     this.#turns.set(name, turns + 1);
     const entries = proposals.filter(({ point }) => point.type === "entry");
     const isAimed = name === "outage" ? turns % 4 < 3 : turns % 2 === 0;
-    // Earliest first, since nobody waits behind the last holder.
+    // Earliest first, since no client waits behind the last holder.
     return isAimed && entries.length > 0 ? entries.sort((a, b) => a.point.step.at - b.point.step.at) : proposals;
   }
 
@@ -176,7 +180,7 @@ export class Placer {
     const turnsOf = (name: FaultName): number => this.#turns.get(name) ?? 0;
     const least = Math.min(...names.map(turnsOf));
     const name = pick(
-      this.#random,
+      this.#prng,
       names.filter((one) => turnsOf(one) === least),
     );
     this.#turns.set(name, least + 1);
@@ -235,7 +239,7 @@ export class Placer {
       when: "says" in when ? { ...when, nth: when.nth + retries.length } : when,
       host: point.type === "entry" ? HOLDER : point.step.client,
       settings: { ...this.#settings, clients: this.#commands },
-      random: this.#random,
+      prng: this.#prng,
     });
     for (const [i, record] of records.entries()) this.#placed.set(record.fault, i === 0 ? proposal : "follows");
     return records;

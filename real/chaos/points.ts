@@ -11,10 +11,10 @@ import type { Step } from "./steps.ts";
 export interface Point extends FaultPoint {
   readonly faults: readonly FaultName[];
   readonly step: Step;
-  /** Of the step among its client's. */
+  /** The step's index among its client's steps. */
   readonly index: number;
   readonly type: "write" | "entry" | "idle" | "other";
-  /** Of an idle point, which lies after its step. */
+  /** The time of an idle point, which lies after its step. */
   readonly at?: Millis;
 }
 
@@ -43,7 +43,7 @@ export function pointsOf(
   copies: number,
   span: number,
 ): { readonly points: Point[]; readonly beyond: number } {
-  const containers = new Set(steps.filter(({ op }) => op === "createContainer").map(({ path }) => general(path)));
+  const containers = new Set(steps.filter(({ op }) => op === "createContainer").map(({ path }) => withWildcards(path)));
   const points: Point[] = [];
   let beyond = 0;
   for (const [client, own] of byClient(steps)) {
@@ -139,16 +139,16 @@ function fits(name: FaultName, type: Point["type"], { op, path }: Step, containe
   if (name !== "container-removal") return op !== "closeSession";
   if (type !== "write") return false;
   if (op === "closeSession") return containers.size > 0;
-  return op === "delete" && containers.has(general(path.slice(0, path.lastIndexOf("/"))));
+  return op === "delete" && containers.has(withWildcards(path.slice(0, path.lastIndexOf("/"))));
 }
 
 export function kindOf({ op, path }: Step, withPath: boolean): string {
   const what =
     op === ENTERS ? "entry to" : op === "event" ? "watch event" : `reply to ${op === "session" ? "connect" : op}`;
-  return withPath && path !== "" ? `${what} ${printable(general(path))}` : what;
+  return withPath && path !== "" ? `${what} ${printable(withWildcards(path))}` : what;
 }
 
-function general(path: string): string {
+function withWildcards(path: string): string {
   return path.replace(VARIABLE, "*").replace(/\d+/g, "*");
 }
 

@@ -1,6 +1,6 @@
 import { ExitCode, StartError } from "../../net/start-error.ts";
 
-/** The input is wrong, or a run tested nothing. It is no finding about the command. */
+/** An error for bad input, or for a run that tested nothing. It is not a failure of the command under test. */
 export class Refusal extends StartError {
   constructor(message: string) {
     super(message, ExitCode.invocation);

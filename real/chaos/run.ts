@@ -8,7 +8,7 @@ import { scenario } from "../../sim/scenario/scenario.ts";
 import type { Struck } from "../control/injector.ts";
 import { Injector } from "../control/injector.ts";
 import { RealEnsemble } from "../ensemble.ts";
-import { withDefaults } from "../pace.ts";
+import { withDefaults } from "../adapt-scenario.ts";
 import type { LocalServer } from "../servers/layout.ts";
 import { makeRunDirectory, removeRunDirectory } from "../servers/run-directory.ts";
 import { ServerProcess } from "../servers/server-process.ts";
@@ -21,7 +21,7 @@ import { Effects } from "./effects.ts";
 import { EAGER_CONTAINER_CHECK } from "./faults.ts";
 import { describeWaiting, readOwners } from "./hang.ts";
 import { KeptFiles } from "./kept-files.ts";
-import type { Failure, Patience } from "./phases.ts";
+import type { Failure, HangLimits } from "./phases.ts";
 import { Phases } from "./phases.ts";
 import type { Recording } from "./points.ts";
 import { Refusal } from "./refusal.ts";
@@ -37,7 +37,7 @@ import type { Workload } from "./workload.ts";
 import { checkServerConfig, commandsOf, serverLines } from "./workload.ts";
 
 export interface Evidence extends Rendered {
-  /** Of a hang: lines about the watches. */
+  /** For a hang: the watches that the clients wait on, as lines. */
   readonly waiting: readonly string[];
   readonly kept: KeptFiles;
 }
@@ -45,15 +45,15 @@ export interface Evidence extends Rendered {
 export interface Outcome {
   readonly schedule: Schedule;
   readonly struck: readonly Struck[];
-  /** Those of `struck` that did not reach their target. */
+  /** The faults in `struck` that did not reach their target. */
   readonly withoutEffect: ReadonlySet<Struck>;
-  /** Only looked for if the servers remove containers eagerly. */
+  /** Only checked in runs with `container-removal`. */
   readonly removedContainer: boolean;
   readonly warnings: readonly string[];
   readonly recording: Recording;
   readonly lasted: Millis;
-  /** Without the time under faults. */
-  readonly pace: Patience;
+  /** Its duration and longest silence, without the time under faults. */
+  readonly pace: HangLimits;
   /** How often a critical section was entered. */
   readonly entries: number;
   /** Whether two copies were ever connected at once. */
@@ -70,7 +70,7 @@ export async function runOnce(
   workload: Workload,
   schedule: Schedule,
   signal: AbortSignal,
-  patience?: Patience,
+  hangLimits?: HangLimits,
   runSeed: string = String(schedule.seed),
 ): Promise<Outcome> {
   signal.throwIfAborted();
@@ -82,7 +82,7 @@ export async function runOnce(
   };
   process.on("exit", cleanUp);
   try {
-    return await run.play(patience, runSeed);
+    return await run.play(hangLimits, runSeed);
   } finally {
     process.off("exit", cleanUp);
     cleanUp();
@@ -120,7 +120,7 @@ class Run {
     this.#ensemble = this.#newEnsemble();
     const { network } = this.#ensemble;
     // Before the injector's taps, so that a step is recorded before the fault that it triggers.
-    new PacketLog(["client"], (...line) => this.#heard(...line), { pings: true }).listen(network);
+    new PacketLog(["client"], (...line) => this.#onPacket(...line), { pings: true }).listen(network);
     const injector = (this.#injector = new Injector(this.#ensemble));
     this.#commands = new Commands(injector, {
       printed: (client, line) => {
@@ -146,7 +146,7 @@ class Run {
     };
   }
 
-  async play(patience: Patience | undefined, runSeed: string): Promise<Outcome> {
+  async play(hangLimits: HangLimits | undefined, runSeed: string): Promise<Outcome> {
     const [workload, schedule, injector, commands] = [this.#workload, this.#schedule, this.#injector, this.#commands];
     mkdirSync(this.#shared);
     const kept = new KeptFiles(statSync(this.#shared).mtimeMs);
@@ -164,7 +164,7 @@ class Run {
         commands,
         sections,
         clock,
-        patience,
+        hangLimits,
         signal: this.#signal,
       });
       failure = await phases.work();
@@ -228,8 +228,8 @@ class Run {
     const [injector, commands, schedule] = [this.#injector, this.#commands, this.#schedule];
     this.#servers = await this.#ensemble.layOut(this.#directory, serverLines(this.#workload, schedule));
     checkServerConfig(this.#servers[0]!.configFile);
-    await this.#ensemble.start(async (otherwise, condition) => {
-      if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${otherwise} after ${START_MS} ms`);
+    await this.#ensemble.start(async (message, condition) => {
+      if (!(await waitFor(condition, START_MS, this.#signal))) throw new Refusal(`${message} after ${START_MS} ms`);
     });
     this.#control = await serveControl(controlRoutes(injector, this.#sections, this.#signal));
     const all = commandsOf(this.#workload, schedule);
@@ -257,8 +257,8 @@ class Run {
     return this.#clock;
   }
 
-  #heard(from: string, to: string, says: string): void {
-    if (!says.startsWith("connect")) this.#effects.spoke(from);
+  #onPacket(from: string, to: string, says: string): void {
+    if (!says.startsWith("connect")) this.#effects.packetFrom(from);
     if (says === "PING") return;
     this.#clock?.active();
     this.#step(to, says);

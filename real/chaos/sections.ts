@@ -8,7 +8,7 @@ import { overlapOf } from "../../sim/checkers/mutual-exclusion.ts";
 export interface Entry {
   readonly client: string;
   readonly section: string;
-  /** How many holders, itself included, it may be inside with. */
+  /** The most holders that the section may have, including this one. */
   readonly limit: number;
 }
 export interface Overlap {
@@ -19,7 +19,7 @@ export interface Overlap {
 export class Sections {
   inside: readonly (Entry & { readonly since: Millis })[] = [];
   entries = 0;
-  /** The first one. */
+  /** The first overlap. */
   violation: Overlap | undefined;
   readonly #injector: Injector;
   readonly #commands: ReadonlyMap<string, CommandHost>;

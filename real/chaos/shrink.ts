@@ -2,8 +2,8 @@
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
-import { dropFromStart } from "../../sim/base/delta-debugging.ts";
-import { counted, retriedStep } from "./landing.ts";
+import { dropFaults } from "../drop-faults.ts";
+import { counted, retriedStep } from "./alignment.ts";
 import type { Outcome } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 
@@ -18,7 +18,7 @@ export interface Trials {
   isOver(): boolean;
 }
 
-/** False if candidates were left. */
+/** Resolves with false if time ran out before all candidates were tried. */
 export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> {
   const all = failed.schedule.faults;
   const tried = new Set<string>();
@@ -38,16 +38,16 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
   let kept = all.filter(({ fault }) => failed.struck.some((one) => one.fault === fault));
   // Faults that never struck played no part, so this run already stands for the schedule without them.
   if (kept.length < all.length) trials.found({ ...failed, schedule: { ...failed.schedule, faults: kept } }, false);
-  for (const single of [...aimedAtFirstHolder(kept, failed.failure?.section), ...primeSuspect(failed, kept)]) {
+  for (const single of [...aimedAtFirstHolder(kept, failed.failure?.section), ...lastInjected(failed, kept)]) {
     if (!(await stillFails([single]))) continue;
     kept = [single];
     break;
   }
-  await dropFromStart(kept, stillFails, () => !isDone);
+  await dropFaults(kept, stillFails, () => !isDone);
   return isDone;
 }
 
-/** A fault that is removed takes its retry along, which later triggers must no longer count. */
+/** Adjusts the triggers' counts: without a removed fault, the retry that it caused no longer occurs. */
 function recounted(kept: readonly Planned[], { schedule, recording }: Outcome): Planned[] {
   const retried = schedule.faults.flatMap(({ when, fault }) => {
     const isRemoved = !kept.some((one) => one.fault === fault);
@@ -82,7 +82,7 @@ function aimedAtFirstHolder(faults: readonly Planned[], section: string | undefi
 }
 
 /** A command that hangs or gives up meets no later trigger, so the last fault is the likeliest cause, unless it only delays. */
-function primeSuspect({ struck }: Outcome, faults: readonly Planned[]): Planned[] {
+function lastInjected({ struck }: Outcome, faults: readonly Planned[]): Planned[] {
   if (faults.length < 2) return [];
   const ordered = struck.flatMap((one) => faults.filter(({ fault }) => fault === one.fault && fault.kind !== "slow"));
   return ordered.slice(-1);

@@ -1,4 +1,7 @@
-/** Records what the commands of a run are told, and when they enter critical sections. points.ts makes fault points of it. */
+/**
+ * Records the steps of a run: the replies and watch events that commands receive, and their entries to critical
+ * sections. points.ts turns them into fault points.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 
@@ -6,9 +9,9 @@ export interface Step {
   readonly client: string;
   /** The request that is answered, or `session`, `event` or `enters`. */
   readonly op: string;
-  /** Of the node or section; empty if there is none. */
+  /** The node's path or the section's name; empty if there is none. */
   readonly path: string;
-  /** What a trigger matches: its line, without the outcome. */
+  /** The text that a trigger matches: the decoded reply, without its result. */
   readonly says: string;
   /** Since the first step. */
   readonly at: Millis;
@@ -25,12 +28,12 @@ export class StepLog {
   readonly steps: Step[] = [];
   #began: Millis | undefined;
 
-  /** The time of the steps, at `now`. */
+  /** Converts `now` to milliseconds since the first step. */
   since(now: Millis): Millis {
     return Math.round(now - (this.#began ?? now));
   }
 
-  /** `line`: of the transcript, from a server to the client; or that of a section's entry. */
+  /** `line`: a decoded packet from a server to the client, or the entry to a section. */
   add(client: string, line: string, now: Millis, faults: number): void {
     const parsed = this.steps.length < STEPS_MAX ? parse(line) : undefined;
     if (parsed === undefined) return;

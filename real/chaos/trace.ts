@@ -93,7 +93,7 @@ export class Trace {
     const log = new EventLog();
     const clock = { now: 0 };
     log.attach(clock, this.#history, logs);
-    ensemble.events.ordered.tell(ensemble.began, [log], (at) => (clock.now = at));
+    ensemble.events.ordered.deliver(ensemble.began, [log], (at) => (clock.now = at));
     for (const { at, client, text } of this.#notes) {
       clock.now = at;
       log.said(client, text);

@@ -1,4 +1,4 @@
-/** What a run starts besides the ensemble, and what it asks of the servers. Unlike a schedule, it is not saved. */
+/** The commands and server settings of a chaos run. Unlike the schedule, they are not saved with a failure. */
 import { Findings } from "../../net/config/findings.ts";
 import { inspectConfig } from "../../net/config/file.ts";
 import { readTextFile } from "../../net/config/read-file.ts";
@@ -22,7 +22,7 @@ export interface Workload {
 
 export const HOSTS_PLACEHOLDER = "@ZOOKEEPER_HOSTS@";
 
-/** The machine keeps its power, so fsync would only cost time. All clients come from one address. */
+/** No fault loses power, so fsync would only cost time. All clients come from one address. */
 const SERVER_LINES = ["forceSync=no", "maxClientCnxns=0", "extendedTypesEnabled=true", "admin.enableServer=false"];
 const RESERVED: readonly (readonly [keys: RegExp, why: string])[] = [
   [/^(tickTime|m(in|ax)SessionTimeout)$/, "follows from --session-timeout"],

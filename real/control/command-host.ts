@@ -18,7 +18,7 @@ export interface CommandEvents {
 
 const OUTPUT_MAX = 256 * 1024;
 const LINE_MAX = 500;
-/** A process that is out of reach can keep the pipes open. */
+/** How long to read output after the exit. A detached descendant can keep the pipes open forever. */
 const DRAIN_MS = 500;
 const SHUTDOWN_POLL_MS = 50;
 

@@ -1,6 +1,7 @@
 /**
- * The process groups of a command and its descendants, also those that left its group as `timeout` and `setsid` do. Only kinship
- * counts: a process is never matched by its name or environment, since another program may have started it.
+ * Finds the process groups of a command and its descendants, including those that left its group, as `timeout` and
+ * `setsid` do. Only ancestry counts: a process is never matched by name or environment, since another program may have
+ * started it.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -11,12 +12,12 @@ export interface ProcessRow {
   readonly group: number;
   /** A process can only inherit a session or start one. The group, where `ps` shows no session. */
   readonly session: number;
-  /** Tells a process from a later one with the same id. */
+  /** Its start time, which distinguishes it from a later process with the same id. */
   readonly started: string;
 }
 
 export class Descendants {
-  /** With the start of each one's leader, once that has been seen. */
+  /** By session id: the start time of the session's leader, once it has been seen. */
   #sessions: Map<number, string | undefined>;
 
   /** `root` leads a session of its own. */
@@ -42,7 +43,7 @@ export class Descendants {
       }
     }
     const members = table.filter(({ pid }) => found.has(pid));
-    // An empty session is forgotten, because its id can be given to a stranger.
+    // An empty session is forgotten, because an unrelated process can reuse its id.
     this.#sessions = new Map(members.map(({ session }) => [session, rows.get(session)?.started ?? "gone"]));
     // To kill(2), the groups 0 and 1 mean the caller's own group and every process.
     return [...new Set(members.map(({ group }) => group))].filter((group) => group > 1);

@@ -1,4 +1,4 @@
-/** Arms and strikes the records of records.ts on a real ensemble, and keeps track of which ones struck. */
+/** Arms and injects faults (records.ts) on a real ensemble, and records which ones were injected. */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -80,7 +80,7 @@ export class Injector {
     }
   }
 
-  /** Returns what struck, with roles resolved: nothing if the fault has no target at the moment. */
+  /** Returns the injected faults, with roles resolved. Empty if the fault has no target at the moment. */
   strike(fault: ControlFault, when?: When): ControlFault[] {
     const resolved = resolveRoles(fault, (name) => this.#resolve(name)).filter((one) => this.#hasTarget(one));
     if (resolved.length > 0) this.#record(fault, when);

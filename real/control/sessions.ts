@@ -13,7 +13,7 @@ import type { RealEnsemble } from "../ensemble.ts";
 export interface Session {
   readonly id: bigint;
   readonly client: string;
-  /** Where it last connected. */
+  /** The server that it last connected to. */
   readonly server: string;
   readonly timeout: Millis;
 }
@@ -43,7 +43,7 @@ export class ProxiedSessions {
     return [...this.#sessions.values()];
   }
 
-  /** Those that have a connection at the moment. */
+  /** The open sessions that have a connection at the moment. */
   get attached(): Session[] {
     const ids = new Set([...this.#ensemble.network.standing()].map((side) => this.#ids.get(side)));
     return this.open.filter(({ id }) => ids.has(id));

@@ -13,23 +13,23 @@ export class ServerEvents implements WorldEvents {
   readonly #names: readonly string[];
   readonly #failed: (what: string, server: string) => void;
   readonly #roles: Roles = new Roles();
-  /** The last zxid that each server has applied, from when on it has recovered. */
+  /** The last zxid that each server has applied. It is absent until the server has recovered. */
   readonly #last: Map<string, number> = new Map();
-  /** Of the tree that a server is sent; it has it once it serves. */
+  /** The zxid of the snapshot that a server is receiving. It counts as applied once the server serves. */
   readonly #sent: Map<string, number> = new Map();
-  /** As which zxid sessions ended. */
+  /** The zxid that closed each session. */
   readonly #closed: Map<bigint, number> = new Map();
   /** The newest txn that any server reported as committed. */
   committed = 0;
   factCount = 0;
 
-  /** `failed` hears of servers that end by themselves. */
+  /** `failed` is called when a server exits unexpectedly. */
   constructor(names: readonly string[], failed: (what: string, server: string) => void) {
     this.#names = names;
     this.#failed = failed;
   }
 
-  told({ name: host }: RealServer, { at, name, a, b }: Fact): void {
+  fact({ name: host }: RealServer, { at, name, a, b }: Fact): void {
     this.factCount++;
     this.ordered.add(at, (listener) => listener.fact(host, name, a, b));
     this.#roles.fact(host, name, a, b);
@@ -56,23 +56,23 @@ export class ServerEvents implements WorldEvents {
   struck(fault: Parameters<WorldEvents["struck"]>[0]): void {
     this.ordered.add(monotonicMicros(), (listener) => listener.struck?.(fault));
   }
-  ended(...[{ name }, { code, signal, complaint }, byItself]: Parameters<WorldEvents["ended"]>): void {
-    const exit: Exit = code === null ? { kind: "crashed" } : { kind: "halted", code, reason: complaint };
+  ended(...[{ name }, { code, signal, stderr }, unexpected]: Parameters<WorldEvents["ended"]>): void {
+    const exit: Exit = code === null ? { kind: "crashed" } : { kind: "halted", code, reason: stderr };
     this.ordered.add(monotonicMicros(), (listener) => listener.ended?.(name, false, exit));
     this.#roles.ended(name);
-    if (byItself) this.#failed(`${name} ended (${signal ?? `exit code ${code}`}): ${complaint}`, name);
+    if (unexpected) this.#failed(`${name} ended (${signal ?? `exit code ${code}`}): ${stderr}`, name);
   }
 
   hasRecovered(server: string): boolean {
     return this.#last.has(server);
   }
-  /** Of those that lead, the one with the newest epoch. */
+  /** The leader with the newest epoch. */
   get leader(): string | undefined {
     const leading = this.#names.filter((name) => this.#roles.of(name).code === ROLE_CODES.leading);
     return leading.toSorted((a, b) => this.#roles.of(b).epoch - this.#roles.of(a).epoch)[0];
   }
-  /** One leads, and every server serves in its epoch. */
-  get isUnited(): boolean {
+  /** There is a leader, and every server serves in its epoch. */
+  get allFollowLeader(): boolean {
     const roles = this.#names.map((name) => this.#roles.of(name));
     const leader = roles.find(({ code }) => code === ROLE_CODES.leading);
     return leader !== undefined && roles.every(({ epoch }) => epoch === leader.epoch);

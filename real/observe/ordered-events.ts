@@ -20,18 +20,18 @@ import { monotonicMicros } from "../servers/messages.ts";
 
 interface Event {
   readonly at: Micros;
-  readonly tell: (listener: FactListener) => void;
+  readonly deliver: (listener: FactListener) => void;
 }
 
-export interface Trial {
+export interface CheckInput {
   readonly scenario: Scenario;
-  /** Its instants count from `began`. */
+  /** Its times count from `began`. */
   readonly history: ClientHistory;
   readonly logs: Logs;
   readonly began: Micros;
-  /** The zxid up to which all is judged. */
+  /** The last zxid to check. */
   readonly tip: number;
-  readonly blame: ReportViolation;
+  readonly report: ReportViolation;
 }
 
 export interface Checked {
@@ -47,21 +47,21 @@ export class OrderedEvents {
   /** When each server adopted which epoch. */
   readonly #adopted: { readonly at: Micros; readonly host: string; readonly epoch: number }[] = [];
 
-  /** `at`: of the clock that all processes share. */
-  add(at: Micros, tell: Event["tell"]): void {
-    if (at < this.#end) this.#events.push({ at, tell });
+  /** `at`: by the monotonic clock that all processes share. */
+  add(at: Micros, deliver: Event["deliver"]): void {
+    if (at < this.#end) this.#events.push({ at, deliver });
   }
-  /** What happens from now on, servers that are stopped, belongs to no scenario. */
+  /** Ignores all later events, such as the servers' shutdown. */
   close(): void {
     this.#end = monotonicMicros();
   }
 
-  /** `at` hears each instant before the others hear what happened then; what came before `began` is there from 0 on. */
-  tell(began: Micros, listeners: readonly FactListener[], at: (instant: Micros) => void): void {
+  /** Delivers the events in order. `at` gets each event's time first, counted from `began`; earlier events get 0. */
+  deliver(began: Micros, listeners: readonly FactListener[], at: (instant: Micros) => void): void {
     this.#events.sort((one, other) => one.at - other.at);
     for (const event of this.#events) {
       at(Math.max(0, event.at - began));
-      for (const listener of listeners) event.tell(listener);
+      for (const listener of listeners) event.deliver(listener);
     }
   }
 
@@ -69,15 +69,15 @@ export class OrderedEvents {
    * Checks the events against each other, the logs and the client history. Checks of live disks or memory need the
    * simulator.
    */
-  judge({ scenario, history, logs, began, tip, blame }: Trial): Checked {
-    const agreement = new Agreement(blame, scenario.ensemble.initialCounter);
-    const following = new Following(blame, agreement);
-    // Those that need neither disks nor memories. The order is that of dependence.
+  check({ scenario, history, logs, began, tip, report }: CheckInput): Checked {
+    const agreement = new Agreement(report, scenario.ensemble.initialCounter);
+    const following = new Following(report, agreement);
+    // The checkers that need no access to disks or memory, in order of dependency.
     const checkers: readonly Checker[] = [
-      new OneLeader(blame),
+      new OneLeader(report),
       agreement,
       following,
-      new CrashRecovery(blame, agreement),
+      new CrashRecovery(report, agreement),
     ];
     const listener: FactListener = {
       fact: dispatcherOf(checkers),
@@ -87,25 +87,25 @@ export class OrderedEvents {
     const epochs: FactListener = {
       fact: (host, name, a) => void (name === "adopted" && this.#adopted.push({ at: now, host, epoch: Number(a) })),
     };
-    this.tell(began, [listener, epochs], (instant) => (now = instant));
+    this.deliver(began, [listener, epochs], (instant) => (now = instant));
     const premises = new Map(checkers.map(({ name, premises: times }) => [name, times]));
     const chain = agreement.historyUpTo(tip, logs.payloads);
     if (chain === undefined) {
-      blame("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
+      report("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
       return { premises, txns: [] };
     }
-    this.#dateSyncs(history);
+    this.#assignSyncEpochs(history);
     const txns = chain.map((zxid): TxnEntry => readTxnEntry(new Reader(logs.payloads.get(zxid)!))!);
-    const judged = checkHistory(history, txns, { ...rulesOf(scenario), report: blame });
-    for (const [name, times] of judged.premises) premises.set(name, times);
+    const checked = checkHistory(history, txns, { ...rulesOf(scenario), report });
+    for (const [name, times] of checked.premises) premises.set(name, times);
     return { premises, txns };
   }
 
   /**
-   * A sync promises what its server's epoch has. By the time its answer is heard the server may be in a later one; so it is
-   * taken to be of the epoch in which it was asked.
+   * Assigns each sync the epoch that its server had when it was sent. The server may be in a later one by the time of
+   * the reply, and sync guarantees nothing about that one.
    */
-  #dateSyncs(history: ClientHistory): void {
+  #assignSyncEpochs(history: ClientHistory): void {
     for (const call of history.calls) {
       if (call.request.op !== "sync") continue;
       const before = this.#adopted.findLast(({ host, at }) => host === call.server && at <= call.asked);

@@ -6,7 +6,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { open } from "../../net/client.ts";
-import type { Asked, Seen, SeenNode, ViewSetup } from "./tree-view.ts";
+import type { ReadRequest, Seen, SeenNode, ViewSetup } from "./tree-view.ts";
 
 const OWN = "/zookeeper";
 const TEXT = new TextDecoder();
@@ -15,9 +15,9 @@ class ServerReader {
   readonly #address: string;
   readonly #auth: string;
   #zk: ZooKeeper;
-  /** Reads that it has not answered. */
+  /** Reads in flight. */
   #reads = 0;
-  #heardAt = 0;
+  #repliedAt = 0;
 
   constructor(address: string, auth: string) {
     this.#address = address;
@@ -28,18 +28,18 @@ class ServerReader {
   connected(): Promise<void> {
     return this.#zk.connected();
   }
-  /** For how many milliseconds it has owed an answer and said nothing. */
+  /** Milliseconds since its last reply, while a read is in flight. */
   get silentFor(): number {
-    return this.#reads === 0 ? 0 : performance.now() - this.#heardAt;
+    return this.#reads === 0 ? 0 : performance.now() - this.#repliedAt;
   }
-  /** Undefined: it does not serve, or not until the end. */
+  /** Undefined if the server does not serve, or stops serving during the read. */
   async read(below: string): Promise<Seen | undefined> {
     const zk = this.#zk;
     if (zk.state !== "connected") return undefined;
-    if (this.#reads++ === 0) this.#heardAt = performance.now();
+    if (this.#reads++ === 0) this.#repliedAt = performance.now();
     try {
       const nodes = new Map<string, SeenNode>();
-      await readNodes(zk, below, nodes, () => (this.#heardAt = performance.now()));
+      await readNodes(zk, below, nodes, () => (this.#repliedAt = performance.now()));
       return { zxid: zk.lastZxidSeen, nodes };
     } catch (error) {
       if (isZooKeeperError(error)) return undefined;
@@ -61,10 +61,15 @@ class ServerReader {
   }
 }
 
-/** By depth and name. What goes away meanwhile is not there. */
-async function readNodes(zk: ZooKeeper, below: string, nodes: Map<string, SeenNode>, heard: () => void): Promise<void> {
+/** Reads breadth first, in order of name. Nodes that are deleted meanwhile are skipped. */
+async function readNodes(
+  zk: ZooKeeper,
+  below: string,
+  nodes: Map<string, SeenNode>,
+  onReply: () => void,
+): Promise<void> {
   for (let level = [below]; level.length > 0;) {
-    const read = await Promise.all(level.map((path) => readNode(zk, path).finally(heard)));
+    const read = await Promise.all(level.map((path) => readNode(zk, path).finally(onReply)));
     const next: string[] = [];
     for (const [i, found] of read.entries()) {
       const path = level[i]!;
@@ -94,22 +99,22 @@ async function readNode(
 const { addresses, auth, port, answered } = workerData as ViewSetup;
 const flag = new Int32Array(answered);
 const readers = addresses.map((address) => new ServerReader(address, auth));
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /**
  * The tree of the first server that has the requested zxid, or else the newest one returned. Paused servers are not
  * awaited.
  */
-function read({ below, zxid, patience }: Asked): Promise<Seen | undefined> {
+function read({ below, zxid, maxSilence }: ReadRequest): Promise<Seen | undefined> {
   return new Promise((resolve) => {
     let newest: Seen | undefined;
-    const isStill = ({ silentFor }: ServerReader): boolean => silentFor > patience;
-    const waiting = new Set(readers.filter((reader) => !isStill(reader)));
+    const isPaused = ({ silentFor }: ServerReader): boolean => silentFor > maxSilence;
+    const waiting = new Set(readers.filter((reader) => !isPaused(reader)));
     const end = (): void => {
       clearInterval(timer);
       resolve(newest);
     };
-    const timer = setInterval(() => void ([...waiting].every(isStill) && end()), LOOK_MS);
+    const timer = setInterval(() => void ([...waiting].every(isPaused) && end()), POLL_MS);
     for (const reader of waiting) {
       void reader.read(below).then((seen) => {
         waiting.delete(reader);
@@ -121,8 +126,8 @@ function read({ below, zxid, patience }: Asked): Promise<Seen | undefined> {
   });
 }
 
-port.on("message", (asked: Asked) => {
-  void read(asked).then((seen) => {
+port.on("message", (request: ReadRequest) => {
+  void read(request).then((seen) => {
     port.postMessage(seen);
     Atomics.store(flag, 0, 1);
     Atomics.notify(flag, 0);

@@ -9,16 +9,16 @@ export interface SeenNode {
   readonly data: string | null;
   readonly version: number;
   readonly czxid: number;
-  /** Session that it ends with; 0 when it ends with none. */
+  /** The owning session; 0 for a persistent node. */
   readonly ephemeralOwner: bigint;
 }
 export interface Seen {
-  /** Up to which the server had everything. */
+  /** The tree includes every txn up to this one. */
   readonly zxid: number;
   readonly nodes: ReadonlyMap<string, SeenNode>;
 }
 
-/** What the thread is started with. */
+/** The data that the worker thread starts with. */
 export interface ViewSetup {
   /** `host:port` of each server. */
   readonly addresses: readonly string[];
@@ -28,24 +28,24 @@ export interface ViewSetup {
   /** Becomes 1 with each answer. */
   readonly answered: SharedArrayBuffer;
 }
-export interface Asked {
+export interface ReadRequest {
   readonly below: string;
   /** The newest zxid that a client has seen; the tree must include it. */
   readonly zxid: number;
   /** Milliseconds of silence after which a server counts as paused. */
-  readonly patience: number;
+  readonly maxSilence: number;
 }
 
-/** The thread answers sooner, whatever the servers do. */
-const PATIENCE_MS = 5000;
+/** Longer than the worker thread ever takes to answer, whatever the servers do. */
+const TIMEOUT_MS = 5000;
 
 export class TreeView {
   readonly #worker: Worker;
   readonly #port: MessagePort;
   readonly #flag: Int32Array = new Int32Array(new SharedArrayBuffer(4));
-  /** What was last seen, by where it was looked from. */
+  /** The last result for each subtree. */
   readonly #last: Map<string, Seen> = new Map();
-  /** Resolves when it can be asked. */
+  /** Resolves when the worker thread has connected. */
   readonly ready: Promise<unknown>;
 
   constructor(addresses: readonly string[], auth: string) {
@@ -53,7 +53,7 @@ export class TreeView {
     this.#port = port1;
     const answered = this.#flag.buffer as SharedArrayBuffer;
     const workerData: ViewSetup = { addresses, auth, port: port2, answered };
-    // It needs none of Node's options, and not all of this process's are for files.
+    // It needs none of Node's options, and some, such as `--input-type`, would stop it from loading a file.
     this.#worker = new Worker(programFile("observe/tree-reader.js"), {
       workerData,
       transferList: [port2],
@@ -63,10 +63,10 @@ export class TreeView {
   }
 
   /** The subtree at `below`, at `zxid` or later. Undefined if no server with it answers, now or before. */
-  read(below: string, zxid: number, patience: number): Seen["nodes"] | undefined {
+  read(below: string, zxid: number, maxSilence: number): Seen["nodes"] | undefined {
     Atomics.store(this.#flag, 0, 0);
-    this.#port.postMessage({ below, zxid, patience } satisfies Asked);
-    Atomics.wait(this.#flag, 0, 0, PATIENCE_MS);
+    this.#port.postMessage({ below, zxid, maxSilence } satisfies ReadRequest);
+    Atomics.wait(this.#flag, 0, 0, TIMEOUT_MS);
     const answer = receiveMessageOnPort(this.#port) as { readonly message: Seen | undefined } | undefined;
     const last = this.#last.get(below);
     const seen = answer?.message;

@@ -1,4 +1,4 @@
-/** What servers have written into their logs, what they threw away included. */
+/** Collects the txn logs of real servers for the checkers, including logs that the servers have since deleted. */
 import fs from "node:fs";
 import path from "node:path";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
@@ -12,7 +12,7 @@ import type { RealServer } from "../servers/controller.ts";
 interface Log {
   readonly server: string;
   readonly name: string;
-  /** Where the server has it, or had. */
+  /** Its path in the server's data directory, where it may no longer exist. */
   readonly original: string;
   readonly inode: number;
   readonly kept: string;
@@ -31,7 +31,7 @@ export class Logs implements Disks {
     fs.mkdirSync(directory, { recursive: true });
   }
 
-  /** Gives every log there is a second name: servers purge them, and replace them by a leader's snapshot. */
+  /** Hard-links each new log, because servers delete logs when they purge or take a snapshot from the leader. */
   keep(servers: Iterable<RealServer>): void {
     for (const { name: server, directory } of servers) {
       const logs = path.join(directory, "data", "version-2");
@@ -48,8 +48,8 @@ export class Logs implements Disks {
     }
   }
 
-  /** When all servers have ended. */
-  read(blame: ReportViolation): void {
+  /** Call it after all servers have exited. */
+  read(report: ReportViolation): void {
     const { juteMaxBuffer, juteMaxBufferExtra } = DEFAULT_SERVER_CONFIG;
     for (const { server, name, original, inode, kept } of this.#logs.values()) {
       const bytes = fs.readFileSync(kept);
@@ -64,7 +64,7 @@ export class Logs implements Disks {
           const known = this.payloads.get(zxid);
           if (known === undefined) this.payloads.set(zxid, payload);
           else if (Buffer.compare(known, payload) !== 0) {
-            blame("I4", `${server} logged a second, different txn as ${formatZxid(zxid)}`);
+            report("I4", `${server} logged a second, different txn as ${formatZxid(zxid)}`);
           }
         }
       }

@@ -1,19 +1,22 @@
-/** A connection through the proxy: the socket that a host opened, the one to the server it wants, and a way for each direction. */
+/**
+ * A proxied connection: the socket that a host opened (near), the socket to its target (far), and a {@link Direction}
+ * each way.
+ */
 import type { Socket } from "node:net";
 import { connect } from "node:net";
 import type { Rewriter } from "./greeting.ts";
-import type { Passage } from "./direction.ts";
+import type { Link } from "./direction.ts";
 import { Direction, resetSocket } from "./direction.ts";
 
-export interface Dialled {
+export interface Destination {
   /** Where the server listens, on loopback. */
   readonly target: number;
   /** Milliseconds for which a refused connection is retried. */
-  readonly patience: number;
+  readonly retryFor: number;
   /** A connection needs both directions open and a listener. */
-  readonly passable: () => boolean;
-  readonly there: Passage;
-  readonly back: Passage;
+  readonly canConnect: () => boolean;
+  readonly outbound: Link;
+  readonly inbound: Link;
   readonly rewrite: Rewriter | undefined;
 }
 
@@ -21,19 +24,19 @@ const DIAL_AGAIN_MS = 20;
 
 export class Connection {
   readonly #near: Socket;
-  readonly #dialled: Dialled;
-  readonly #over: () => void;
+  readonly #destination: Destination;
+  readonly #onClosed: () => void;
   readonly #since: number = performance.now();
   #far: Socket | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #there: Direction | undefined;
-  #back: Direction | undefined;
+  #outbound: Direction | undefined;
+  #inbound: Direction | undefined;
 
-  /** `near` is accepted and paused. `over` is called when both sockets are closed. */
-  constructor(near: Socket, dialled: Dialled, over: () => void) {
+  /** `near` is accepted and paused. `onClosed` is called when both sockets are closed. */
+  constructor(near: Socket, destination: Destination, onClosed: () => void) {
     this.#near = near;
-    this.#dialled = dialled;
-    this.#over = over;
+    this.#destination = destination;
+    this.#onClosed = onClosed;
     near.setNoDelay(true);
     // Every error is followed by "close".
     near.on("error", () => {});
@@ -44,8 +47,8 @@ export class Connection {
   /** Proceeds as far as the current faults allow. */
   flow(): void {
     if (this.#far === undefined) return this.#dial();
-    this.#there?.flow();
-    this.#back?.flow();
+    this.#outbound?.flow();
+    this.#inbound?.flow();
   }
 
   /** Both sides see a reset. */
@@ -56,17 +59,17 @@ export class Connection {
     resetSocket(this.#far);
   }
 
-  /** One side sees a reset; the other is not told. `near`: the one that had connected. */
+  /** Resets one side without notifying the other. `near`: reset the side that connected. */
   sever(near: boolean): void {
-    if (this.#there === undefined) return this.reset();
-    const [losing, other] = near ? [this.#there, this.#back!] : [this.#back!, this.#there];
+    if (this.#outbound === undefined) return this.reset();
+    const [losing, other] = near ? [this.#outbound, this.#inbound!] : [this.#inbound!, this.#outbound];
     other.orphan();
     losing.sever();
   }
 
   #dial(): void {
-    const { target, patience, passable } = this.#dialled;
-    if (this.#timer !== undefined || this.#near.destroyed || !passable()) return;
+    const { target, retryFor, canConnect } = this.#destination;
+    if (this.#timer !== undefined || this.#near.destroyed || !canConnect()) return;
     const far = connect({ port: target, host: "127.0.0.1", allowHalfOpen: true, noDelay: true });
     this.#far = far;
     far.pause();
@@ -74,8 +77,8 @@ export class Connection {
     far.on("close", () => this.#closed());
     far.once("connect", () => this.#connected(far));
     far.once("error", () => {
-      if (this.#there !== undefined) return;
-      if (performance.now() - this.#since > patience) return resetSocket(this.#near);
+      if (this.#outbound !== undefined) return;
+      if (performance.now() - this.#since > retryFor) return resetSocket(this.#near);
       this.#far = undefined;
       this.#timer = setTimeout(() => {
         this.#timer = undefined;
@@ -85,15 +88,15 @@ export class Connection {
   }
 
   #connected(far: Socket): void {
-    const { there, back, rewrite } = this.#dialled;
-    this.#there = new Direction(this.#near, far, there, rewrite);
-    this.#back = new Direction(far, this.#near, back, undefined);
+    const { outbound, inbound, rewrite } = this.#destination;
+    this.#outbound = new Direction(this.#near, far, outbound, rewrite);
+    this.#inbound = new Direction(far, this.#near, inbound, undefined);
     this.flow();
   }
 
   #closed(): void {
     // Without a connection yet, the other side has to be notified here.
-    if (this.#near.destroyed && this.#there === undefined) this.reset();
-    if (this.#near.destroyed && this.#far?.destroyed !== false && this.#timer === undefined) this.#over();
+    if (this.#near.destroyed && this.#outbound === undefined) this.reset();
+    if (this.#near.destroyed && this.#far?.destroyed !== false && this.#timer === undefined) this.#onClosed();
   }
 }

@@ -1,25 +1,24 @@
 /**
- * One direction of a proxied connection. What comes in at one socket goes out at the other, in order: late where the way
- * is slow or narrow, not at all while it is blocked. Then not even the end of the connection gets through, as in a network
- * that loses packets.
+ * One direction of a proxied connection. It forwards bytes in order, delays them on a slow link, and holds them back
+ * while the link is blocked. A blocked link also holds back the close, as a network that drops packets does.
  */
 import type { Socket } from "node:net";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Rewriter } from "./greeting.ts";
 
-/** What the network makes of bytes that pass now. */
-export interface Passage {
+/** The current state of the link in one direction. */
+export interface Link {
   readonly blocked: boolean;
-  /** Bytes that may be under way. */
+  /** How many bytes may be in flight. */
   readonly window: number;
-  /** Bytes that pass together: when a connection breaks, a part has arrived. */
+  /** The size of the pieces that are forwarded, so that a connection can break in the middle of a message. */
   readonly segment: number;
   /** Passes bytes to the taps before any fault applies. */
-  hear(bytes: Uint8Array): void;
+  tap(bytes: Uint8Array): void;
   /** The bytes have been handed to the receiver. */
   forwarded(bytes: Uint8Array): void;
-  /** May change the bytes. Returns how much longer they take than usual. */
+  /** May corrupt the bytes. Returns their extra delay. */
   carry(bytes: Uint8Array): Micros;
 }
 
@@ -33,10 +32,10 @@ interface Waiting {
 export class Direction {
   readonly #source: Socket;
   readonly #sink: Socket;
-  readonly #passage: Passage;
+  readonly #link: Link;
   readonly #rewrite: Rewriter | undefined;
   readonly #waiting: Waiting[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   #timer: NodeJS.Timeout | undefined;
   #sinkFull = false;
   #ended = false;
@@ -44,10 +43,10 @@ export class Direction {
   #gone = false;
   #severed = false;
 
-  constructor(source: Socket, sink: Socket, passage: Passage, rewrite: Rewriter | undefined) {
+  constructor(source: Socket, sink: Socket, link: Link, rewrite: Rewriter | undefined) {
     this.#source = source;
     this.#sink = sink;
-    this.#passage = passage;
+    this.#link = link;
     this.#rewrite = rewrite;
     source.on("data", (chunk: Buffer) => this.#received(chunk));
     source.on("end", () => {
@@ -66,36 +65,36 @@ export class Direction {
 
   /** Forwards or stalls, according to the current faults. */
   flow(): void {
-    const { blocked, window } = this.#passage;
-    if (blocked || this.#sinkFull || this.#underWay >= window) this.#source.pause();
+    const { blocked, window } = this.#link;
+    if (blocked || this.#sinkFull || this.#inFlight >= window) this.#source.pause();
     else this.#source.resume();
     if (!this.#gone || blocked || this.#waiting.length > 0 || this.#sink.destroyed) return;
     if (this.#ended) this.#sink.destroySoon();
     else resetSocket(this.#sink);
   }
 
-  /** The source's kernel forgets the connection and says so to its process alone. */
+  /** Resets the source without notifying the sink. */
   sever(): void {
     this.#severed = true;
     resetSocket(this.#source);
   }
-  /** The other side's kernel has forgotten the connection: the source hears so when it next says something. */
+  /** Leaves the source half-open: it gets a reset when it next sends data. */
   orphan(): void {
     this.#source.removeAllListeners("data").on("data", () => resetSocket(this.#source));
   }
 
   #received(chunk: Buffer): void {
-    this.#passage.hear(chunk);
+    this.#link.tap(chunk);
     const bytes = this.#rewrite === undefined ? chunk : this.#rewrite(chunk);
-    const { segment } = this.#passage;
+    const { segment } = this.#link;
     for (let at = 0; at < bytes.length; at += segment) this.#carry(bytes.subarray(at, at + segment));
     this.flow();
   }
   #carry(bytes: Uint8Array): void {
-    this.#pass(this.#passage.carry(bytes), bytes.length, () => {
+    this.#pass(this.#link.carry(bytes), bytes.length, () => {
       if (this.#sink.destroyed) return;
       if (!this.#sink.write(bytes)) this.#sinkFull = true;
-      this.#passage.forwarded(bytes);
+      this.#link.forwarded(bytes);
     });
   }
 
@@ -103,7 +102,7 @@ export class Direction {
     if (later === 0 && this.#waiting.length === 0) return act();
     const due = Math.max(performance.now() + later / MICROS_PER_MILLI, this.#waiting.at(-1)?.due ?? 0);
     this.#waiting.push({ due, length, act });
-    this.#underWay += length;
+    this.#inFlight += length;
     if (this.#timer === undefined) this.#timer = setTimeout(() => this.#arrive(), due - performance.now());
   }
 
@@ -113,7 +112,7 @@ export class Direction {
     const now = performance.now() + 1;
     while (this.#waiting.length > 0 && this.#waiting[0]!.due <= now) {
       const { length, act } = this.#waiting.shift()!;
-      this.#underWay -= length;
+      this.#inFlight -= length;
       act();
     }
     const next = this.#waiting[0];

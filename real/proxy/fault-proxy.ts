@@ -15,7 +15,7 @@ import { Impairments } from "../../sim/world/network/impairments.ts";
 import { Connection } from "./connection.ts";
 import { freePort } from "../servers/free-port.ts";
 import { greetingRewriter } from "./greeting.ts";
-import type { Passage } from "./direction.ts";
+import type { Link } from "./direction.ts";
 
 export interface Route {
   readonly from: string;
@@ -24,7 +24,7 @@ export interface Route {
   /** Where `to` listens. */
   readonly target: number;
   /** Milliseconds for which a refused connection is retried, since the proxy cannot pass a refusal on. */
-  readonly patience?: number;
+  readonly retryFor?: number;
 }
 
 interface Listening extends Route {
@@ -35,9 +35,9 @@ interface Listening extends Route {
 
 type Network = AnyWorld["network"];
 
-/** Bytes that are on their way before the sender has to wait, beside what kernels keep. */
+/** Bytes in flight before the sender has to wait, in addition to the kernel's buffers. */
 const WINDOW = 64 * 1024;
-/** Bytes of one packet, where it matters. */
+/** The payload of one TCP segment. Data is split only while a link is impaired. */
 const SEGMENT = 1448;
 const LISTEN_AGAIN_MS = 20;
 
@@ -49,12 +49,12 @@ interface Sides {
 }
 type Tap = Parameters<Tappable["overhear"]>[0];
 
-export class CutProxy implements Network, Tappable {
+export class FaultProxy implements Network, Tappable {
   readonly #routes: Listening[] = [];
   readonly #connections: Map<Connection, Sides> = new Map();
   readonly #taps: Set<Tap> = new Set();
   readonly #forwardTaps: Set<Tap> = new Set();
-  /** `from>to` with how many faults block it. */
+  /** By `from>to`: the number of faults that block that link. */
   readonly #blocks: Map<string, number> = new Map();
   readonly #impairments: Impairments;
   readonly #absent: Set<string> = new Set();
@@ -64,7 +64,7 @@ export class CutProxy implements Network, Tappable {
     this.#impairments = new Impairments(new Prng(seed));
   }
 
-  /** Resolves with the port at which `from` finds that port of `to`. */
+  /** Opens a route, and resolves with the proxy port that `from` must connect to. */
   async open(route: Route, at?: number): Promise<number> {
     const listening: Listening = { ...route, at: at ?? (await freePort()), server: undefined };
     this.#routes.push(listening);
@@ -96,7 +96,7 @@ export class CutProxy implements Network, Tappable {
   garble(from: string, to: string, at: number): void {
     this.#impairments.garble(from, to, at);
   }
-  /** Breaks what connections there are between two hosts; new ones may be made. `half`: only `one` is told. */
+  /** Resets the current connections between two hosts; new ones may be opened. `half`: only `one` sees the reset. */
   cut(one: string, other: string, how: "reset" | "half" = "reset"): number {
     let count = 0;
     for (const [connection, { route }] of this.#connections) {
@@ -113,7 +113,7 @@ export class CutProxy implements Network, Tappable {
   reset(matches: (near: TappedEnd) => boolean): void {
     for (const [connection, { near }] of this.#connections) if (matches(near)) connection.reset();
   }
-  /** Ends everything that lasts. */
+  /** Ends all blocks and impairments. */
   heal(): void {
     this.#blocks.clear();
     this.#impairments.heal();
@@ -134,7 +134,7 @@ export class CutProxy implements Network, Tappable {
     return [...this.#connections.values()].flatMap(({ near, far }) => [near, far]);
   }
 
-  /** The port is closed, so connections are refused as without a proxy. */
+  /** Closes the proxy's ports for an absent host, so that connections are refused as they would be without a proxy. */
   setPresent(host: string, present: boolean): void {
     if (present) this.#absent.delete(host);
     else this.#absent.add(host);
@@ -171,7 +171,7 @@ export class CutProxy implements Network, Tappable {
   #listen(route: Listening): Promise<void> {
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (near) => {
       const sides = sidesOf(route);
-      const connection = new Connection(near, this.#dialled(sides), () => this.#connections.delete(connection));
+      const connection = new Connection(near, this.#destination(sides), () => this.#connections.delete(connection));
       this.#connections.set(connection, sides);
     });
     route.server = server;
@@ -187,23 +187,23 @@ export class CutProxy implements Network, Tappable {
     });
   }
 
-  #dialled({ route, near, far }: Sides): ConstructorParameters<typeof Connection>[1] {
-    const { from, to, port, target, patience = 0 } = route;
+  #destination({ route, near, far }: Sides): ConstructorParameters<typeof Connection>[1] {
+    const { from, to, port, target, retryFor = 0 } = route;
     const callback = this.#routes.find((one) => one.from === to && one.to === from && one.port === port);
     const greets = port === "election" && callback !== undefined;
     return {
       target,
-      patience,
-      passable: () =>
+      retryFor,
+      canConnect: () =>
         !this.#isBlocked(from, to) && !this.#isBlocked(to, from) && this.#impairments.refusalOf(to, port) === undefined,
-      there: this.#passage(near, to),
-      back: this.#passage(far, from),
+      outbound: this.#link(near, to),
+      inbound: this.#link(far, from),
       rewrite: greets ? greetingRewriter(`127.0.0.1:${callback.at}` as Address) : undefined,
     };
   }
 
-  #passage(speaker: TappedEnd, to: string): Passage {
-    const from = speaker.host.name;
+  #link(sender: TappedEnd, to: string): Link {
+    const from = sender.host.name;
     const taps = this.#taps;
     const impairments = this.#impairments;
     const isBlocked = (): boolean => this.#isBlocked(from, to);
@@ -217,11 +217,11 @@ export class CutProxy implements Network, Tappable {
       get segment() {
         return impairments.any ? SEGMENT : Infinity;
       },
-      hear(bytes) {
-        for (const tap of taps) tap(speaker, to, bytes, 0, bytes.length);
+      tap(bytes) {
+        for (const one of taps) one(sender, to, bytes, 0, bytes.length);
       },
       forwarded: (bytes) => {
-        for (const tap of this.#forwardTaps) tap(speaker, to, bytes, 0, bytes.length);
+        for (const tap of this.#forwardTaps) tap(sender, to, bytes, 0, bytes.length);
       },
       carry(bytes) {
         if (!impairments.any) return 0;

@@ -1,4 +1,4 @@
-/** The greeting with which a connection to an election port begins, as it passes a proxy. */
+/** Rewrites the initial message of an election connection, so that leader election stays behind the proxy. */
 import type { Address } from "../../core/actor.ts";
 import { Writer } from "../../core/jute/writer.ts";
 import { readGreeting, writeGreeting } from "../../core/protocol/election-messages.ts";
@@ -9,8 +9,9 @@ export type Rewriter = (chunk: Uint8Array) => Uint8Array;
 const NOTHING = new Uint8Array(0);
 
 /**
- * A server greets with the address of its own election port, and a server with a larger id hangs up and calls back
- * there: past the proxy, were it not changed on the way. Whatever is no such greeting passes as it is.
+ * The initial message holds the sender's election address. A receiver with a larger id closes the connection and
+ * connects back to that address, which would bypass the proxy, so it is replaced by `callback`. Other bytes pass
+ * unchanged.
  */
 export function greetingRewriter(callback: Address): Rewriter {
   let head: Uint8Array | undefined = NOTHING;

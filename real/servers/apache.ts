@@ -17,7 +17,10 @@ import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
 import { fourLetterWord, modeOf } from "./four-letter-word.ts";
 
-/** Where Debian's packages libzookeeper-java, libslf4j-java and liblog4j1.2-java have it; the first names the rest. */
+/**
+ * The jars of Debian's packages libzookeeper-java, libslf4j-java and liblog4j1.2-java. The first one's manifest lists
+ * its dependencies.
+ */
 export const DEBIAN_JARS: readonly string[] = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map(
   (jar) => `/usr/share/java/${jar}`,
 );
@@ -34,18 +37,18 @@ const LOGBACK = `<configuration>
   <root level="WARN"><appender-ref ref="OUT"/></root>
 </configuration>
 `;
-/** Ticks are short here, and a JVM takes its time. */
+/** Generous limits, since ticks are short here and a JVM starts slowly. */
 const LINES: readonly string[] = ["admin.enableServer=false", "initLimit=100", "syncLimit=20"];
-const ASK_MS = 50;
+const POLL_MS = 50;
 const ANSWER_MS = 1000;
-const COMPLAINT_MAX = 2000;
+const STDERR_MAX = 2000;
 const NO_EPOCH = { epoch: 0, since: 0 };
 /** Kills the process with this id when standard input closes, that is, when the parent exits. */
-const WATCH = 'read _; kill -9 "$0"';
+const WATCHDOG = 'read _; kill -9 "$0"';
 
 /**
- * `directory`: an unpacked release; undefined: Debian's packages. What APACHE_CLASSPATH names, jars or directories of
- * classes, comes before them. Throws {@link StartError}.
+ * `directory`: an unpacked release; by default Debian's packages. APACHE_CLASSPATH comes first. Throws {@link
+ * StartError}.
  */
 export function apacheClassPath(directory: string | undefined = process.env["VIVARIUM_APACHE"]): string {
   const needed = directory === undefined ? DEBIAN_JARS : [path.join(directory, "lib")];
@@ -61,7 +64,7 @@ export function apacheClassPath(directory: string | undefined = process.env["VIV
   throw new StartError(`there is no ${missing}: ${how}`, ExitCode.invocation);
 }
 
-/** Lines of zoo.cfg: ours goes by the same names, and counts bytes where Apache counts kilobytes. */
+/** A scenario's settings as lines of zoo.cfg. The names are the same, but Apache counts `preAllocSize` in kilobytes. */
 export function apacheLines({ preAllocSize = 0, ...config }: Scenario["config"]): string[] {
   const settings = Object.entries({ ...config, preAllocSize: Math.ceil(preAllocSize / 1024) });
   const isPlain = (value: unknown): value is number | boolean =>
@@ -89,7 +92,7 @@ export class ApacheProcess implements Launched {
   #child: ChildProcess | undefined;
   #gone: Promise<void> = Promise.resolve();
   #ending = false;
-  /** What it was when it was last asked. */
+  /** Its role and epoch at the last poll. */
   #role = "";
 
   constructor(classPath: string, server: LocalServer, events: ProcessEvents) {
@@ -101,7 +104,7 @@ export class ApacheProcess implements Launched {
   signal(signal: NodeJS.Signals): void {
     this.#child?.kill(signal);
   }
-  /** Starts it: nothing else is ever asked. */
+  /** Starts the JVM. An Apache server never blocks at a trigger, so no other message is needed. */
   answer(): void {
     if (this.#child !== undefined) return;
     const log = fs.openSync(this.#server.logFile, "a");
@@ -111,18 +114,18 @@ export class ApacheProcess implements Launched {
     });
     fs.closeSync(log);
     this.#child = child;
-    const watch =
+    const watchdog =
       child.pid === undefined
         ? undefined
-        : spawn("sh", ["-c", WATCH, String(child.pid)], { stdio: ["pipe", "ignore", "ignore"], detached: true });
-    const asking = setInterval(() => void this.#poll(), ASK_MS);
+        : spawn("sh", ["-c", WATCHDOG, String(child.pid)], { stdio: ["pipe", "ignore", "ignore"], detached: true });
+    const polling = setInterval(() => void this.#poll(), POLL_MS);
     this.#gone = new Promise((resolve) => {
       const ended = (code: number | null, signal: NodeJS.Signals | null, why?: string): void => {
-        clearInterval(asking);
-        // Before another process can have the same id.
-        if (watch?.kill("SIGKILL") === true) watch.once("exit", () => resolve());
+        clearInterval(polling);
+        // End the watchdog before another process can reuse the id.
+        if (watchdog?.kill("SIGKILL") === true) watchdog.once("exit", () => resolve());
         else resolve();
-        if (!this.#ending) this.#events.ended({ code, signal, complaint: why ?? this.#complaint() });
+        if (!this.#ending) this.#events.ended({ code, signal, stderr: why ?? this.#stderr() });
       };
       child.once("exit", ended);
       child.once("error", (error) => child.pid === undefined && ended(null, null, error.message));
@@ -134,8 +137,8 @@ export class ApacheProcess implements Launched {
     await this.#gone;
   }
 
-  #complaint(): string {
-    return fs.readFileSync(this.#server.logFile, "utf8").slice(-COMPLAINT_MAX).trim();
+  #stderr(): string {
+    return fs.readFileSync(this.#server.logFile, "utf8").slice(-STDERR_MAX).trim();
   }
 
   async #poll(): Promise<void> {
@@ -148,17 +151,17 @@ export class ApacheProcess implements Launched {
     const { epoch, since } = code === undefined ? NO_EPOCH : this.#epoch();
     const role = `${code} ${epoch}`;
     if (role === this.#role || this.#ending) return;
-    const tell = (at: Micros, name: FactName, a: number, b: number): void =>
-      this.#events.said({ kind: "fact", at, name, a, b });
+    const emit = (at: Micros, name: FactName, a: number, b: number): void =>
+      this.#events.message({ kind: "fact", at, name, a, b });
     const now = monotonicMicros();
-    if (this.#role === "") tell(now, "recovered", 0, 0);
+    if (this.#role === "") emit(now, "recovered", 0, 0);
     this.#role = role;
     // Report the leader before its followers, whichever was polled first.
     const leads = code === ROLE_CODES.leading;
-    if (leads) tell(since, "established", epoch, 0);
-    tell(leads ? since : now, "role", code ?? ROLE_CODES.looking, epoch);
+    if (leads) emit(since, "established", epoch, 0);
+    emit(leads ? since : now, "role", code ?? ROLE_CODES.looking, epoch);
   }
-  /** In which epoch it is, and since when. */
+  /** Its current epoch, and when it wrote that. */
   #epoch(): typeof NO_EPOCH {
     const file = path.join(this.#server.directory, "data", "version-2", "currentEpoch");
     const { mtimeMs } = fs.statSync(file);

@@ -1,23 +1,23 @@
-/** One server of a scenario: killed, paused, stopped and started again as faults and operators do it. */
+/** Controls one real server across its processes: starts, pauses, stops, kills and restarts it. */
 import path from "node:path";
 import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { AnyHost } from "../../sim/faults/fault-kind.ts";
 import type { LocalServer } from "./layout.ts";
-import type { Ending } from "./member.ts";
+import type { ProcessEnd } from "./member.ts";
 import { RealDisk } from "./disk.ts";
 import type { Launch, Launched } from "./server-process.ts";
-import type { Fact, Line, Orders } from "./messages.ts";
+import type { Fact, Message, StartOptions } from "./messages.ts";
 
 export interface ServerEvents {
-  /** It listens in a moment. */
+  /** Its process was told to start, and will listen shortly. */
   started(server: RealServer): void;
-  told(server: RealServer, fact: Fact): void;
-  logged(server: RealServer, log: Line & { readonly kind: "log" }): void;
-  /** It waits until the fault has struck. */
-  waits(server: RealServer, fault: number): void;
+  fact(server: RealServer, fact: Fact): void;
+  logged(server: RealServer, log: Message & { readonly kind: "log" }): void;
+  /** It is blocked at a trigger until {@link RealServer.release}. */
+  blocked(server: RealServer, fault: number): void;
   /** `killed`: by {@link RealServer.crash}. */
-  ended(server: RealServer, ending: Ending, killed: boolean): void;
+  ended(server: RealServer, ending: ProcessEnd, killed: boolean): void;
 }
 
 export class RealServer implements AnyHost {
@@ -27,13 +27,13 @@ export class RealServer implements AnyHost {
   readonly disk: RealDisk;
   readonly #server: LocalServer;
   readonly #launch: Launch;
-  readonly #orders: () => Orders;
+  readonly #startOptions: () => StartOptions;
   readonly #events: ServerEvents;
-  /** How often it will be started again. */
+  /** The number of restarts still expected. */
   #restarts: number;
-  /** The one that was told to start. */
+  /** The current process. */
   #process: Launched | undefined;
-  /** The one after it: loading takes longer than many a fault lets a server be down. */
+  /** The next process, loaded in advance: loading takes longer than many faults keep a server down. */
   #next: Launched | undefined;
   #killed = false;
   #over = false;
@@ -46,13 +46,13 @@ export class RealServer implements AnyHost {
   #startAt: number | undefined;
   readonly #timers: Set<NodeJS.Timeout> = new Set();
 
-  /** `orders` are asked for at each start. */
+  /** `startOptions` is called at each start. */
   constructor(
     name: string,
     server: LocalServer,
     launch: Launch,
     restarts: number,
-    orders: () => Orders,
+    startOptions: () => StartOptions,
     events: ServerEvents,
   ) {
     this.name = name;
@@ -61,11 +61,11 @@ export class RealServer implements AnyHost {
     this.#server = server;
     this.#launch = launch;
     this.#restarts = restarts;
-    this.#orders = orders;
+    this.#startOptions = startOptions;
     this.#events = events;
   }
 
-  /** Its next process has loaded everything, and waits for its start. */
+  /** Its next process has loaded its modules and can start. */
   get ready(): boolean {
     return this.#next?.ready ?? false;
   }
@@ -77,11 +77,11 @@ export class RealServer implements AnyHost {
     return this.running ? this.#process!.pid : undefined;
   }
 
-  /** Loads everything; {@link start} is quick then. */
+  /** Spawns the next process, so that {@link start} is quick. */
   prepare(): void {
     if (this.#next !== undefined) return;
     const next = this.#launch(this.#server, {
-      said: (line) => this.#said(next, line),
+      message: (line) => this.#message(next, line),
       ended: (ending) => this.#ended(next, ending),
     });
     this.#next = next;
@@ -125,24 +125,24 @@ export class RealServer implements AnyHost {
     this.#pausedUntil = 0;
     this.#process?.signal("SIGCONT");
   }
-  /** It is started anew and takes itself for the server of this id; undefined: for itself. */
+  /** Restarts it with another server's id; undefined restores its own. */
   pose(as: number | undefined): void {
     this.#alias = as;
     if (!this.running) return;
     this.crash();
     this.start();
   }
-  /** SIGCONT, and it is itself again. */
+  /** Resumes it, and restores its own id. */
   heal(): void {
     this.#resume();
     if (this.#alias !== undefined) this.pose(undefined);
   }
-  /** It has waited for long enough. */
+  /** Unblocks it at a trigger. */
   release(): void {
     if (this.running) this.#process!.answer("");
   }
 
-  /** For good. Resolves when its processes are gone. */
+  /** Stops it without a restart. Resolves when its processes have exited. */
   async end(now: boolean): Promise<void> {
     this.#over = true;
     for (const timer of this.#timers) clearTimeout(timer);
@@ -162,7 +162,7 @@ export class RealServer implements AnyHost {
     this.#process = this.#next!;
     this.#next = undefined;
     this.#events.started(this);
-    this.#process.answer(JSON.stringify({ ...this.#orders(), alias: this.#alias }));
+    this.#process.answer(JSON.stringify({ ...this.#startOptions(), alias: this.#alias }));
     if (this.#restarts-- > 0) this.prepare();
   }
 
@@ -174,14 +174,14 @@ export class RealServer implements AnyHost {
     this.#timers.add(timer);
   }
 
-  #said(process: Launched, line: Line): void {
-    if (line.kind === "fact") return this.#events.told(this, line);
+  #message(process: Launched, line: Message): void {
+    if (line.kind === "fact") return this.#events.fact(this, line);
     if (line.kind === "log") return this.#events.logged(this, line);
     if (line.kind === "ready") return this.#proceed();
-    if (process === this.#process) this.#events.waits(this, line.fault);
+    if (process === this.#process) this.#events.blocked(this, line.fault);
   }
 
-  #ended(process: Launched, ending: Ending): void {
+  #ended(process: Launched, ending: ProcessEnd): void {
     if (process === this.#next) {
       this.#next = undefined;
       return this.#events.ended(this, ending, false);

@@ -1,4 +1,4 @@
-/** What a server has on its disk, as far as a fault can take it away: the files of its data directory. */
+/** Copies and replaces the files in a real server's data directory, for faults that lose or roll back a disk. */
 import fs from "node:fs";
 import path from "node:path";
 import type { AnyDisk } from "../../sim/faults/fault-kind.ts";
@@ -17,11 +17,11 @@ export class RealDisk implements AnyDisk {
   copy(): Files {
     return new Map(this.#names().map((name) => [name, fs.readFileSync(path.join(this.#directory, name))]));
   }
-  /** Happens when its process is gone, which must end at once. */
+  /** Takes effect at {@link settle}. The caller must kill the server at once. */
   replace(copy: Files): void {
     this.#next = copy;
   }
-  /** There is no process now. */
+  /** Applies a pending replacement. Call it while the server is down. */
   settle(): void {
     if (this.#next === undefined) return;
     for (const name of this.#names()) fs.rmSync(path.join(this.#directory, name));

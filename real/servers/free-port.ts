@@ -7,9 +7,9 @@ import type { Server } from "node:net";
 import { createServer } from "node:net";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 
-/** Below those that systems give to outgoing connections: one of these could sit there when a server wants it back. */
+/** Below the ephemeral range, where an outgoing connection could take a server's port while it is down. */
 const PORT_FIRST = 20_000;
-/** More than all that one process has in use. */
+/** More than one process ever uses at once. */
 const BLOCK_SIZE = 400;
 const BLOCK_COUNT = 31;
 

@@ -1,4 +1,4 @@
-/** A local ensemble on disk and on loopback: a directory, a zoo.cfg, a number and three ports for each server. */
+/** Lays out a local ensemble: a directory, a zoo.cfg, an id and three loopback ports for each server. */
 import fs from "node:fs";
 import path from "node:path";
 import { ExitCode, StartError } from "../../net/start-error.ts";
@@ -21,7 +21,7 @@ export interface LocalServer {
 export interface LayoutOptions {
   readonly servers: number;
   readonly observers: number;
-  /** Undefined: 2181, or where else there is room. 0: any free ports. */
+  /** Undefined: 2181, or the next free range. 0: any free ports. */
   readonly basePort: number | undefined;
   readonly dataDir: string;
   /** Give each server an AdminServer on loopback. */
@@ -30,7 +30,7 @@ export interface LayoutOptions {
   readonly proxied?: boolean;
   /** Further lines for every zoo.cfg, as `key=value`. */
   readonly lines: readonly string[];
-  /** Where a server is told that another one listens; absent: where it does. */
+  /** The ports at which one server reaches another, such as a proxy's. Default: the real ones. */
   readonly routes?: (from: LocalServer, to: LocalServer) => Promise<PeerPorts>;
 }
 
@@ -41,13 +41,13 @@ const TO_QUORUM = 707;
 const TO_ELECTION = 1707;
 /** 8181 and up: on a developer's machine, 8080 belongs to the application. */
 const TO_ADMIN = 6000;
-/** Steps of base ports that are tried when the default ones are taken. */
+/** How many higher base ports are tried when the default ones are taken. */
 const BASES_TRIED = 50;
 const BASE_STEP = 10;
-/** A log file that has grown beyond this begins anew, and one old one is kept. */
+/** A larger log file is rotated at the next start, and one old file is kept. */
 const LOG_FILE_MAX = 10 * 1024 * 1024;
 
-/** Finds ports, makes directories and writes what servers read. Throws {@link StartError}. */
+/** Chooses ports, creates the directories, and writes myid and zoo.cfg. Throws {@link StartError}. */
 export async function layOut(options: LayoutOptions): Promise<LocalServer[]> {
   const dataDir = path.resolve(options.dataDir);
   checkEarlier(dataDir, options.servers);
@@ -82,8 +82,8 @@ export function connectString(servers: readonly LocalServer[]): string {
 }
 
 /**
- * What a majority of five has acknowledged may be unknown to three of them, and five of which two are new could forget
- * what three knew: so the number of voters of a directory stays what it is.
+ * Refuses to change the number of voters of an existing data directory. A quorum of the new ensemble need not overlap a
+ * quorum of the old one, so acknowledged writes could be lost.
  */
 function checkEarlier(dataDir: string, servers: number): void {
   let text: string;

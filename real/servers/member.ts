@@ -1,4 +1,4 @@
-/** One server of a local ensemble as a process of its own: started, listened to, started again, stopped. */
+/** Spawns, supervises and stops the child process of one server of a local ensemble. */
 import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -7,29 +7,29 @@ import type { LocalServer } from "./layout.ts";
 import type { Report } from "./supervision.ts";
 import { isReport, STOP_MS } from "./supervision.ts";
 
-export interface Ending {
+export interface ProcessEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** What it last said on standard error; mostly one line that says what to change. */
-  readonly complaint: string;
+  /** The end of its standard error, usually one line that says what to fix. */
+  readonly stderr: string;
 }
 
 export interface MemberEvents {
   started(member: Member): void;
-  /** Present: a new process has a descriptor {@link TALK}, and this is its other end. */
-  talking?(member: Member, talk: Duplex): void;
+  /** If given, each process gets an extra pipe as descriptor {@link CHANNEL_FD}, and this receives the parent's end. */
+  channelOpened?(member: Member, channel: Duplex): void;
   reported(member: Member, report: Report): void;
-  /** It ended without having been asked to. */
-  ended(member: Member, ending: Ending): void;
+  /** It exited without a call of {@link Member.stop}. */
+  ended(member: Member, ending: ProcessEnd): void;
 }
 
-/** The starter knows for itself when the time has come; a server that ends itself is given this much more. */
+/** SIGKILL comes this long after SIGTERM: a little after the server's own limit for stopping. */
 const KILL_MS = STOP_MS + 2000;
-const COMPLAINT_MAX = 2000;
-/** Where a server can talk with its starter as it wants, beside what both always say (supervision.ts). */
-export const TALK = 4;
-/** Options of Node that are about a program on the command line or on standard input. A word after them is theirs. */
-const FOR_TEXT = /^(-e|-p|-pe|--eval|--print|--input-type)(=|$)/;
+const STDERR_MAX = 2000;
+/** The descriptor for the protocol of messages.ts. Status reports use Node's IPC channel (supervision.ts). */
+export const CHANNEL_FD = 4;
+/** Node's options for a script on the command line or standard input. A value may follow them. */
+const SCRIPT_OPTION = /^(-e|-p|-pe|--eval|--print|--input-type)(=|$)/;
 
 export class Member {
   readonly server: LocalServer;
@@ -46,7 +46,7 @@ export class Member {
     this.#events = events;
   }
 
-  /** Of its process; undefined when there is none. */
+  /** Undefined while it has no process. */
   get pid(): number | undefined {
     return this.#child?.pid;
   }
@@ -55,17 +55,17 @@ export class Member {
     if (this.#stopping) return;
     const { logFile } = this.server;
     const log = fs.openSync(logFile, "a");
-    // A session of its own: Ctrl-C in this terminal is for us alone, and we stop the servers in our own way.
-    const talks = this.#events.talking !== undefined;
-    const child = spawn(process.execPath, [...optionsForFiles(process.execArgv), ...this.#command], {
-      stdio: ["ignore", log, "pipe", "ipc", ...(talks ? (["pipe"] as const) : [])],
+    // Detached, so that Ctrl-C reaches only the parent, which then stops the servers.
+    const hasChannel = this.#events.channelOpened !== undefined;
+    const child = spawn(process.execPath, [...withoutScriptOptions(process.execArgv), ...this.#command], {
+      stdio: ["ignore", log, "pipe", "ipc", ...(hasChannel ? (["pipe"] as const) : [])],
       detached: true,
     });
     fs.closeSync(log);
     this.#child = child;
-    let complaint = "";
+    let stderr = "";
     child.stderr!.on("data", (text: Buffer) => {
-      complaint = (complaint + text.toString()).slice(-COMPLAINT_MAX);
+      stderr = (stderr + text.toString()).slice(-STDERR_MAX);
       fs.appendFileSync(logFile, text);
     });
     child.on("message", (message) => {
@@ -76,16 +76,16 @@ export class Member {
         if (this.#child !== child) return;
         this.#child = undefined;
         resolve();
-        if (!this.#stopping) this.#events.ended(this, { code, signal, complaint: complaint.trim() });
+        if (!this.#stopping) this.#events.ended(this, { code, signal, stderr: stderr.trim() });
       };
       child.on("close", ended);
       child.on("error", (error) => {
-        complaint ||= error.message;
+        stderr ||= error.message;
         if (child.pid === undefined) ended(null, null);
       });
     });
     if (child.pid === undefined) return;
-    if (talks) this.#events.talking!(this, child.stdio[TALK] as Duplex);
+    if (hasChannel) this.#events.channelOpened!(this, child.stdio[CHANNEL_FD] as Duplex);
     this.#events.started(this);
   }
 
@@ -94,7 +94,7 @@ export class Member {
     return this.#child?.kill(signal) ?? false;
   }
 
-  /** Resolves when its process is gone. `now`: without giving it time. */
+  /** Resolves when its process has exited. `now`: SIGKILL instead of SIGTERM. */
   async stop(now = false): Promise<void> {
     this.#stopping = true;
     const child = this.#child;
@@ -106,8 +106,10 @@ export class Member {
   }
 }
 
-/** Without those by which a server would be the user's program once more. */
-function optionsForFiles(options: readonly string[]): string[] {
-  const isForText = (word: string = ""): boolean => FOR_TEXT.test(word);
-  return options.filter((word, i) => !isForText(word) && (word.startsWith("-") || !isForText(options[i - 1])));
+/** Drops `--eval`, `--print` and `--input-type`, or the child would rerun the user's script. */
+function withoutScriptOptions(options: readonly string[]): string[] {
+  const isScriptOption = (word: string = ""): boolean => SCRIPT_OPTION.test(word);
+  return options.filter(
+    (word, i) => !isScriptOption(word) && (word.startsWith("-") || !isScriptOption(options[i - 1])),
+  );
 }

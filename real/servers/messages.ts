@@ -1,7 +1,7 @@
 /**
- * What a server of a scenario that is played for real and its starter say to each other. The server tells every fact as
- * it is decided, and waits at the points of the protocol where something is to go wrong until it has. All of it goes
- * through one descriptor that blocks: what a process has told is told, even when it is killed in the next moment.
+ * The line protocol between a server process and its parent. The server reports each protocol event (fact), and blocks
+ * at a trigger until the parent has injected the fault. Writes are synchronous, so a report survives an immediate
+ * SIGKILL.
  */
 import fs from "node:fs";
 import type { FactListener } from "../../sim/faults/simulator.ts";
@@ -10,34 +10,34 @@ import type { Micros } from "../../sim/base/time.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { When } from "../../sim/faults/when.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
-import { TALK } from "./member.ts";
+import { CHANNEL_FD } from "./member.ts";
 
-/** With what a server process starts. */
-export interface Orders {
+/** The settings that the parent sends to start a server. */
+export interface StartOptions {
   readonly name: string;
   readonly configFile: string;
   readonly config: Scenario["config"];
   readonly ensemble: Scenario["ensemble"];
   readonly points: readonly Point[];
-  /** The id of the server that it takes itself for, where an operator made that mistake. */
+  /** Another server's id to use instead of its own, as after an operator's mistake. */
   readonly alias?: number;
 }
 
-/** A fact after which a fault strikes. */
+/** A trigger: the fact after which a fault is injected. */
 export interface Point {
-  /** Which of the scenario's faults. */
+  /** The fault's index in the scenario. */
   readonly fault: number;
   readonly when: Extract<When, { readonly fact: FactName }>;
-  /** How many times the fact is still to come. */
+  /** How many more times the fact must occur. */
   left: number;
-  /** The fault is the process's end: nothing that is decided in the same event may leave it. */
-  readonly deadly: boolean;
+  /** The fault kills this server, so it must block before it sends anything for the current event. */
+  readonly killsServer: boolean;
 }
 
-/** `at`: by a clock that all processes of a machine share. */
-export type Line =
+/** A message from the server. `at`: by the monotonic clock that all processes share. */
+export type Message =
   | { readonly kind: "ready" }
-  /** Until this fault has struck. */
+  /** The server is blocked until this fault has been injected. */
   | { readonly kind: "waits"; readonly fault: number }
   | { readonly kind: "log"; readonly at: Micros; readonly line: readonly [string, string, Fields | undefined] }
   | Fact;
@@ -54,20 +54,20 @@ export function monotonicMicros(): Micros {
   return Number(process.hrtime.bigint() / 1000n);
 }
 
-/** The point that a fault waits for, if a server can tell of it. */
+/** The fault's trigger, if it is a fact. */
 export function pointOf({ when, fault }: ScheduledFault, index: number): Point | undefined {
   if (!("fact" in when)) return undefined;
-  return { fault: index, when, left: when.nth, deadly: fault.kind === "crash" && fault.host === when.host };
+  return { fault: index, when, left: when.nth, killsServer: fault.kind === "crash" && fault.host === when.host };
 }
 
-/** Whether this fact is the last that a point waited for. */
+/** Counts a fact against a trigger. True if the trigger fires. */
 export function reaches(point: Pick<Point, "when" | "left">, name: FactName, a: number | bigint): boolean {
   const { fact, value } = point.when;
   if (fact !== name || (value !== undefined && BigInt(value) !== BigInt(a))) return false;
   return --point.left === 0;
 }
 
-export function readLine(text: string): Line {
+export function parseMessage(text: string): Message {
   const [kind, ...words] = text.split(" ");
   if (kind === "ready") return { kind };
   if (kind === "waits") return { kind, fault: Number(words[0]) };
@@ -78,48 +78,50 @@ export function readLine(text: string): Line {
   return { kind: "fact", at, name, a: isSession ? BigInt(a) : Number(a), b: Number(b) };
 }
 
-/** The server's side. */
-export class Talker implements FactListener {
+/** The server's end of the protocol. */
+export class ParentChannel implements FactListener {
   #points: readonly Point[] = [];
 
-  /** Everything is loaded. Returns when the server is to start; the process ends when its starter is gone. */
-  ready(): Orders {
+  /**
+   * Reports that the modules are loaded, and blocks until the parent starts the server. Exits if the parent is gone.
+   */
+  ready(): StartOptions {
     const answer = this.#ask("ready");
     if (answer === undefined) process.exit(0);
-    const orders = JSON.parse(answer) as Orders;
-    this.#points = orders.points;
-    return orders;
+    const startOptions = JSON.parse(answer) as StartOptions;
+    this.#points = startOptions.points;
+    return startOptions;
   }
 
   fact(_host: string, name: FactName, a: number | bigint, b: number): void {
-    this.#say(`fact ${monotonicMicros()} ${name} ${a} ${b}`);
+    this.#send(`fact ${monotonicMicros()} ${name} ${a} ${b}`);
     for (const point of this.#points) {
       if (!reaches(point, name, a)) continue;
-      if (point.deadly) this.#ask(`waits ${point.fault}`);
-      // Once what this event sends has left, which is when the turn ends that the host asks for behind the event.
+      if (point.killsServer) this.#ask(`waits ${point.fault}`);
+      // Block only after the host has flushed this event's output, which it does in an immediate.
       else process.nextTick(() => setImmediate(() => this.#ask(`waits ${point.fault}`)));
     }
   }
   log(_host: string, ...line: readonly unknown[]): void {
     const text = JSON.stringify(line, (_key, value: unknown) => (typeof value === "bigint" ? String(value) : value));
-    this.#say(`log ${monotonicMicros()} ${text}`);
+    this.#send(`log ${monotonicMicros()} ${text}`);
   }
 
   /** Blocks for one line. Undefined if the parent has exited; the server then stops (supervision.ts). */
   #ask(question: string): string | undefined {
-    if (!this.#say(question)) return undefined;
-    const piece = Buffer.alloc(ANSWER_PIECE);
+    if (!this.#send(question)) return undefined;
+    const chunk = Buffer.alloc(CHUNK_BYTES);
     for (let answer = ""; ;) {
-      const length = fs.readSync(TALK, piece);
+      const length = fs.readSync(CHANNEL_FD, chunk);
       if (length === 0) return undefined;
-      answer += piece.toString("utf8", 0, length);
+      answer += chunk.toString("utf8", 0, length);
       if (answer.endsWith("\n")) return answer;
     }
   }
   /** False if the parent has exited. */
-  #say(line: string): boolean {
+  #send(line: string): boolean {
     try {
-      fs.writeSync(TALK, `${line}\n`);
+      fs.writeSync(CHANNEL_FD, `${line}\n`);
       return true;
     } catch {
       return false;
@@ -127,5 +129,5 @@ export class Talker implements FactListener {
   }
 }
 
-/** Orders are ASCII, so that none of it is cut within a character. */
-const ANSWER_PIECE = 4096;
+/** The parent's messages are ASCII, so a chunk never ends inside a character. */
+const CHUNK_BYTES = 4096;

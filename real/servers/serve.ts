@@ -1,4 +1,4 @@
-/** A server in the foreground of a process of its own, until it is told to stop: what `vivarium serve` runs. */
+/** Runs a server in the foreground until a signal stops it. This is the body of `vivarium serve`. */
 import v8 from "node:v8";
 import type { Facts } from "../../core/actor.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
@@ -9,13 +9,13 @@ import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import { HAS_TERMINAL, isEcho } from "./signals.ts";
-import { report, stopWithStarter } from "./supervision.ts";
+import { report, stopWithParent } from "./supervision.ts";
 
 export interface ServeOptions {
   readonly logLevel: LogLevel;
-  /** The process ends with the one that started it. */
+  /** Stop when the parent process exits. */
   readonly supervised: boolean;
-  /** Who else is to hear what the server decides, given who writes its log. */
+  /** Wraps the logging listener, to send the server's events elsewhere too. */
   readonly listening: (logging: Facts) => Facts;
 }
 
@@ -28,7 +28,7 @@ export async function serve(configure: () => ServeConfig, options: ServeOptions)
   setHeapGrowth();
   const logger = createLogger(options.logLevel);
   let running: RunningServer | undefined;
-  const detach = options.supervised ? stopWithStarter(() => running) : undefined;
+  const detach = options.supervised ? stopWithParent(() => running) : undefined;
   stopOnSignals(() => running, logger);
   try {
     const config = configure();
@@ -67,8 +67,8 @@ function setHeapGrowth(): void {
 }
 
 /**
- * The first signal asks; a second one does not wait. A server that still starts has promised nothing and just ends: left
- * to itself, a signal would pass the first process of a container by.
+ * The first signal shuts down cleanly, and a second exits at once. A server that is still starting has acknowledged
+ * nothing and just exits. That needs a handler too, since PID 1 of a container ignores signals without one.
  */
 function stopOnSignals(running: () => RunningServer | undefined, logger: Logger): void {
   const stop = (signal: NodeJS.Signals): void => {
@@ -86,9 +86,9 @@ function stopOnSignals(running: () => RunningServer | undefined, logger: Logger)
   };
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);
-  // Where Apache runs it asks for a thread dump. Here there is one thread, and it is not stuck if it hears of this.
+  // SIGQUIT makes a JVM print a thread dump. The only thread here is not stuck if it runs this handler.
   process.on("SIGQUIT", () => logger.log("info", "process diagnostics", diagnostics()));
-  // With a terminal it ends the process at once. Node could not leave in order: without its terminal it aborts.
+  // With a terminal, SIGHUP keeps its default action: a clean shutdown would abort, since Node's terminal is gone.
   if (!HAS_TERMINAL) process.on("SIGHUP", () => {});
 }
 
@@ -99,7 +99,7 @@ function diagnostics(): Readonly<Record<string, unknown>> {
   return { uptime: Math.floor(process.uptime()), rss, heapUsed, arrayBuffers, ...resources };
 }
 
-/** People are told what to type next; machines get the same as fields. */
+/** Logs the ports. On a terminal, also prints how to connect. */
 function printBanner(config: ServeConfig, server: RunningServer, logger: Logger): void {
   const { clientPort, secureClientPort, adminPort, metricsPort } = server;
   const { dataDir } = config;

@@ -1,24 +1,24 @@
 /**
- * The process of one server of a scenario that is played for real (controller.ts starts it): what `vivarium serve` runs, with
- * the scenario's settings over its zoo.cfg, and a starter that hears everything it decides.
+ * The entry point of a server process that controller.ts starts. It is `vivarium serve` with the scenario's settings on
+ * top of zoo.cfg, and it reports every protocol event to its parent.
  */
 import type { Facts } from "../../core/actor.ts";
-// Loaded before the server says that it is ready: it is to start the moment it is told.
+// Loaded before the process reports that it is ready, so that it starts without delay.
 import "../../core/server/peer.ts";
 import type { ServeConfig } from "../../net/config/file.ts";
 import { readConfigFile } from "../../net/config/file.ts";
 import type { LogLevel } from "../../net/logger.ts";
 import { HostFacts, Listeners } from "../../sim/world/host/facts.ts";
 import { serve } from "./serve.ts";
-import { Talker } from "./messages.ts";
+import { ParentChannel } from "./messages.ts";
 
-const talker = new Talker();
-const orders = talker.ready();
+const parent = new ParentChannel();
+const startOptions = parent.ready();
 
-class ToldFacts extends HostFacts {
+class ReportedFacts extends HostFacts {
   readonly #logging: Facts;
   constructor(logging: Facts) {
-    super(orders.name, new Listeners([talker]));
+    super(startOptions.name, new Listeners([parent]));
     this.#logging = logging;
   }
   override log(...line: Parameters<Facts["log"]>): void {
@@ -28,15 +28,15 @@ class ToldFacts extends HostFacts {
 }
 
 const env = process.argv[3] === "flags" ? { SERVER_JVMFLAGS: process.env["SERVER_JVMFLAGS"] } : {};
-process.exitCode = await serve(() => withSettings(readConfigFile(orders.configFile, { env })), {
+process.exitCode = await serve(() => withSettings(readConfigFile(startOptions.configFile, { env })), {
   logLevel: process.argv[2] as LogLevel,
   supervised: true,
-  listening: (logging) => new ToldFacts(logging),
+  listening: (logging) => new ReportedFacts(logging),
 });
 
-/** The simulator's settings have no words in zoo.cfg, or coarser units there. */
+/** Some of the simulator's settings have no key in zoo.cfg, or coarser units there. */
 function withSettings(read: ServeConfig): ServeConfig {
-  const ensemble = { ...read.server.ensemble!, ...orders.ensemble };
-  const { alias: serverId = read.server.serverId } = orders;
-  return { ...read, server: { ...read.server, ...orders.config, serverId, ensemble } };
+  const ensemble = { ...read.server.ensemble!, ...startOptions.ensemble };
+  const { alias: serverId = read.server.serverId } = startOptions;
+  return { ...read, server: { ...read.server, ...startOptions.config, serverId, ensemble } };
 }

@@ -1,30 +1,30 @@
-/** One process of a server (server-main.ts): loads, waits for its orders, runs, ends. */
+/** The parent's handle on one process of server-main.ts, which loads its modules and then waits to be started. */
 import type { Duplex } from "node:stream";
 import { createInterface } from "node:readline";
 import type { LogLevel } from "../../net/logger.ts";
 import type { Report } from "./supervision.ts";
 import type { LocalServer } from "./layout.ts";
-import type { Ending } from "./member.ts";
+import type { ProcessEnd } from "./member.ts";
 import { Member } from "./member.ts";
 import { programFile } from "../program.ts";
-import type { Line } from "./messages.ts";
-import { readLine } from "./messages.ts";
+import type { Message } from "./messages.ts";
+import { parseMessage } from "./messages.ts";
 
 export interface ProcessEvents {
-  said(line: Line): void;
+  message(line: Message): void;
   /** It ended without {@link ServerProcess.end}. */
-  ended(ending: Ending): void;
+  ended(ending: ProcessEnd): void;
 }
 
-/** A server's process: {@link ServerProcess}, or what takes its place. */
+/** A server's process: {@link ServerProcess}, or an Apache server. */
 export interface Launched {
   /** It can be told to start. */
   readonly ready: boolean;
   readonly pid?: number | undefined;
   signal(signal: NodeJS.Signals): void;
-  /** To what it asked last; the first is its order to start. */
+  /** Answers its latest message. The first answer starts the server. */
   answer(text: string): void;
-  /** `now`: without giving it time. */
+  /** `now`: SIGKILL instead of SIGTERM. */
   end(now: boolean): Promise<void>;
 }
 export type Launch = (server: LocalServer, events: ProcessEvents) => Launched;
@@ -40,11 +40,11 @@ export interface ProcessOptions {
 
 export class ServerProcess implements Launched {
   readonly #member: Member;
-  #talk: Duplex | undefined;
-  /** It has loaded everything, and waits for its orders. */
+  #channel: Duplex | undefined;
+  /** It has loaded its modules and waits to be started. */
   ready = false;
 
-  /** Starts it. */
+  /** Spawns the process. */
   constructor(
     server: LocalServer,
     events: ProcessEvents,
@@ -54,7 +54,7 @@ export class ServerProcess implements Launched {
     this.#member = new Member(server, [program, logLevel, ...(flags ? ["flags"] : [])], {
       started: () => {},
       reported: (_member, report) => reported?.(report),
-      talking: (_member, talk) => this.#listen(talk, events),
+      channelOpened: (_member, channel) => this.#listen(channel, events),
       ended: (_member, ending) => events.ended(ending),
     });
     this.#member.start();
@@ -66,25 +66,24 @@ export class ServerProcess implements Launched {
   signal(signal: NodeJS.Signals): void {
     this.#member.signal(signal);
   }
-  /** To what it asked last. */
   answer(text: string): void {
-    this.#talk!.write(`${text}\n`);
+    this.#channel!.write(`${text}\n`);
   }
-  /** `now`: without giving it time. */
+  /** `now`: SIGKILL instead of SIGTERM. */
   end(now: boolean): Promise<void> {
     return this.#member.stop(now);
   }
 
-  #listen(talk: Duplex, events: ProcessEvents): void {
-    this.#talk = talk;
-    // It may end while it is being answered.
-    talk.on("error", () => {});
-    createInterface({ input: talk })
+  #listen(channel: Duplex, events: ProcessEvents): void {
+    this.#channel = channel;
+    // The process may exit during a write.
+    channel.on("error", () => {});
+    createInterface({ input: channel })
       .on("error", () => {})
       .on("line", (text) => {
-        const line = readLine(text);
+        const line = parseMessage(text);
         this.ready ||= line.kind === "ready";
-        events.said(line);
+        events.message(line);
       });
   }
 }

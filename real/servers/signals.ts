@@ -1,9 +1,9 @@
-/** Signals that do not mean what they seem to. */
+/** Detects signals to ignore: SIGHUP without a terminal, and a duplicated Ctrl-C. */
 import { isatty } from "node:tty";
 
 /**
- * Only then does SIGHUP ask to end: the terminal closes. Under nohup it is to be ignored, which Node forgets when it
- * starts. Looked up early, for a closed terminal is none.
+ * SIGHUP ends the process only if it has a terminal. Under nohup it must be ignored, but Node resets that at startup.
+ * Checked early, since a closed terminal is no longer a TTY.
  */
 export const HAS_TERMINAL: boolean = [0, 1, 2].some((fd) => isatty(fd));
 

@@ -6,7 +6,7 @@ import type { RunningServer } from "../../net/server.ts";
 
 export type Report =
   | { readonly kind: "started"; readonly clientPort: number | undefined; readonly adminPort?: number | undefined }
-  /** `epoch` 0: it has begun to be that, and does not serve clients yet. */
+  /** `epoch` is 0 while the server has the role but does not serve clients yet. */
   | { readonly kind: "role"; readonly role: RoleName; readonly epoch: number }
   | { readonly kind: "elected"; readonly leader: number };
 
@@ -18,11 +18,11 @@ export function isReport(message: unknown): message is Report {
 }
 
 export function report(message: Report): void {
-  // The starter may be just going: what cannot be told any more need not be.
+  // Errors are ignored, since the parent may be exiting.
   if (process.connected) process.send!(message, undefined, undefined, () => {});
 }
 
-/** `facts`, and the starter hears who leads. */
+/** Wraps `facts` so that roles and election results are also reported to the parent. */
 export function reportingFacts(facts: Facts): Facts {
   return {
     ...facts,
@@ -38,10 +38,10 @@ export function reportingFacts(facts: Facts): Facts {
 }
 
 /**
- * Stops what `running` gives as soon as the starter is gone; before there is a server, just ends. Returns what lets go
- * of the starter.
+ * Stops the server when the parent exits, or just exits if there is no server yet. Returns a function that detaches
+ * from the parent.
  */
-export function stopWithStarter(running: () => RunningServer | undefined): () => void {
+export function stopWithParent(running: () => RunningServer | undefined): () => void {
   const stop = (): void => {
     const server = running();
     if (server === undefined) process.exit(0);

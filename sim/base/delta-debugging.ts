@@ -21,19 +21,3 @@ export function drop<T>(items: readonly T[], fails: (kept: readonly T[]) => bool
   const candidates = removalsFromEnd(items);
   for (let next = candidates.next(); !next.done;) next = candidates.next(fails(next.value));
 }
-
-/** For costly runs: tries the empty list first, then makes only one pass for each chunk size, from the start. */
-export async function dropFromStart<T>(
-  items: readonly T[],
-  stillFails: (fewer: readonly T[]) => Promise<boolean>,
-  isOver: () => boolean,
-): Promise<void> {
-  let kept = items;
-  for (let size = kept.length; size >= 1; size = size > 1 ? Math.ceil(size / 2) : 0) {
-    for (let from = 0; from < kept.length && !isOver();) {
-      const fewer = kept.toSpliced(from, size);
-      if (await stillFails(fewer)) kept = fewer;
-      else from += size;
-    }
-  }
-}

@@ -8,7 +8,7 @@ import type { ConnectOptions, ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
 import { startServer } from "../../net/server.ts";
 import type { RunningServer } from "../../net/server.ts";
-import { CutProxy } from "../../real/proxy/fault-proxy.ts";
+import { FaultProxy } from "../../real/proxy/fault-proxy.ts";
 import { freePort } from "../../real/servers/free-port.ts";
 import { until } from "../support/until.ts";
 
@@ -18,12 +18,12 @@ const EVENTS = 400;
 interface Members {
   readonly servers: readonly RunningServer[];
   /** Carries what passes between members. */
-  readonly proxy: CutProxy;
+  readonly proxy: FaultProxy;
 }
 
 async function startMembers(...lines: readonly string[]): Promise<Members> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-dead-sessions-"));
-  const proxy = new CutProxy();
+  const proxy = new FaultProxy();
   const servers: RunningServer[] = [];
   onTestFinished(async () => {
     await Promise.all(servers.map((server) => server.kill()));

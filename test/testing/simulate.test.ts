@@ -385,7 +385,9 @@ test("whoever repeats a call until it succeeds, also when the session is over, i
     await ann.expire();
   });
   const failure = await failureOf(run);
-  expect(failure.message).toContain("not done: ann (its client is expired;");
+  expect(failure.message).toMatch(
+    /^liveness is violated: ann \(its client is expired;.*\) has not finished \d+ ms after/,
+  );
 });
 
 test("of however many writes a story tells the one that was done and never answered", async () => {

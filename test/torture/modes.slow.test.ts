@@ -19,9 +19,9 @@ test("node-zookeeper-client fails what docs/torture.md says", async () => {
   const failed: number[] = [];
   let survived = 0;
   for (const mode of MODES) {
-    const scene = mode.careful(adapter);
-    if (scene === undefined) continue;
-    if ((await torture(mode, scene, { first: 1, count: 1 })) === undefined) survived++;
+    const body = mode.careful(adapter);
+    if (body === undefined) continue;
+    if ((await torture(mode, body, { first: 1, count: 1 })) === undefined) survived++;
     else failed.push(mode.number);
   }
   expect([failed, survived]).toEqual([[12, 18, 22, 30], 7]);

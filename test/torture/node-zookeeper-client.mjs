@@ -1,4 +1,4 @@
-// The npm client node-zookeeper-client, as vivarium torture wants it: an example of an adapter.
+// An example of an adapter for `vivarium torture`: the npm client node-zookeeper-client.
 import { promisify } from "node:util";
 import zookeeper from "node-zookeeper-client";
 
@@ -8,7 +8,7 @@ const MODES = zookeeper.CreateMode;
 export const adapter = {
   name: "node-zookeeper-client",
   recipes: {},
-  async connect(_its, { hosts, sessionTimeout, onState }) {
+  async connect(_env, { hosts, sessionTimeout, onState }) {
     const client = zookeeper.createClient(hosts, { sessionTimeout, spinDelay: 100 });
     client.on("connected", () => onState?.("connected"));
     client.on("disconnected", () => onState?.("suspended"));

@@ -10,12 +10,12 @@ import type { ProcessActor } from "../runtime/process-actor.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { NodeSeen } from "../tree.ts";
 
-/** Where one process of the code under test runs. It outlives the process. */
+/** The host that runs one process of the code under test. It survives the process's restarts. */
 export interface ProcessHost {
   readonly name: string;
   /** Milliseconds on a clock that never jumps. */
   readonly now: Millis;
-  /** Milliseconds since 1970, as its wall clock has them. */
+  /** Its wall clock, in milliseconds since 1970. */
   readonly wall: Millis;
   /** Its events wait, because it is paused or slow. */
   readonly paused: boolean;
@@ -31,7 +31,7 @@ export interface ProcessHost {
   listen(process: ProcessActor, address: Address): () => void;
   /** Connects to a port of another process. */
   dial(process: ProcessActor, address: Address, events: LinkEvents): Link;
-  /** Whether this is the actor that it runs now. */
+  /** Whether `actor` is the one currently running on it. */
   runs(actor: Actor): boolean;
   /** Runs `event` as an event of the host's actor. */
   run(event: (cx: Context) => void): void;
@@ -69,7 +69,7 @@ export interface Backend {
   readonly now: Micros;
   /** The server that leads now; undefined while none does. */
   readonly leader: string | undefined;
-  /** One leads and all others follow. */
+  /** There is a leader, and all other servers follow it. */
   readonly united: boolean;
   /** Starts a process on a host of its own. */
   addProcess(name: string, boot: Boot): void;

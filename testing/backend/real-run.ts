@@ -6,7 +6,7 @@ import { headlineOf, isPrecondition } from "../violation.ts";
 import { CLIENT_FAULTS } from "../faults.ts";
 import type { RealOptions } from "./real.ts";
 import { RealBackend } from "./real.ts";
-import { drawRun, tellRun } from "../report/recorder.ts";
+import { drawRun, formatRun } from "../report/recorder.ts";
 import { pathOf } from "../report/saved-run.ts";
 import { catchUncaught } from "../runtime/uncaught.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
@@ -53,8 +53,8 @@ export async function simulateForReal(
 
 async function runForReal(name: string, plan: RunPlan, body: Body, backend: RealBackend): Promise<RunCoverage> {
   const world = new World(plan, backend);
-  const said: Said[] = [];
-  world.onLog((process, text) => said.push({ at: backend.now, process, text }));
+  const logged: Said[] = [];
+  world.onLog((process, text) => logged.push({ at: backend.now, process, text }));
   const release = catchUncaught();
   try {
     await backend.start();
@@ -63,13 +63,13 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     if (violation === undefined) return outcome.coverage;
     if (isPrecondition(violation.error)) throw violation.error;
     const summary = headlineOf(violation);
-    const story = tell(name, world, backend, outcome, said);
+    const timeline = formatRealRun(name, world, backend, outcome, logged);
     const again = `This run used real time: seed ${plan.seed} repeats its faults, but the outcome may differ.`;
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;
     const text = [
       summary,
       ...outcome.coverage.notes,
-      story,
+      timeline,
       again,
       ...(backend.lateness > LATENESS_MAX ? [busy] : []),
     ].join("\n\n");
@@ -80,23 +80,23 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
   }
 }
 
-function tell(
+function formatRealRun(
   name: string,
   world: World,
   { ensemble, history }: RealBackend,
   outcome: Pick<Outcome, "violation" | "faults" | "lasted">,
-  said: readonly Said[],
+  logged: readonly Said[],
 ): string {
   const eventLog = new EventLog();
   const clock = { now: 0 };
   eventLog.attach(clock, history, { payloads: new Map(), holds: () => false });
-  ensemble.events.ordered.tell(ensemble.began, [eventLog], (instant) => (clock.now = instant));
-  for (const { at, process, text } of said) {
+  ensemble.events.ordered.deliver(ensemble.began, [eventLog], (instant) => (clock.now = instant));
+  for (const { at, process, text } of logged) {
     clock.now = at;
     eventLog.said(process, text);
   }
   const page = drawRun(`${pathOf({ test: name, seed: world.seed })}-real.html`, name, world, eventLog, outcome);
-  return [tellRun(name, world, eventLog, outcome, `${outcome.lasted} ms with real servers`), page].join("\n\n");
+  return [formatRun(name, world, eventLog, outcome, `${outcome.lasted} ms with real servers`), page].join("\n\n");
 }
 
 /** Restricts generated faults to the kinds that exist for real processes. */

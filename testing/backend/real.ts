@@ -8,7 +8,7 @@ import { Prng } from "../../core/base/prng.ts";
 import { apacheClassPath, apacheLines, ApacheProcess } from "../../real/servers/apache.ts";
 import { RealEnsemble } from "../../real/ensemble.ts";
 import { LocalHost } from "../../real/local-host.ts";
-import { slowed, withDefaults } from "../../real/pace.ts";
+import { slowed, withDefaults } from "../../real/adapt-scenario.ts";
 import { monotonicMicros } from "../../real/servers/messages.ts";
 import { TreeView } from "../../real/observe/tree-view.ts";
 import { whyNotReal } from "../../real/world.ts";
@@ -32,20 +32,20 @@ import type { NodeSeen } from "../tree.ts";
 import { TreeUnavailable } from "../violation.ts";
 import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 
-/** Processes take their time to start on a busy machine. */
+/** Processes start slowly on a busy machine. */
 const START_MS = 60_000;
 const POLL_MS = 10;
 /** Reading the tree blocks the proxy. Properties are polled again, so they do not wait for a paused server. */
 const POLL_TIMEOUT_MS = 30;
 const READ_TIMEOUT_MS = 500;
-/** A supervisor starts servers that have ended again after so long. */
+/** The delay before a server that exited is restarted. */
 const SERVER_DELAY: Micros = 100_000;
 /** Superuser credentials, to read the tree regardless of ACLs. */
 const READER = "super:glass";
 const READER_DIGEST = "super:0QX7AfnQfYl5fWWko8wtNxoZp9w=";
 const CLIENT_PORT = "2181";
 /** A closed port. */
-const NOWHERE = "127.0.0.1:1" as Address;
+const CLOSED_PORT = "127.0.0.1:1" as Address;
 
 export interface RealOptions {
   readonly kind: RealKind;
@@ -94,7 +94,7 @@ export class RealBackend implements Backend {
     if (kind === "apache") {
       const classPath = apacheClassPath(process.env["VIVARIUM_APACHE"]);
       this.#lines.push(...apacheLines(played.config));
-      this.ensemble = new RealEnsemble(played, again, (...its) => new ApacheProcess(classPath, ...its));
+      this.ensemble = new RealEnsemble(played, again, (...args) => new ApacheProcess(classPath, ...args));
     } else this.ensemble = new RealEnsemble(played, again);
     this.#services = new RealServices(this.ensemble.network);
     // Armed faults strike from inside the world.
@@ -155,7 +155,7 @@ export class RealBackend implements Backend {
     return this.ensemble.events.leader;
   }
   get united(): boolean {
-    return this.ensemble.events.isUnited;
+    return this.ensemble.events.allFollowLeader;
   }
 
   // The caller may be a process under test, so these methods leave its timers and network first.
@@ -286,7 +286,7 @@ class RealProcessHost implements ProcessHost {
   addressOf(address: Address): Address {
     const [, name, port] = /^(.*):(\d+)$/.exec(address)!;
     const found = port === CLIENT_PORT ? this.ports.get(this.#names.hostOf(name!) ?? "") : undefined;
-    return found === undefined ? NOWHERE : (`127.0.0.1:${found}` as Address);
+    return found === undefined ? CLOSED_PORT : (`127.0.0.1:${found}` as Address);
   }
   /** A real connection is closed on both sides by the time its close is reported. */
   answers(): boolean {

@@ -7,7 +7,7 @@ import type { FactListener } from "../../sim/faults/simulator.ts";
 import type { FactName } from "../../sim/world/host/facts.ts";
 import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import type { NodeSeen } from "../tree.ts";
-import { isBelow, seeNodes } from "../tree.ts";
+import { isBelow, subtreeOf } from "../tree.ts";
 
 interface Kept {
   readonly zxid: number;
@@ -31,11 +31,11 @@ export class ServedTrees implements FactListener {
     this.#onChange = onChange;
   }
 
-  /** By path, from `below` on. */
+  /** The subtree at `below`, by path. */
   see(below: string): ReadonlyMap<string, NodeSeen> {
     const trees = [...this.#served.values()];
     const newest = trees.toSorted((a, b) => b.lastProcessedZxid - a.lastProcessedZxid)[0];
-    if (newest !== undefined && newest.lastProcessedZxid >= this.#kept.zxid) return seeNodes(newest, below);
+    if (newest !== undefined && newest.lastProcessedZxid >= this.#kept.zxid) return subtreeOf(newest, below);
     return new Map([...this.#kept.nodes].filter(([path]) => isBelow(path, below)));
   }
 
@@ -64,6 +64,6 @@ export class ServedTrees implements FactListener {
     const tree = this.#served.get(host);
     this.#served.delete(host);
     if (tree === undefined || tree.lastProcessedZxid <= this.#kept.zxid) return;
-    this.#kept = { zxid: tree.lastProcessedZxid, nodes: seeNodes(tree, "/") };
+    this.#kept = { zxid: tree.lastProcessedZxid, nodes: subtreeOf(tree, "/") };
   }
 }

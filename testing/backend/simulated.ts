@@ -26,7 +26,7 @@ import { ServedTrees } from "./served-trees.ts";
 import type { NodeSeen } from "../tree.ts";
 import { countFrom } from "../tree.ts";
 
-/** A supervisor starts servers that have ended again after so long. */
+/** The delay before a server that exited is restarted. */
 const SERVER_DELAY: Micros = 100_000;
 const SETTLED_WITHIN: Millis = 10_000;
 const EVENTS_MAX = 3_000_000;
@@ -41,7 +41,7 @@ export interface BackendOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Aliases for servers and processes: `{ "zk1.example.com": "server1" }`. */
   readonly names?: Readonly<Record<string, string>>;
-  /** Another number gives other network latencies, and leaves everything else that the seed decides. */
+  /** Varies the network latencies, but nothing else that the seed decides. */
   readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
 }
@@ -66,7 +66,7 @@ export class SimulatedBackend implements Backend {
       listeners,
       ...(config && { config }),
       ...(ensemble && { ensemble }),
-      boot: (its, bootSeed) => new Peer(its, bootSeed),
+      boot: (options, bootSeed) => new Peer(options, bootSeed),
       onExit: (host, exit) => this.#onExit(host, exit),
     });
     this.runtime = new Runtime(new Addresses(this.servers, names));
@@ -75,7 +75,7 @@ export class SimulatedBackend implements Backend {
     this.simulator.hear(this.#sessions);
   }
 
-  /** Servers have agreed on a leader when it returns. */
+  /** Returns once the servers have elected a leader. */
   start(): void {
     this.#ensemble.start();
     this.#ensemble.settle(SETTLED_WITHIN);
@@ -150,7 +150,7 @@ export class SimulatedBackend implements Backend {
     return peers.filter((peer): peer is Peer => peer?.serving === true);
   }
 
-  /** See {@link countFrom}. Servers that start again do not know of it. */
+  /** See {@link countFrom}. The change is lost when a server restarts. */
   countFrom(path: string, next: number): void {
     for (const name of this.servers) countFrom(this.#treeOf(name)!, path, next);
   }

@@ -39,7 +39,7 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
     );
   if (isPrecondition(violation?.error)) throw violation!.error;
   const page = recorder.draw(`${pathOf(plan)}-replay.html`, name, outcome);
-  const text = [...coverage.notes, recorder.tell(name, outcome), `${compareWithSaved(plan, outcome)}\n${page}`].join(
+  const text = [...coverage.notes, recorder.format(name, outcome), `${compareWithSaved(plan, outcome)}\n${page}`].join(
     "\n\n",
   );
   if (violation !== undefined) throw new SimulationError(text, violation, plan.seed, undefined);
@@ -95,7 +95,7 @@ export async function explain(
   );
   const page = recorder.draw(file.replace(/json$/, "html"), name, again);
   paragraphs.push(
-    recorder.tell(name, again),
+    recorder.format(name, again),
     `${page}\nTo replay:\n  VIVARIUM_REPLAY=${file} ${commandFor(test, process)}`,
   );
   return new SimulationError(paragraphs.join("\n\n"), violation, seed, file);

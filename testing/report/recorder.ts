@@ -19,7 +19,7 @@ import { Probe } from "../../viewer/record/probe.ts";
 import type { Run } from "../../viewer/record/run.ts";
 import { recordRun } from "../../viewer/record/run.ts";
 import type { RunObserver, Outcome } from "../run.ts";
-import { EVERYBODY_GETS_DONE, wordingOf } from "../violation.ts";
+import { LIVENESS, wordingOf } from "../violation.ts";
 import { captureOutput } from "./console-output.ts";
 import { TEST } from "../supervisor.ts";
 import type { SimulatedBackend } from "../backend/simulated.ts";
@@ -76,12 +76,12 @@ export class Recorder implements RunObserver {
   }
 
   /** The timeline as text. */
-  tell(name: string, outcome: Outcome): string {
+  format(name: string, outcome: Outcome): string {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
-    const story = tellRun(name, this.#world!, this.#eventLog, outcome, end);
-    if (violation?.property !== EVERYBODY_GETS_DONE) return story;
-    return [story, ...this.#world!.unfinished.flatMap((process) => this.#lastWordsTo(process))].join("\n");
+    const timeline = formatRun(name, this.#world!, this.#eventLog, outcome, end);
+    if (violation?.property !== LIVENESS) return timeline;
+    return [timeline, ...this.#world!.unfinished.flatMap((process) => this.#formatLastReply(process))].join("\n");
   }
 
   /** See {@link drawRun}. */
@@ -90,7 +90,7 @@ export class Recorder implements RunObserver {
   }
 
   /** A process that hangs is often retrying one request. */
-  #lastWordsTo(process: string): string[] {
+  #formatLastReply(process: string): string[] {
     const { calls, connections } = this.#eventLog.history;
     const call = calls.findLast(({ client, answered }) => client === process && answered !== Infinity);
     if (call === undefined) return [];
@@ -105,7 +105,7 @@ export class Recorder implements RunObserver {
 type Ending = Pick<Outcome, "violation" | "faults">;
 
 /** `end` summarizes the size of the run. */
-export function tellRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
+export function formatRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
   return formatTimeline(runOf(name, world, eventLog, outcome, end).story);
 }
 
@@ -136,15 +136,15 @@ function runOf(
   end: string,
   full = false,
 ): Run {
-  const told = scenario({
+  const described = scenario({
     name,
     seed: world.seed,
     voters: world.servers.length,
     clients: world.clients.map(() => ({})),
     faults: [...faults],
-    calmAt: world.calmSince,
+    calmAt: world.healedAt,
   });
-  const wrong = violation && { ...wordingOf(violation), at: violation.at };
+  const worded = violation && { ...wordingOf(violation), at: violation.at };
   const missed = missedOf(faults, eventLog);
   const { hits, faults: struck } = world.coverage;
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
@@ -153,10 +153,10 @@ function runOf(
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
-  const ending = { violation: wrong, end, missed, struck: struck.length };
+  const ending = { violation: worded, end, missed, struck: struck.length };
   const story = {
-    ...buildTimeline(told, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
+    ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
     names: [...world.clients, TEST],
   };
-  return { servers: world.servers, clients: world.clients, log: eventLog, story, violation: wrong };
+  return { servers: world.servers, clients: world.clients, log: eventLog, story, violation: worded };
 }

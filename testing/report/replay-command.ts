@@ -23,7 +23,7 @@ export function commandFor(
   return `${command} -t '${pattern.replaceAll("'", ".")}'`;
 }
 
-/** As a shell reads it. */
+/** Quotes a word for the shell. */
 function quoted(word: string): string {
   return /^[\w%+,./:=@^-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

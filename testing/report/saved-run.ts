@@ -63,7 +63,10 @@ export function pathOf(run: Pick<SavedRun, "test" | "seed">, source: string = ""
 
 let fingerprint: string | undefined;
 
-/** One short run with a failover stands for all: a change of the servers' messages or of a latency changes it. */
+/**
+ * Identifies this build by the hash of a short run with a failover, which changes with the servers' messages or any
+ * latency.
+ */
 function build(): string {
   const crash: ScheduledFault = { when: { at: 200 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } };
   const steps = [100, 400].map((at) => ({ at, op: "create", path: `/${at}` }) as const);
@@ -95,14 +98,14 @@ export function saveRun(run: SavedRun, source?: string): string {
 /** Undefined for values that would not come back the same, such as functions and class instances. */
 export function encodeValues(values: unknown): string | undefined {
   // fast-check generates records with and without a prototype.
-  const show = (value: unknown): string =>
+  const format = (value: unknown): string =>
     inspect(value, { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true }).replaceAll(
       "[Object: null prototype] ",
       "",
     );
   try {
     const encoded = serialize(values).toString("base64");
-    return show(decodeValues(encoded)) === show(values) ? encoded : undefined;
+    return format(decodeValues(encoded)) === format(values) ? encoded : undefined;
   } catch {
     return undefined;
   }

@@ -4,10 +4,10 @@ import { kindOf } from "../../sim/faults/table.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
 import { isPrecondition } from "../violation.ts";
 import { muted } from "./console-output.ts";
-import { dropFromStart } from "../../sim/base/delta-debugging.ts";
+import { dropFaults } from "../../real/drop-faults.ts";
 import { runOnce } from "../run.ts";
 
-/** Runs at most. */
+/** The most runs to spend on shrinking. */
 const RUNS = 200;
 
 /** `until`: when to stop looking, by `performance.now()`. Returns the smallest failing run that was found. */
@@ -27,7 +27,7 @@ export async function shrinkFaults(
     return true;
   };
   const isOver = (): boolean => runs >= RUNS || performance.now() >= until;
-  await dropFromStart(best.faults, attempt, isOver);
+  await dropFaults(best.faults, attempt, isOver);
   for (let i = 0; i < best.faults.length; i++) {
     for (let simpler = true; simpler && !isOver();) {
       simpler = false;
@@ -47,7 +47,7 @@ export function isSameFailure(a: Outcome, b: Outcome): boolean {
   return signature(a) === signature(b);
 }
 
-/** Milder and plainer faults, and rounder instants. */
+/** Simpler variants of a fault: milder ones, and ones at rounder times. */
 export function* simplerThan({ when, fault }: ScheduledFault): Iterable<ScheduledFault> {
   for (const simpler of kindOf(fault).simpler?.(fault) ?? []) yield { when, fault: simpler as typeof fault };
   if (!("at" in when)) return;

@@ -87,15 +87,15 @@ function installNet(): void {
       if (newTarget !== Socket) throw new TypeError("a simulated process has no classes that extend net.Socket");
       return new SimulatedSocket((args[0] ?? {}) as ConnectTo);
     },
-    // Without `new`, or for an object that is to become a socket.
-    apply(target, its: unknown, args: unknown[]) {
-      if (running() === undefined || isOfSystem(args[0])) return Reflect.apply(target, its, args) as unknown;
-      return Reflect.construct(Socket, args, its instanceof target ? its.constructor : Socket) as unknown;
+    // Called without `new`, as old-style subclasses do to initialize their own object.
+    apply(target, self: unknown, args: unknown[]) {
+      if (running() === undefined || isOfSystem(args[0])) return Reflect.apply(target, self, args) as unknown;
+      return Reflect.construct(Socket, args, self instanceof target ? self.constructor : Socket) as unknown;
     },
     get(target, name, receiver) {
       const value: unknown = Reflect.get(target, name, receiver);
       if (name !== Symbol.hasInstance || receiver !== Socket) return value;
-      return (its: unknown) => its instanceof target || its instanceof SimulatedSocket;
+      return (self: unknown) => self instanceof target || self instanceof SimulatedSocket;
     },
   });
   put(net, "Socket", Socket);
@@ -111,7 +111,7 @@ function noTls(process: ProcessActor, ...args: readonly unknown[]): SimulatedSoc
   return socket;
 }
 
-/** Node itself makes sockets of pipes and terminals, standard output among them. */
+/** Node itself creates sockets for pipes and terminals, such as standard output. */
 function isOfSystem(options: unknown): boolean {
   return typeof options === "object" && options !== null && ("fd" in options || "handle" in options);
 }

@@ -9,7 +9,7 @@ export class ChildActor implements Context {
   readonly #owners: Map<ConnId, ChildActor>;
   readonly #names: Addresses;
   readonly #sent: (conn: ConnId, to: Address, bytes: Uint8Array) => void;
-  /** Where its connections lead. */
+  /** The remote address of each of its connections. */
   readonly #addresses: Map<ConnId, Address> = new Map();
   #cx: Context | undefined;
 

@@ -26,7 +26,7 @@ export function installClocks(): void {
   if (temporal !== undefined) installTemporal(temporal);
 }
 
-/** Without a date, a formatter takes the present. */
+/** Without a date argument, a formatter reads the current time. */
 function installIntl(): void {
   const { prototype } = Intl.DateTimeFormat;
   const orNow = (date: unknown): unknown => (date === undefined ? running()?.readClock("wall") : date);

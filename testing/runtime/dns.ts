@@ -10,7 +10,7 @@ type Answer = (error: Error | null, answer?: unknown, family?: number) => void;
 /** The last argument is the callback. */
 type Ask = (process: ProcessActor, name: string, ...rest: readonly unknown[]) => void;
 
-/** Kinds of records, by the functions that ask for them. */
+/** Record types, by the function that queries them. */
 const RECORDS = {
   resolve4: "A",
   resolve6: "Aaaa",
@@ -33,7 +33,7 @@ export function installDns(): void {
     const address = await promised(lookup)(process, name, options);
     return typeof address === "string" ? { address, family: 4 } : address;
   });
-  // `{ address, family }`, as of Node's own.
+  // The promise form resolves with `{ address, family }`, as Node's does.
   put(dns.lookup, promisify.custom, (...args: Parameters<typeof dns.promises.lookup>) => dns.promises.lookup(...args));
   const asks = Object.entries(RECORDS).map(([name, type]) => [name as keyof typeof RECORDS, query(type)] as const);
   for (const [name, ask] of [["resolve", resolve] as const, ...asks]) {

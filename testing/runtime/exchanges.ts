@@ -1,4 +1,7 @@
-/** Reads the points of a connection that one process has opened to another: HTTP/1 exchanges, or else turns of any protocol. */
+/**
+ * Finds the fault points on a connection between two processes: HTTP/1 requests and responses, or for other protocols
+ * each change of direction.
+ */
 import type { PointListener } from "./points.ts";
 
 const REQUEST_LINE = /^([A-Z]+ [^\s?]*)\S* HTTP\/1\.[01]\r/;

@@ -1,4 +1,4 @@
-/** Which run of a test wrote which file, to notice a run that reads what an earlier one left. */
+/** Records which run of a test wrote which file, to detect a run that reads a file left by an earlier one. */
 import { existsSync } from "node:fs";
 import path from "node:path";
 

@@ -22,7 +22,7 @@ const COPIES = words("copyFile cp rename link symlink");
 /** Module loaders and test runners use files in the async context of the process, but only the first time. */
 const TOOLS =
   /^node:internal\/(modules|deps)|node_modules.(@?(vite|vitest|jest|babel|swc)|tsx|esbuild|ts-node|jest-\w+)[/\\]/;
-/** Between a file call and the code that wants it. */
+/** Stack frames of helpers between a file call and its real caller. */
 const FILE_HELPERS =
   /^(node:(?!internal\/(modules|deps))|null:|undefined:)|node_modules.(graceful-fs|write-file-atomic)[/\\]/;
 /** A dead process that retries in a loop would never end. Its further calls do nothing. */

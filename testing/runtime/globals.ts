@@ -67,7 +67,7 @@ class SimulatedTimer {
   }
 }
 
-/** Node's rule: what is not between 1 and 2^31-1 is 1. */
+/** As in Node, a delay outside 1 to 2^31-1 becomes 1. */
 export function delayOf(delay: unknown): number {
   const millis = Number(delay);
   return millis >= 1 && millis <= 0x7fff_ffff ? Math.trunc(millis) : 1;
@@ -115,7 +115,7 @@ export function installGlobals(): void {
     const process = running();
     return process === undefined ? setImmediate(callback, ...args) : startTimer(process, callback, 0, args);
   };
-  // What util.promisify makes of them; builtins.ts replaces these.
+  // The forms that util.promisify returns; builtins.ts replaces these.
   const sleep = (...args: unknown[]): unknown => (timersPromises.setTimeout as AnyFunction)(...(args as never[]));
   const yields = (...args: unknown[]): unknown => (timersPromises.setImmediate as AnyFunction)(...(args as never[]));
   replace(globalThis, "setTimeout", Object.assign(timeout, { [promisify.custom]: sleep }));

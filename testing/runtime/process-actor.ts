@@ -145,7 +145,7 @@ export class ProcessActor implements Actor {
   get now(): Millis {
     return this.host.now;
   }
-  /** Milliseconds since 1970, as its machine's wall clock has them. */
+  /** Its machine's wall clock, in milliseconds since 1970. */
   get wall(): Millis {
     return this.host.wall;
   }
@@ -162,7 +162,7 @@ export class ProcessActor implements Actor {
     return this[which];
   }
 
-  /** What would keep a Node process running, in words. */
+  /** Descriptions of the handles and timers that would keep a Node process running. */
   get waitsFor(): string[] {
     const clients = [...this.clients]
       .filter(({ state }) => !isFinal(state))
@@ -268,7 +268,7 @@ export class ProcessActor implements Actor {
   get names(): Addresses {
     return this.#runtime.names;
   }
-  /** Runs `callback` when the event that is happening is over. */
+  /** Runs `callback` after the current event. */
   later(callback: () => void): void {
     this.#runtime.later(this, callback);
   }

@@ -1,4 +1,7 @@
-/** What Node's `process` is to simulated processes: each has its own pid, environment, exit, signals, clock and listeners. */
+/**
+ * Patches Node's `process`, so that each simulated process has its own pid, environment, exit, signals, clock and
+ * listeners.
+ */
 import type { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
 import type { AnyFunction, Simulated } from "./patch.ts";

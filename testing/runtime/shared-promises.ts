@@ -1,6 +1,6 @@
 /**
- * Finds a promise through which a killed or paused process goes on, because another process settles it. The kit cannot
- * stop a promise's reactions. The hooks are slow, so they run only in some runs.
+ * Detects a promise that resumes a killed or paused process because another process settles it. The kit cannot stop a
+ * promise's reactions. The hooks are slow, so they run only in some runs.
  */
 import { promiseHooks } from "node:v8";
 import { userLine } from "./platform.ts";

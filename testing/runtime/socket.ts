@@ -39,7 +39,7 @@ const SEND_BUFFER = 64 * 1024;
 const HOST = "localhost";
 /** Interval at which a FIN is retransmitted. */
 const FIN_REPEATED: Millis = 200;
-/** What ends a connection, as Node's errors have it. */
+/** Node's error for each cause of a close. */
 const CAUSES: Readonly<Partial<Record<CloseCause, readonly [code: string, call: string]>>> = {
   refused: ["ECONNREFUSED", "connect"],
   unreachable: ["ETIMEDOUT", "connect"],
@@ -238,7 +238,7 @@ export class SimulatedSocket extends Duplex {
   }
   /** A closed socket can connect again. */
   #reset(): void {
-    // What Node's own sockets call, and its types leave out.
+    // Node's own sockets call this method, which its types omit.
     (this as unknown as { _undestroy(): void })._undestroy();
     this.#framing = this.#events = this.#exchanges = undefined;
     this.#peerEnded = this.#peerClosed = false;

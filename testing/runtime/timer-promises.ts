@@ -1,4 +1,4 @@
-/** What `node:timers/promises` gives simulated processes, made of their timers. */
+/** `node:timers/promises` for simulated processes, built on their timers. */
 import { delayOf } from "./globals.ts";
 import type { ProcessActor } from "./process-actor.ts";
 

@@ -1,4 +1,6 @@
-/** Reads the points of ZooKeeper calls off a process's connections, so that any client library has them. */
+/**
+ * Finds the fault points of ZooKeeper calls by decoding a process's traffic, so that it works for any client library.
+ */
 import type { Address, ConnId } from "../../core/actor.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";

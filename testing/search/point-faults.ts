@@ -1,9 +1,10 @@
 /** The faults that can be placed at a point of a process. */
+import { isolate } from "../faults.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { PointType } from "../runtime/points.ts";
 
-/** A point, and what a fault needs to know besides. */
+/** A fault point, with the state of the run that its faults depend on. */
 export interface Site {
   readonly type: PointType;
   readonly process: string;
@@ -20,7 +21,7 @@ export interface Site {
 interface PointFault {
   /** The kinds that the `faults` option must allow. */
   readonly kinds: readonly Fault["kind"][];
-  /** How much sooner than others it is tried, by type of point. It does not apply to the other types. */
+  /** The fault's priority by type of point. It does not apply to types that are not listed. */
   readonly weights: Readonly<Partial<Record<PointType, number>>>;
   readonly applies?: (site: Site) => boolean;
   readonly records: (site: Site) => Fault[];
@@ -33,38 +34,36 @@ const LAG: Millis = 350;
 
 const hasSession = ({ session }: Site): boolean => session !== undefined;
 const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, to: peer!, how: "reset" });
-const isolate = ({ process, servers }: Site, lasts: Millis): Fault => {
-  return { kind: "partition", groups: [[process], servers], oneWay: false, lasts };
-};
 /** Long enough for the session to expire and a successor to make progress. */
 const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
 
+/** A fault that `vivarium chaos` has too has the same name there (real/chaos/faults.ts). */
 const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   crash: {
     kinds: ["crash"],
     weights: { written: 3, read: 1, idle: 2, send: 2, arrival: 2, step: 3, truncated: 1 },
     records: ({ process }) => [{ kind: "crash", host: process, seed: 0, down: RESTART }],
   },
-  "long pause": {
+  pause: {
     kinds: ["pause"],
     weights: { request: 1, written: 2, read: 2, event: 1, idle: 2, send: 4, arrival: 1, step: 2 },
     records: (site) => [{ kind: "pause", host: site.process, lasts: pastExpiry(site) }],
   },
-  "lost request": { kinds: ["cut"], weights: { request: 2 }, records: (site) => [cut(site)] },
-  "lost reply": { kinds: ["cut"], weights: { written: 4, read: 2, arrival: 4 }, records: (site) => [cut(site)] },
+  "lost-request": { kinds: ["cut"], weights: { request: 2 }, records: (site) => [cut(site)] },
+  "lost-reply": { kinds: ["cut"], weights: { written: 4, read: 2, arrival: 4 }, records: (site) => [cut(site)] },
   disconnect: {
     kinds: ["cut", "partition"],
     weights: { written: 1, read: 1, event: 2, idle: 2 },
     applies: hasSession,
-    records: (site) => [cut(site), isolate(site, Math.ceil(site.session! / 4))],
+    records: (site) => [cut(site), isolate(site.process, site.servers, Math.ceil(site.session! / 4))],
   },
-  expiry: {
+  expire: {
     kinds: ["partition"],
     weights: { request: 1, written: 2, read: 1, event: 1, idle: 2, send: 1, step: 2 },
     applies: hasSession,
-    records: (site) => [isolate(site, pastExpiry(site))],
+    records: (site) => [isolate(site.process, site.servers, pastExpiry(site))],
   },
-  "lagging server": {
+  "lagging-server": {
     kinds: ["slow"],
     weights: { written: 1, read: 1, send: 1, arrival: 1, step: 1 },
     applies: ({ leader, servers, longestSession }) => leader !== undefined && servers.length > 2 && longestSession > 0,
@@ -75,7 +74,7 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
     },
   },
   SIGTERM: {
-    // The process restarts afterwards, which only `crash` has allowed it to expect.
+    // The process restarts afterwards, which the test only expects if it allows `crash`.
     kinds: ["stop", "crash"],
     weights: { written: 1, read: 1, idle: 2, send: 2, step: 3 },
     applies: ({ handlesSigterm }) => handlesSigterm,
@@ -83,6 +82,12 @@ const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   },
 };
 const ROWS = Object.entries(POINT_FAULTS);
+
+/** The names that the `faults` option takes besides kinds, and the kinds that each stands for. */
+export const KINDS_BY_NAME: ReadonlyMap<string, readonly string[]> = new Map([
+  ...ROWS.map(([name, { kinds }]) => [name, kinds] as const),
+  ["latency", ["slow"]],
+]);
 
 /** Each name is repeated by its weight. */
 export function faultNamesAt(site: Site, allowed: readonly string[]): string[] {

@@ -5,7 +5,7 @@ import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
 import type { RunState } from "../../sim/search/online-planner.ts";
 import type { FaultPoint } from "../../sim/search/planner.ts";
-import type { PlannedFault, Trouble } from "../faults.ts";
+import type { PlannedFault, FaultScope } from "../faults.ts";
 import { CLIENT_FAULTS, drawClientFaults, drawOutage, drawServiceFaults, GENERATED, scaledFault } from "../faults.ts";
 import type { Passed } from "../runtime/points.ts";
 import type { World } from "../world.ts";
@@ -14,7 +14,7 @@ import type { Site } from "./point-faults.ts";
 import { faultNamesAt, faultsAt } from "./point-faults.ts";
 
 export interface ProcessPoint extends FaultPoint {
-  /** The schedule that has this fault strike here. */
+  /** The schedule that injects the named fault at this point. */
   readonly scheduleOf: (fault: string) => ScheduledFault[];
 }
 
@@ -22,7 +22,10 @@ export interface ProcessPoint extends FaultPoint {
 export interface RunSearch {
   /** What is drawn before the run: a random schedule, nothing, or the nth everyday event. */
   readonly draws: "random" | "nothing" | number;
-  /** Also offer the points inside a call. The stand-ins of many tests overwrite a file in place, so sampling leaves them out. */
+  /**
+   * Also offer the points inside a call. Many tests' stub stores overwrite a file in place, so a sampled search skips
+   * those points.
+   */
   readonly isExhaustive?: boolean;
   readonly choose: (point: ProcessPoint, state: RunState) => string | undefined;
 }
@@ -32,7 +35,7 @@ export function isDrawn(faults: readonly (PlannedFault | string)[] = CLIENT_FAUL
 }
 
 /** Returns the schedule. A generated one grows while the run lasts. */
-export function armSchedule(world: World, drawn: boolean, calmAt: Millis): readonly ScheduledFault[] {
+export function armSchedule(world: World, drawn: boolean, healAt: Millis): readonly ScheduledFault[] {
   const { plan, backend } = world;
   if (!isDrawn(plan.faults)) {
     return (plan.faults as readonly PlannedFault[]).map((entry) => {
@@ -48,40 +51,41 @@ export function armSchedule(world: World, drawn: boolean, calmAt: Millis): reado
     for (const fault of faults) world.schedule(fault, true);
   };
   const only = plan.faults as readonly string[] | undefined;
-  const trouble: Trouble = { servers: world.servers, clients: world.clients, from: world.now, to: calmAt, only };
+  const scope: FaultScope = { servers: world.servers, clients: world.clients, from: world.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";
-  if (plan.search !== undefined) followPoints(world, plan.search, trouble, schedule);
-  if (typeof draws === "number") add(drawEveryday(backend.fork("everyday"), draws, trouble));
+  if (plan.search !== undefined) followPoints(world, plan.search, scope, schedule);
+  if (typeof draws === "number") add(drawEveryday(backend.fork("everyday"), draws, scope));
   if (draws !== "nothing" && schedule.length === 0)
-    drawRandom(world, trouble, (faults) => add(faults.map((one) => scaledFault(one, plan))));
+    drawRandom(world, scope, (faults) => add(faults.map((one) => scaledFault(one, plan))));
   return schedule;
 }
 
-function drawRandom(world: World, trouble: Trouble, add: (faults: readonly ScheduledFault[]) => void): void {
+function drawRandom(world: World, scope: FaultScope, add: (faults: readonly ScheduledFault[]) => void): void {
   const { plan, backend } = world;
-  const random: Prng = backend.fork("outage");
+  const prng: Prng = backend.fork("outage");
   const hasDaemons = plan.jobsOnly !== true && world.supervisors.some(({ process }) => process.options.daemon);
-  const outage = hasDaemons && random.chance(1, 3) ? drawOutage(random, trouble) : [];
+  const outage = hasDaemons && prng.chance(1, 3) ? drawOutage(prng, scope) : [];
   if (outage.length > 0) return add(outage);
-  add(drawClientFaults(backend.fork("faults"), trouble));
-  const notListening = new Set(trouble.clients);
+  add(drawClientFaults(backend.fork("faults"), scope));
+  const notListening = new Set(scope.clients);
   backend.runtime.onListen = ({ name }) => {
     if (notListening.delete(name))
-      add(drawServiceFaults(backend.fork(`faults of ${name}`), name, { ...trouble, from: world.now + 1 }));
+      add(drawServiceFaults(backend.fork(`faults of ${name}`), name, { ...scope, from: world.now + 1 }));
   };
 }
 
 function followPoints(
   world: World,
   { choose, isExhaustive = false }: RunSearch,
-  trouble: Trouble,
+  scope: FaultScope,
   schedule: ScheduledFault[],
 ): void {
-  const { only = CLIENT_FAULTS, to: calmAt } = trouble;
+  const { only = CLIENT_FAULTS, to: healAt } = scope;
   world.calls.placeWith((when, passed) => {
-    const isClosed = world.now >= calmAt || world.calmSince !== Infinity;
+    const isClosed = world.now >= healAt || world.healedAt !== Infinity;
     const { hasFaults } = world.coverage;
-    // A long run has many points after its faults, and most of them a run without faults passes too.
+    // Skip the points after the fault period of a run that had faults: there are many, and a run without faults passes
+    // most of them too.
     if ((isClosed && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
     const site = siteOf(world, when, passed);
     const point: ProcessPoint = {

@@ -40,7 +40,7 @@ export class CallTriggers {
     this.#waiting = [];
   }
 
-  /** Has the faults strike that are due. Returns true if the data that has just arrived is lost. */
+  /** Injects the faults that are due at this point. Returns true if the data that has just arrived is lost. */
   reached(process: string, passed: Passed): boolean {
     const world = this.#world;
     const due = this.#due(process, passed);

@@ -2,7 +2,7 @@ import { exclusive } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer, isolate, SESSION } from "../scenery.ts";
+import { anyServer, isolate, SESSION } from "../helpers.ts";
 
 export const twoHolders: Mode = mode({
   number: 3,
@@ -12,19 +12,19 @@ export const twoHolders: Mode = mode({
   breaks: "one at a time: the lock",
   naive: naiveLock,
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
+      world.process(name, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
         await holding.run(async () => {
           if (name === "ann") isolate(world, "ann", 2.5 * SESSION);
-          for (let rest = 300; rest > 0 && held.held; rest--) await its.sleep(10);
+          for (let remaining = 300; remaining > 0 && held.held; remaining--) await env.sleep(10);
         });
         await held.release();
-        await locksmith.close();
+        await mutex.close();
       });
     }
   },

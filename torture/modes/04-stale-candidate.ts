@@ -2,9 +2,9 @@ import { exclusive } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again, changeOf, firstOf } from "../naive-lock.ts";
+import { retrying, changeOf, firstOf } from "../naive-lock.ts";
 import type { Latch, Recipe } from "../recipes.ts";
-import { anyServer, leadWhenever, SESSION } from "../scenery.ts";
+import { anyServer, leadWhenever, SESSION } from "../helpers.ts";
 
 export const staleCandidate: Mode = mode({
   number: 4,
@@ -14,13 +14,13 @@ export const staleCandidate: Mode = mode({
   breaks: "one at a time: leading",
   naive: latchByName,
   careful: ({ recipes }) => recipes.latch,
-  async play(world, latch) {
+  async test(world, latch) {
     await (await world.connect()).create("/latch");
     const leading = exclusive(world, "leading");
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (its) => {
-        const candidate = await latch(its, "/latch", anyServer(world));
-        await leadWhenever(its, leading, candidate, 6 * SESSION);
+      world.process(name, async (env) => {
+        const candidate = await latch(env, "/latch", anyServer(world));
+        await leadWhenever(env, leading, candidate, 6 * SESSION);
         await candidate.close();
       });
     }
@@ -33,27 +33,27 @@ export const staleCandidate: Mode = mode({
 
 /** Leads if the first node holds this process's name. */
 function latchByName(client: Adapter): Recipe<Latch> {
-  return async (its, path, asked) => {
+  return async (env, path, options) => {
     let leads = false;
     let close = (): Promise<void> => Promise.resolve();
-    const stand = async (): Promise<void> => {
+    const runForLeader = async (): Promise<void> => {
       const onState = (state: string): void => {
         if (state !== "lost") return;
         leads = false;
         begin();
       };
-      const zk = await client.connect(its, { ...asked, onState });
+      const zk = await client.connect(env, { ...options, onState });
       close = () => zk.close();
-      await again(() => zk.create(`${path}/latch-`, its.name, "ephemeral_sequential"));
+      await retrying(() => zk.create(`${path}/latch-`, env.name, "ephemeral_sequential"));
       while (!leads) {
         const first = (await firstOf(zk, path))!;
-        const { data } = await again(() => zk.get(first));
-        if (data === its.name) leads = true;
+        const { data } = await retrying(() => zk.get(first));
+        if (data === env.name) leads = true;
         else await changeOf(zk, first);
       }
     };
-    // A session that ends is followed by the next.
-    const begin = (): void => void stand().catch(() => {});
+    // Errors are ignored: an expired session starts a new candidacy.
+    const begin = (): void => void runForLeader().catch(() => {});
     begin();
     return {
       get leads() {

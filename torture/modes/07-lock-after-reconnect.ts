@@ -1,31 +1,32 @@
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { forgetfulOfWatches } from "../naive-session.ts";
-import { anyServer, isolate } from "../scenery.ts";
+import { withoutWatchRestore } from "../naive-session.ts";
+import { anyServer, isolate } from "../helpers.ts";
+import { LIVENESS } from "../../testing/violation.ts";
 
 export const lockAfterReconnect: Mode = mode({
   number: 7,
   title: "a lock waiter reconnects and waits forever",
   reported: "kazoo#170",
   whose: "user",
-  breaks: "everybody gets done",
-  // Its wait is one watch, which ends with the connection.
-  naive: (client) => naiveLock(forgetfulOfWatches(client)),
+  breaks: LIVENESS,
+  // The waiter relies on one watch, which is lost with the connection.
+  naive: (client) => naiveLock(withoutWatchRestore(client)),
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock");
     for (const name of ["ann", "bob", "carl"]) {
-      world.process(name, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
-        await its.sleep(300);
+      world.process(name, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
+        await env.sleep(300);
         await held.release();
-        await locksmith.close();
+        await mutex.close();
       });
     }
     await world.sleep(200);
-    // A restart that the sessions outlive.
+    // The restart is shorter than the session timeout.
     world.crash(world.leader!, 100);
     isolate(world, "bob", 150);
   },

@@ -3,23 +3,24 @@ import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { sessionWith, withConnect } from "../naive-session.ts";
-import { anyServer, SESSION } from "../scenery.ts";
+import { anyServer, SESSION } from "../helpers.ts";
+import { EPHEMERAL_SURVIVES } from "../properties.ts";
 
 export const sessionNotResumed: Mode = mode({
   number: 13,
   title: "a reconnect opens a new session, and ephemeral nodes vanish",
   reported: "samuel/go-zookeeper#133",
   whose: "client",
-  breaks: "ann's node is there",
-  naive: alwaysAnew,
+  breaks: EPHEMERAL_SURVIVES,
+  naive: withoutSessionResume,
   careful: (client) => client,
-  async play(world, client) {
-    const ann = world.process("ann", async (its) => {
-      const zk = await client.connect(its, anyServer(world));
+  async test(world, client) {
+    const ann = world.process("ann", async (env) => {
+      const zk = await client.connect(env, anyServer(world));
       await zk.create("/ann", "", "ephemeral");
     });
     await ann.done;
-    always(world, "ann's node is there", () => world.tree().has("/ann"));
+    always(world, EPHEMERAL_SURVIVES, () => world.tree().has("/ann"));
     for (let cuts = 0; cuts < 3; cuts++) {
       world.disconnect("ann");
       await world.sleep(0.8 * SESSION);
@@ -28,18 +29,18 @@ export const sessionNotResumed: Mode = mode({
 });
 
 /** Opens a new session after every disconnect. */
-function alwaysAnew(client: Adapter): Adapter {
-  return withConnect(client, async (its, asked) => {
+function withoutSessionResume(client: Adapter): Adapter {
+  return withConnect(client, async (env, options) => {
     let current: Promise<Session>;
     const open = (): Promise<Session> => {
-      const opened = client.connect(its, {
-        ...asked,
+      const opened = client.connect(env, {
+        ...options,
         onState(state) {
           if (state === "suspended") {
             void opened.then((session) => session.close());
             current = open();
           }
-          asked.onState?.(state);
+          options.onState?.(state);
         },
       });
       return opened;

@@ -3,22 +3,23 @@ import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import type { Recipe } from "../recipes.ts";
-import { anyServer, isolate, SESSION } from "../scenery.ts";
+import { anyServer, isolate, SESSION } from "../helpers.ts";
+import { REGISTERED } from "../properties.ts";
 
 export const notRegisteredAgain: Mode = mode({
   number: 14,
   title: "a service does not register again after its session expires",
   reported: "memq#55, fluss#1004, kazoo#491, galaxy#43",
   whose: "user",
-  breaks: "ann is found",
+  breaks: REGISTERED,
   naive: registeredOnce,
   careful: ({ recipes }) => recipes.registration,
   plan: { faultPeriod: 5 * SESSION },
-  async play(world, registration) {
+  async test(world, registration) {
     await (await world.connect()).create("/services");
-    eventually(world, "ann is found", () => world.tree().has("/services/ann"));
-    const ann = world.process("ann", async (its) => {
-      await registration(its, "/services/ann", anyServer(world), "ann");
+    eventually(world, REGISTERED, () => world.tree().has("/services/ann"));
+    const ann = world.process("ann", async (env) => {
+      await registration(env, "/services/ann", anyServer(world), "ann");
     });
     await ann.done;
     await world.sleep(100);
@@ -28,8 +29,8 @@ export const notRegisteredAgain: Mode = mode({
 });
 
 function registeredOnce(client: Adapter): Recipe<object, [data: string]> {
-  return async (its, path, asked, data) => {
-    const zk = await client.connect(its, asked);
+  return async (env, path, options, data) => {
+    const zk = await client.connect(env, options);
     await zk.create(path, data, "ephemeral");
     return { close: () => zk.close() };
   };

@@ -1,11 +1,12 @@
 import { eventually } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import type { ConnectToLook } from "../naive-library.ts";
+import type { ConnectReadOnly } from "../naive-library.ts";
 import { connectNaively } from "../naive-library.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
+import { WATCH_FIRES } from "../properties.ts";
 
-/** Together more than a server takes in one request. */
+/** Together the paths exceed the server's limit for one request. */
 const WATCHES = 120;
 const NAME = "long-".repeat(400);
 
@@ -14,20 +15,22 @@ export const tooManyWatches: Mode = mode({
   title: "the setWatches request exceeds the server's size limit",
   reported: "go-zookeeper#167, ZOOKEEPER-706",
   whose: "client",
-  breaks: "ann hears of the change",
-  naive: (): ConnectToLook => connectNaively,
+  breaks: WATCH_FIRES,
+  naive: (): ConnectReadOnly => connectNaively,
   careful:
-    (client): ConnectToLook =>
-    (its, asked) =>
-      client.connect(its, asked),
+    (client): ConnectReadOnly =>
+    (env, options) =>
+      client.connect(env, options),
   plan: { config: { juteMaxBuffer: 200_000 } },
-  async play(world, connect) {
+  async test(world, connect) {
     const zk = await world.connect();
-    let heard = false;
-    eventually(world, "ann hears of the change", () => heard, 1000);
-    const ann = world.process("ann", async (its) => {
-      const session = await connect(its, anyServer(world));
-      const watches = Array.from({ length: WATCHES }, (_, n) => session.exists(`/${NAME}${n}`, () => (heard = true)));
+    let hasFired = false;
+    eventually(world, WATCH_FIRES, () => hasFired, 1000);
+    const ann = world.process("ann", async (env) => {
+      const session = await connect(env, anyServer(world));
+      const watches = Array.from({ length: WATCHES }, (_, n) =>
+        session.exists(`/${NAME}${n}`, () => (hasFired = true)),
+      );
       await Promise.all(watches);
     });
     await ann.done;

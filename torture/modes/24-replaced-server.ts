@@ -3,9 +3,10 @@ import { always } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import { withConnect } from "../naive-session.ts";
-import { SESSION } from "../scenery.ts";
+import { SESSION } from "../helpers.ts";
+import { FOLLOWS_DNS } from "../properties.ts";
 
 const NAME = "zookeeper.example.com";
 
@@ -14,38 +15,38 @@ export const replacedServer: Mode = mode({
   title: "a server's address changes, and the client keeps the old one",
   reported: "ZOOKEEPER-2184, ZOOKEEPER-2614, kazoo#794, vitess#4866, pravega#3651",
   whose: "client",
-  breaks: "ann finds the new server",
+  breaks: FOLLOWS_DNS,
   naive: resolvingOnce,
   careful: (client) => client,
   plan: { names: { [NAME]: "server1" }, faultPeriod: 6 * SESSION },
-  async play(world, client) {
+  async test(world, client) {
     await (await world.connect({ hosts: "server3:2181" })).create("/found");
     let found = false;
-    const ann = world.process("ann", async (its) => {
-      const session = await client.connect(its, { hosts: `${NAME}:2181`, sessionTimeout: 2 * SESSION });
-      await its.sleep(200);
-      found = await again(() => session.get("/found")).then(
+    const ann = world.process("ann", async (env) => {
+      const session = await client.connect(env, { hosts: `${NAME}:2181`, sessionTimeout: 2 * SESSION });
+      await env.sleep(200);
+      found = await retrying(() => session.get("/found")).then(
         () => true,
         () => false,
       );
-      if (!found) world.reportViolation("ann finds the new server", "her session ends before she does");
+      if (!found) world.reportViolation(FOLLOWS_DNS, "ann's session ended first");
     });
     await world.sleep(100);
     world.crash("server1", Infinity);
     world.rename(NAME, "server2");
     const until = world.now + 5 * SESSION;
-    always(world, "ann finds the new server", () => found || world.now < until);
+    always(world, FOLLOWS_DNS, () => found || world.now < until);
     await ann.done;
   },
 });
 
 /** Resolves the servers' names only once. */
 function resolvingOnce(client: Adapter): Adapter {
-  return withConnect(client, async (its, asked) => {
-    const servers = asked.hosts.split(",").map(async (server) => {
+  return withConnect(client, async (env, options) => {
+    const servers = options.hosts.split(",").map(async (server) => {
       const [name, port] = server.split(":");
       return `${(await dns.promises.lookup(name!)).address}:${port}`;
     });
-    return client.connect(its, { ...asked, hosts: (await Promise.all(servers)).join(",") });
+    return client.connect(env, { ...options, hosts: (await Promise.all(servers)).join(",") });
   });
 }

@@ -3,8 +3,9 @@ import type { Adapter, Session } from "../adapter.ts";
 import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
-import { anyServer, loseRequest } from "../scenery.ts";
+import { retrying } from "../naive-lock.ts";
+import { anyServer, loseRequest } from "../helpers.ts";
+import { RETRIES_ARE_BOUNDED } from "../properties.ts";
 
 interface Poller {
   readonly client: Adapter;
@@ -20,25 +21,22 @@ export const retryStorm: Mode = mode({
   title: "retries multiply into a retry storm",
   reported: "CURATOR-209",
   whose: "user",
-  breaks: "ann asks as often as she needs to",
+  breaks: RETRIES_ARE_BOUNDED,
   naive: (client): Poller => ({ client, poll: pollAndRetry }),
   careful: (client): Poller => ({ client, poll: pollOneByOne }),
   plan: { faultPeriod: LASTS + 1000 },
-  async play(world, { client, poll }) {
+  async test(world, { client, poll }) {
     await (await world.connect()).create("/polled");
     let reads = 0;
     new PacketLog(["client"], (from, _to, says) => {
       if (from !== "ann" || !says.startsWith("getData /polled") || ++reads <= READS_MAX) return;
-      world.reportViolation(
-        "ann asks as often as she needs to",
-        `${reads} reads by now, where one every 20 ms is meant`,
-      );
+      world.reportViolation(RETRIES_ARE_BOUNDED, `${reads} reads so far, instead of one every 20 ms`);
     }).listen(world.backend.network);
     for (let nth = 5; nth < READS_MAX; nth *= 2) loseRequest(world, "ann", "getData /polled", nth);
     world.process(
       "ann",
-      async (its) => {
-        const session = await client.connect(its, anyServer(world));
+      async (env) => {
+        const session = await client.connect(env, anyServer(world));
         await poll(session, "/polled");
       },
       { daemon: true },
@@ -47,7 +45,7 @@ export const retryStorm: Mode = mode({
   },
 });
 
-/** Two people have thought of what to do about a lost connection. */
+/** The bug: a connection loss starts a second polling loop, and the first one continues. */
 async function pollAndRetry(zk: Session, path: string): Promise<void> {
   for (;;) {
     try {
@@ -62,7 +60,7 @@ async function pollAndRetry(zk: Session, path: string): Promise<void> {
 
 async function pollOneByOne(zk: Session, path: string): Promise<void> {
   for (;;) {
-    await again(() => zk.get(path));
+    await retrying(() => zk.get(path));
     await pause();
   }
 }

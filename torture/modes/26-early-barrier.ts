@@ -1,9 +1,10 @@
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Barrier, Recipe } from "../recipes.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
+import { BARRIER_WAITS } from "../properties.ts";
 
 const MEMBERS = ["ann", "bob", "carl"];
 
@@ -12,25 +13,25 @@ export const earlyBarrier: Mode = mode({
   title: "any watch event opens a barrier before all members arrive",
   reported: "apache/curator#1290",
   whose: "user",
-  breaks: "nobody begins before all are there",
+  breaks: BARRIER_WAITS,
   naive: barrierOfEvents,
   careful: ({ recipes }) => recipes.barrier,
-  async play(world, barrier) {
+  async test(world, barrier) {
     await (await world.connect()).create("/barrier");
     let arrived = 0;
     for (const name of MEMBERS) {
-      world.process(name, async (its) => {
-        const door = await barrier(its, "/barrier", anyServer(world), MEMBERS.length);
+      world.process(name, async (env) => {
+        const gate = await barrier(env, "/barrier", anyServer(world), MEMBERS.length);
         arrived++;
-        await door.enter();
+        await gate.enter();
         if (arrived < MEMBERS.length) {
           world.reportViolation(
-            "nobody begins before all are there",
-            `${name} begins when ${arrived} of ${MEMBERS.length} are`,
+            BARRIER_WAITS,
+            `${name} passed when ${arrived} of ${MEMBERS.length} members had arrived`,
           );
         }
-        await its.sleep(100);
-        await door.close();
+        await env.sleep(100);
+        await gate.close();
       });
       await world.sleep(100);
     }
@@ -39,14 +40,14 @@ export const earlyBarrier: Mode = mode({
 
 /** Every member but the last waits for any watch event. */
 function barrierOfEvents(client: Adapter): Recipe<Barrier, [count: number]> {
-  return async (its, path, asked, count) => {
-    const zk = await client.connect(its, asked);
+  return async (env, path, options, count) => {
+    const zk = await client.connect(env, options);
     return {
       async enter() {
-        await again(() => zk.create(`${path}/${its.name}`, "", "ephemeral"));
+        await retrying(() => zk.create(`${path}/${env.name}`, "", "ephemeral"));
         let changed = (): void => {};
         const change = new Promise<void>((resolve) => (changed = resolve));
-        if ((await again(() => zk.children(path, changed))).length < count) await change;
+        if ((await retrying(() => zk.children(path, changed))).length < count) await change;
       },
       close: () => zk.close(),
     };

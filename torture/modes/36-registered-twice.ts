@@ -2,24 +2,25 @@ import { eventually } from "../../testing/index.ts";
 import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Recipe } from "../recipes.ts";
-import { anyServer, SESSION } from "../scenery.ts";
+import { anyServer, SESSION } from "../helpers.ts";
+import { REGISTERED_ONCE } from "../properties.ts";
 
 export const registeredTwice: Mode = mode({
   number: 36,
   title: "a service registers on every reconnect and is listed twice",
   reported: "CURATOR-483",
   whose: "user",
-  breaks: "ann is found once",
+  breaks: REGISTERED_ONCE,
   naive: registeredOnConnection,
   careful: ({ recipes }) => recipes.registration,
-  async play(world, registration) {
+  async test(world, registration) {
     await (await world.connect()).create("/services");
     const found = (): number => [...world.tree("/services").values()].filter(({ data }) => data === "ann").length;
-    eventually(world, "ann is found once", () => found() === 1);
-    world.process("ann", async (its) => {
-      await registration(its, "/services/ann", anyServer(world), "ann");
+    eventually(world, REGISTERED_ONCE, () => found() === 1);
+    world.process("ann", async (env) => {
+      await registration(env, "/services/ann", anyServer(world), "ann");
     });
     await world.until(() => found() === 1);
     world.disconnect("ann");
@@ -28,13 +29,13 @@ export const registeredTwice: Mode = mode({
 });
 
 function registeredOnConnection(client: Adapter): Recipe<object, [data: string]> {
-  return async (its, path, asked, data) => {
+  return async (env, path, options, data) => {
     const register = async (): Promise<void> => {
       const zk = await session;
-      await again(() => zk.create(`${path}-`, data, "ephemeral_sequential"));
+      await retrying(() => zk.create(`${path}-`, data, "ephemeral_sequential"));
     };
     const onState = (state: string): void => void (state === "connected" && void register());
-    const session: Promise<Session> = client.connect(its, { ...asked, onState });
+    const session: Promise<Session> = client.connect(env, { ...options, onState });
     const zk = await session;
     return { close: () => zk.close() };
   };

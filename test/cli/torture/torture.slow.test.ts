@@ -1,4 +1,4 @@
-/** `vivarium torture`: what it prints, for ours and for somebody else's client, and what it says to mistakes. */
+/** `vivarium torture`: its output for our client and for another library, and its errors for bad input. */
 import { spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -38,29 +38,30 @@ test("a naive client fails and ours does not: exit code 0", async () => {
   );
 });
 
-test("a timeline says how", async () => {
+test("--timeline shows the fault of the failed run", async () => {
   await run([1], { timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
 });
 
-test("node-zookeeper-client runs as it is, and is not told that its session is over", async () => {
+test("node-zookeeper-client runs unchanged, and does not report an expiry during a partition", async () => {
   expect(await run([3, 12], { client: OTHERS })).toBe(1);
   expect(out).toMatch(/ 3 .* no recipe\n12 .* fails, seed 1 +fails, seed 1\n/);
+  expect(out).toContain('12: "session expiry is reported within two timeouts" is violated: ');
   expect(out).toContain("--only 12 --from 1 --seeds 1 --timeline\n");
 });
 
-test("what a client asked for is its own, also where it numbers requests from 0", async () => {
+test("the timeline attributes requests correctly for a client whose xids start at 0", async () => {
   await run([1], { client: OTHERS, timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/);
 });
 
-test("what a client throws need not get from one thread to another", async () => {
+test("a verdict can be sent between threads even if the client's error cannot be cloned", async () => {
   const connect = (): Promise<never> => Promise.reject(Object.assign(new Error("no"), { cause: { retry() {} } }));
   const verdict = await tryClient({ name: "bad", connect, recipes: {} }, 8, { seeds: 1, from: 1 });
   expect(structuredClone(verdict)).toMatchObject({ careful: { seed: 1, violation: { what: "Error: no" } } });
 });
 
-test("an adapter that breaks at once does not pass for one whose naive users fail", async () => {
+test("an adapter that throws on connect is reported, and does not count as the expected naive failure", async () => {
   const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.cjs`);
   writeFileSync(
     file,
@@ -74,7 +75,7 @@ test("an adapter that breaks at once does not pass for one whose naive users fai
   }
 });
 
-test("everything is printed before it ends, though the module goes on, and however slowly a pipe is read", () => {
+test("long output reaches a pipe in full before exit, even if the adapter keeps a timer running", () => {
   const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.mjs`);
   const long = "x".repeat(900_000);
   writeFileSync(
@@ -92,7 +93,7 @@ test("everything is printed before it ends, though the module goes on, and howev
   }
 });
 
-test("a module that is no adapter is named: exit code 2", async () => {
+test("a missing module, or one without an adapter, is named in the error: exit code 2", async () => {
   expect(await run([1], { client: "./missing.js" })).toBe(2);
   expect(err).toContain("--client: ./missing.js cannot be loaded");
   expect(
@@ -101,7 +102,7 @@ test("a module that is no adapter is named: exit code 2", async () => {
   expect(err).toContain("integer.js exports no `adapter`");
 });
 
-test("a failure that does not exist is refused", async () => {
+test("an unknown mode number is refused", async () => {
   const command = new Command("torture").exitOverride().configureOutput({ writeErr: (text) => void (err += text) });
   register(command);
   await expect(command.parseAsync(["--only", "1,99"], { from: "user" })).rejects.toThrow('Unknown failure mode "99"');

@@ -1,12 +1,12 @@
 /**
  * Ensembles of real processes on loopback, each member ours or Apache ZooKeeper 3.9, as one likes from start to
- * start over the same data directory. Between the members, and between clients and members, lies a {@link CutProxy}.
+ * start over the same data directory. Between the members, and between clients and members, lies a {@link FaultProxy}.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { modeOf } from "../../../real/servers/four-letter-word.ts";
-import { CutProxy } from "../../../real/proxy/fault-proxy.ts";
+import { FaultProxy } from "../../../real/proxy/fault-proxy.ts";
 import { until } from "../../support/until.ts";
 import { fourLetterWord, freePort, type Process, temporaryDirectory } from "./processes.ts";
 import { DEFAULTS, type LaunchOptions, launchServer, linesOf, type ServerKind, type Settings } from "./servers.ts";
@@ -34,7 +34,7 @@ export interface EnsembleOptions extends Pick<LaunchOptions, "javaFlags" | "apac
 /** How soon a member that is alive answers `srvr`. */
 const WORD_TIMEOUT = 1000;
 /** A leader of Java's listens only once it knows that it leads, which others may know sooner. */
-const QUORUM_PATIENCE = 500;
+const QUORUM_RETRY_MS = 500;
 const LOG_TAIL_CHARACTERS = 6000;
 
 /** Short ticks: an election is over in a second, a silent peer is given up after two. */
@@ -184,10 +184,10 @@ function listens(port: number): Promise<boolean> {
 
 export class Ensemble {
   readonly members: readonly Member[];
-  readonly proxy: CutProxy | undefined;
+  readonly proxy: FaultProxy | undefined;
   readonly directory: string;
 
-  private constructor(members: readonly Member[], proxy: CutProxy | undefined, directory: string) {
+  private constructor(members: readonly Member[], proxy: FaultProxy | undefined, directory: string) {
     this.members = members;
     this.proxy = proxy;
     this.directory = directory;
@@ -201,7 +201,7 @@ export class Ensemble {
       const ports = [await freePort(), await freePort(), await freePort()];
       members.push(new Member(index + 1, kind, ports, directory, options));
     }
-    const proxy = options.proxied === false ? undefined : new CutProxy();
+    const proxy = options.proxied === false ? undefined : new FaultProxy();
     const ensemble = new Ensemble(members, proxy, directory);
     for (const member of members) await ensemble.#configure(member, options);
     return ensemble;
@@ -260,8 +260,8 @@ export class Ensemble {
       return [quorumPort, electionPort];
     }
     const from = member.name;
-    const patience = QUORUM_PATIENCE;
-    const quorum = await proxy.open({ from, to, port: "quorum", target: quorumPort, patience });
+    const retryFor = QUORUM_RETRY_MS;
+    const quorum = await proxy.open({ from, to, port: "quorum", target: quorumPort, retryFor });
     return [quorum, await proxy.open({ from, to, port: "election", target: electionPort })];
   }
 

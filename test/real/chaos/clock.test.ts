@@ -13,11 +13,11 @@ test.each<[string, ControlFault[], number]>([
   ["a fault that never ends counts", [pause(Infinity)], 0],
   ["a heal ends a fault", [pause(50_000), { kind: "heal" }], 2000],
   ["a scheduled fault may be far longer than the timeout", [pause(90_000)], 92_000],
-])("%s", (_name, faults, excused) => {
+])("%s", (_name, faults, underFaults) => {
   const clock = newClock(...faults);
   for (const fault of faults) clock.struck(fault, 1000);
   clock.advance(100_000, false);
-  expect([clock.excused, clock.elapsed]).toEqual([excused, 100_000 - excused]);
+  expect([clock.underFaults, clock.elapsed]).toEqual([underFaults, 100_000 - underFaults]);
 });
 
 test("the clock stands still for as long as a session is kept away", () => {

@@ -12,7 +12,7 @@ import type { Struck } from "../../../real/control/injector.ts";
 import { plannedSchema } from "../../../real/control/records.ts";
 import { read } from "../../../sim/base/schema.ts";
 
-type Program = (random: Prng) => readonly string[];
+type Program = (prng: Prng) => readonly string[];
 const SESSION = "session 1.0 for 2000 ms";
 const reply = (request: string) => `${request}: done, zxid 1:1`;
 
@@ -47,10 +47,10 @@ function search(
   program: Program,
   { seed = 1, runs = 20, span = Infinity, faults = CATEGORIES as readonly Category[] } = {},
 ) {
-  const random = new Prng(seed);
-  const placer = new Placer(play(program(random), { ...DEFAULTS, seed, faults: [] }), 1, { runs, span, faults });
+  const prng = new Prng(seed);
+  const placer = new Placer(play(program(prng), { ...DEFAULTS, seed, faults: [] }), 1, { runs, span, faults });
   const played = Array.from({ length: runs }, (_, i) => {
-    const run = play(program(random), placer.next(seed + i));
+    const run = play(program(prng), placer.next(seed + i));
     placer.learn(run, run.struck);
     return run;
   });
@@ -58,10 +58,10 @@ function search(
   return { placer, retried, schedules: played.map(({ schedule }) => schedule) };
 }
 
-function suite(rootOf: (test: number, random: Prng) => string): Program {
-  return (random) =>
+function suite(rootOf: (test: number, prng: Prng) => string): Program {
+  return (prng) =>
     Array.from({ length: 11 }, (_, i) => {
-      const root = rootOf(i, random);
+      const root = rootOf(i, prng);
       const setUp = [`exists ${root}`, `create ${root}`, `create ${root}/jobs`, ...Array(3).fill(`setData ${root}`)];
       return [
         SESSION,
@@ -69,14 +69,13 @@ function suite(rootOf: (test: number, random: Prng) => string): Program {
       ];
     }).flat();
 }
-const letters = (random: Prng, from: string) =>
-  Array.from({ length: 12 }, () => from[random.below(from.length)]).join("");
+const letters = (prng: Prng, from: string) => Array.from({ length: 12 }, () => from[prng.below(from.length)]).join("");
 
 test.each([
   ["numbered", suite((i) => `/test${i}`)],
   ["shared", suite(() => "/app")],
-  ["hexadecimal", suite((_, random) => `/t-${letters(random, "0123456789abcdef")}`)],
-  ["random", suite((_, random) => `/${letters(random, "ghijklmnopqrstuvwxyz")}`)],
+  ["hexadecimal", suite((_, prng) => `/t-${letters(prng, "0123456789abcdef")}`)],
+  ["random", suite((_, prng) => `/${letters(prng, "ghijklmnopqrstuvwxyz")}`)],
 ])("the sequential create of each of 11 tests loses its reply within 20 runs, with %s paths", (_name, program) => {
   const creates = program(new Prng(1)).flatMap((line, i) => (line.includes("/job-") ? [i] : []));
   expect(creates).toHaveLength(11);

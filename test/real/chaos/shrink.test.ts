@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { patienceFor } from "../../../real/chaos/failure.ts";
+import { hangLimitsFor } from "../../../real/chaos/failure.ts";
 import type { Outcome } from "../../../real/chaos/run.ts";
 import { DEFAULTS } from "../../../real/chaos/schedule.ts";
 import { shrink } from "../../../real/chaos/shrink.ts";
@@ -76,6 +76,6 @@ test("a trigger no longer counts the retry of a fault that is removed", async ()
 
 test("a trial of a hang waits twice as long as any run has needed, and a session timeout", () => {
   const hung = { schedule: { ...DEFAULTS, faults }, pace: { silence: 300, total: 60_000 } };
-  expect(patienceFor(hung, { silence: 500, total: 4000 })).toEqual({ silence: 3000, total: 10_000 });
-  expect(patienceFor(hung, undefined)).toEqual({ silence: 2600, total: Infinity });
+  expect(hangLimitsFor(hung, { silence: 500, total: 4000 })).toEqual({ silence: 3000, total: 10_000 });
+  expect(hangLimitsFor(hung, undefined)).toEqual({ silence: 2600, total: Infinity });
 });

@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { Logs } from "../../../real/observe/txn-logs.ts";
-import { slowed } from "../../../real/pace.ts";
+import { slowed } from "../../../real/adapt-scenario.ts";
 import { OrderedEvents } from "../../../real/observe/ordered-events.ts";
 import type { FactName } from "../../../sim/world/host/facts.ts";
 import { scenario } from "../../../sim/scenario/scenario.ts";
@@ -14,21 +14,23 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
 /** Facts as processes told them: `at` is when, their order is that in which they came in. */
-function judged(...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]) {
-  const testimony = new OrderedEvents();
-  for (const [at, host, name, a, b = 0] of facts) testimony.add(at, (listener) => listener.fact(host, name, a, b));
+function violationsIn(
+  ...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]
+) {
+  const events = new OrderedEvents();
+  for (const [at, host, name, a, b = 0] of facts) events.add(at, (listener) => listener.fact(host, name, a, b));
   const blamed: string[] = [];
   const history = new ClientHistory(
     () => 0,
     () => 0,
   );
-  testimony.judge({
+  events.check({
     scenario: scenario({}),
     history,
     logs: new Logs(root),
     began: 100,
     tip: 0,
-    blame: (invariant, what) => void blamed.push(`${invariant}: ${what}`),
+    report: (invariant, what) => void blamed.push(`${invariant}: ${what}`),
   });
   return blamed;
 }
@@ -36,17 +38,17 @@ function judged(...facts: readonly (readonly [at: number, host: string, name: Fa
 const EPOCH = 0x1_0000_0000;
 
 test("two leaders of one epoch are found, and trees that differ after the same transaction", () => {
-  expect(judged([1, "server1", "established", 1], [2, "server2", "established", 1])).toEqual([
+  expect(violationsIn([1, "server1", "established", 1], [2, "server2", "established", 1])).toEqual([
     "I2: server2 leads epoch 1, which server1 has led",
   ]);
-  expect(judged([1, "server1", "applied", EPOCH + 1, 0xa], [2, "server2", "applied", EPOCH + 1, 0xb])).toEqual([
+  expect(violationsIn([1, "server1", "applied", EPOCH + 1, 0xa], [2, "server2", "applied", EPOCH + 1, 0xb])).toEqual([
     "D6: after 1:1 server2 has the digest b, server1 a",
   ]);
 });
 
 test("what came in late is heard when it was decided", () => {
-  expect(judged([5, "server1", "proposed", EPOCH + 1], [1, "server1", "established", 1])).toEqual([]);
-  expect(judged([1, "server1", "proposed", EPOCH + 1], [5, "server1", "established", 1])).toEqual([
+  expect(violationsIn([5, "server1", "proposed", EPOCH + 1], [1, "server1", "established", 1])).toEqual([]);
+  expect(violationsIn([1, "server1", "proposed", EPOCH + 1], [5, "server1", "established", 1])).toEqual([
     "I1: server1 proposed 1:1, but that epoch has no leader yet",
   ]);
 });

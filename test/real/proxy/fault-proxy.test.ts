@@ -1,7 +1,7 @@
 /** The network of `vivarium replay --real`: what goes wrong with it, seen by sockets at both ends. */
 import net from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { CutProxy } from "../../../real/proxy/fault-proxy.ts";
+import { FaultProxy } from "../../../real/proxy/fault-proxy.ts";
 import { freePort } from "../../../real/servers/free-port.ts";
 import type { Address } from "../../../core/actor.ts";
 import { Writer } from "../../../core/jute/writer.ts";
@@ -26,7 +26,7 @@ class End {
   }
 }
 
-let proxy: CutProxy;
+let proxy: FaultProxy;
 let server: net.Server;
 let target: number;
 let port: number;
@@ -34,7 +34,7 @@ const accepted: End[] = [];
 const ends: End[] = [];
 
 beforeEach(async () => {
-  proxy = new CutProxy();
+  proxy = new FaultProxy();
   target = await freePort();
   server = net.createServer((socket) => void accepted.push(new End(socket)));
   await new Promise<void>((resolve) => server.listen(target, "127.0.0.1", resolve));

@@ -2,23 +2,24 @@ import type { Adapter } from "../adapter.ts";
 import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Counter, Recipe } from "../recipes.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
+import { ADDS_ONCE } from "../properties.ts";
 
-export const ownFirstTry: Mode = mode({
+export const retriedWriteConflict: Mode = mode({
   number: 17,
   title: "a retried write conflicts with its own first attempt",
   reported: "HBASE-23261",
   whose: "user",
-  breaks: "what is added counts once",
+  breaks: ADDS_ONCE,
   naive: compareAndSet,
   careful: ({ recipes }) => recipes.counter,
-  async play(world, counter) {
+  async test(world, counter) {
     await (await world.connect()).create("/numbers");
     const adders = ["ann", "bob"].map((name) =>
-      world.process(name, async (its) => {
-        const number = await counter(its, "/numbers/one", anyServer(world));
+      world.process(name, async (env) => {
+        const number = await counter(env, "/numbers/one", anyServer(world));
         await number.add(1);
         world.loseReply(name, 1);
         for (let more = 2; more > 0; more--) await number.add(1);
@@ -26,27 +27,27 @@ export const ownFirstTry: Mode = mode({
       }),
     );
     await Promise.all(adders.map(({ done }) => done));
-    const carl = world.process("carl", async (its) => {
-      const number = await counter(its, "/numbers/one", anyServer(world));
+    const carl = world.process("carl", async (env) => {
+      const number = await counter(env, "/numbers/one", anyServer(world));
       return number.add(0);
     });
     const sum = await carl.done;
-    if (sum !== 6) world.reportViolation("what is added counts once", `1 was added 6 times, and the sum is ${sum}`);
+    if (sum !== 6) world.reportViolation(ADDS_ONCE, `1 was added 6 times, and the sum is ${sum}`);
   },
 });
 
 /** Reads, then writes conditionally on the version. */
 function compareAndSet(client: Adapter): Recipe<Counter> {
-  return async (its, path, asked) => {
-    const zk = await client.connect(its, asked);
-    await again(() => zk.create(path, "0")).catch(() => {});
+  return async (env, path, options) => {
+    const zk = await client.connect(env, options);
+    await retrying(() => zk.create(path, "0")).catch(() => {});
     return {
       async add(delta) {
         for (;;) {
-          const { data, version } = await again(() => zk.get(path));
+          const { data, version } = await retrying(() => zk.get(path));
           const sum = Number(data) + delta;
           try {
-            await again(() => zk.set(path, String(sum), version));
+            await retrying(() => zk.set(path, String(sum), version));
             return sum;
           } catch (error) {
             if (!isCode(error, "BADVERSION")) throw error;

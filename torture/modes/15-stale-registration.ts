@@ -4,24 +4,25 @@ import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import type { Recipe } from "../recipes.ts";
-import { anyServer, SESSION } from "../scenery.ts";
+import { anyServer, SESSION } from "../helpers.ts";
+import { REGISTERED } from "../properties.ts";
 
-export const registeredAlready: Mode = mode({
+export const staleRegistration: Mode = mode({
   number: 15,
   title: "a restarted service relies on the node of its old session",
   reported: "KAFKA-7165, KAFKA-14845, KAFKA-1387",
   whose: "user",
-  breaks: "ann is found",
-  naive: contentWithAnyNode,
+  breaks: REGISTERED,
+  naive: ignoringNodeExists,
   careful: ({ recipes }) => recipes.registration,
-  async play(world, registration) {
+  async test(world, registration) {
     await (await world.connect()).create("/services");
-    eventually(world, "ann is found", () => world.tree().has("/services/ann"));
+    eventually(world, REGISTERED, () => world.tree().has("/services/ann"));
     const ann = world.process(
       "ann",
-      async (its) => {
-        await registration(its, "/services/ann", anyServer(world), "ann");
-        await its.sleep(Infinity);
+      async (env) => {
+        await registration(env, "/services/ann", anyServer(world), "ann");
+        await env.sleep(Infinity);
       },
       { daemon: true },
     );
@@ -31,9 +32,9 @@ export const registeredAlready: Mode = mode({
   },
 });
 
-function contentWithAnyNode(client: Adapter): Recipe<object, [data: string]> {
-  return async (its, path, asked, data) => {
-    const zk = await client.connect(its, asked);
+function ignoringNodeExists(client: Adapter): Recipe<object, [data: string]> {
+  return async (env, path, options, data) => {
+    const zk = await client.connect(env, options);
     await zk.create(path, data, "ephemeral").catch((error: unknown) => {
       if (!isCode(error, "NODEEXISTS")) throw error;
     });

@@ -2,25 +2,26 @@ import { converges } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Cache, Recipe } from "../recipes.ts";
-import { anyServer, isolate } from "../scenery.ts";
+import { anyServer, isolate } from "../helpers.ts";
+import { CACHE_CONVERGES } from "../properties.ts";
 
-export const createdAnew: Mode = mode({
+export const recreatedNode: Mode = mode({
   number: 9,
   title: "a cache misses a node that was recreated with the same version",
   reported: "CURATOR-391",
   whose: "user",
-  breaks: "ann's cache has what the servers have",
+  breaks: CACHE_CONVERGES,
   naive: cacheOfVersions,
   careful: ({ recipes }) => recipes.cache,
-  async play(world, cache) {
+  async test(world, cache) {
     const zk = await world.connect();
     await zk.create("/settings", "old");
     let contents: Cache["contents"] = () => new Map();
-    converges(world, "ann's cache has what the servers have", "/settings", () => contents());
-    world.process("ann", async (its) => {
-      const settings = await cache(its, "/settings", anyServer(world));
+    converges(world, CACHE_CONVERGES, "/settings", () => contents());
+    world.process("ann", async (env) => {
+      const settings = await cache(env, "/settings", anyServer(world));
       contents = () => settings.contents();
     });
     await world.until(() => contents().size === 1);
@@ -31,16 +32,16 @@ export const createdAnew: Mode = mode({
   },
 });
 
-/** Reads a node again when its version is another one. */
+/** Reads a node again only if its version has changed. */
 function cacheOfVersions(client: Adapter): Recipe<Cache> {
-  return async (its, path, asked) => {
-    const zk = await client.connect(its, asked);
+  return async (env, path, options) => {
+    const zk = await client.connect(env, options);
     let known = { version: -1, data: "" };
-    const look = async (): Promise<void> => {
-      const stat = await again(() => zk.exists(path, () => void look()));
-      if (stat !== undefined && stat.version !== known.version) known = await again(() => zk.get(path));
+    const refresh = async (): Promise<void> => {
+      const stat = await retrying(() => zk.exists(path, () => void refresh()));
+      if (stat !== undefined && stat.version !== known.version) known = await retrying(() => zk.get(path));
     };
-    await look();
+    await refresh();
     return { contents: () => new Map([[path, known.data]]), close: () => zk.close() };
   };
 }

@@ -1,6 +1,6 @@
 /**
- * Plays a scenario with real server processes on loopback: the same clients, the same steps, the same faults wherever real
- * processes have them, the same judge. Time is real, so no two runs are the same; what must hold, holds in each.
+ * Runs a scenario on real server processes on loopback, with the simulator's clients and checkers, and the faults that
+ * real processes support. Time is real, so runs are not deterministic.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -34,27 +34,27 @@ import { RealClient } from "./clients.ts";
 import { RealEnsemble } from "./ensemble.ts";
 import type { ServerEvents } from "./observe/event-log.ts";
 import { Logs } from "./observe/txn-logs.ts";
-import { slowed, withDefaults } from "./pace.ts";
+import { slowed, withDefaults } from "./adapt-scenario.ts";
 import { monotonicMicros } from "./servers/messages.ts";
 import type { Checked } from "./observe/ordered-events.ts";
 import { Walk } from "./observe/walk.ts";
 import type { RealWorld } from "./world.ts";
 
 export interface RealOptions {
-  /** Leave the servers' directories where they are. */
+  /** Keep the servers' directories after the run. */
   readonly keep?: boolean;
-  /** How many times longer everything takes than the scenario says; absent: 1. */
+  /** The factor by which all times of the scenario are stretched. Default 1. */
   readonly slower?: number;
-  /** Leave nothing out of the story. */
+  /** Include every event in the timeline. */
   readonly full?: boolean;
-  /** Gets what there is to see before anything happens. */
-  readonly attach?: (stage: TranscriptSource) => void;
-  /** Ends it all at once; the promise is rejected with the signal's reason. */
+  /** Called before the run starts, to observe its clock and network. */
+  readonly attach?: (source: TranscriptSource) => void;
+  /** Aborts the run. The promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
 export interface RealReport {
-  /** The first thing that went wrong. */
+  /** The first violation. */
   readonly violation: Violation | undefined;
   readonly story: Omit<Timeline, "report">;
   readonly log: EventLog;
@@ -62,42 +62,42 @@ export interface RealReport {
   readonly premises: ReadonlyMap<string, number>;
   /** Branches of the protocol that were seen, and how often. */
   readonly marks: Report["marks"];
-  /** Which of the scenario's faults have struck. */
+  /** The indexes of the scenario's faults that were injected. */
   readonly struck: ReadonlySet<number>;
-  /** What clients lived through. */
+  /** The clients' requests and connections. */
   readonly history: Pick<ClientHistory, "calls" | "connections">;
-  /** By how much this machine was late at worst: a server may have been taken for dead for nothing. */
+  /** The worst timer delay. A large one can cause spurious timeouts between servers. */
   readonly lateness: Millis;
-  /** Of the servers, if it was kept. */
+  /** The servers' directory, with `keep`. */
   readonly directory: string | undefined;
 }
 
-/** A process may take long to start on a busy machine, and a disk to write. */
-const SLOWNESS: Millis = 20_000;
-const LOOK_MS = 5;
+/** Added to time limits, for slow process starts and disk writes on a busy machine. */
+const SLACK: Millis = 20_000;
+const POLL_MS = 5;
 const KEEP_LOGS_MS = 100;
 const READER: Omit<ClientPlan, "steps"> = { pipeline: 16, sessionTimeout: 2000 };
 
 /** Ends every process it started, whatever happens. */
-export async function playForReal(scenario: Scenario, options: RealOptions = {}): Promise<RealReport> {
+export async function runOnRealServers(scenario: Scenario, options: RealOptions = {}): Promise<RealReport> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-real-"));
-  const play = new Play(slowed(withDefaults(scenario), options.slower ?? 1), options, directory);
-  // Should this process have to end in the middle of it all.
+  const run = new RealRun(slowed(withDefaults(scenario), options.slower ?? 1), options, directory);
+  // Cleans up if this process exits during the run.
   const exited = (): void => {
-    play.abandon();
+    run.abandon();
     fs.rmSync(directory, { recursive: true, force: true });
   };
   process.on("exit", exited);
   try {
-    return await play.live();
+    return await run.run();
   } finally {
-    await play.end();
+    await run.end();
     process.off("exit", exited);
     if (options.keep !== true) fs.rmSync(directory, { recursive: true, force: true });
   }
 }
 
-class Play {
+class RealRun {
   readonly #scenario: Scenario;
   readonly #options: RealOptions;
   readonly #directory: string;
@@ -105,8 +105,8 @@ class Play {
   readonly #logs: Logs;
   readonly #history: ClientHistory;
   readonly #prng: Prng;
-  readonly #blame: ReportViolation = (invariant, what, when = this.#since) => {
-    if (!mustHold(this.#world.budget, invariant)) return;
+  readonly #report: ReportViolation = (invariant, what, when = this.#elapsed) => {
+    if (!mustHold(this.#world.waivers, invariant)) return;
     this.#violation ??= { invariant, what, at: Math.floor(when / MICROS_PER_MILLI) };
   };
   #violation: Violation | undefined;
@@ -118,37 +118,37 @@ class Play {
     this.#directory = directory;
     this.#prng = new Prng(scenario.seed);
     this.#logs = new Logs(path.join(directory, "logs"));
-    const ensemble = new RealEnsemble(scenario, (what) => this.#blame("L2", what));
+    const ensemble = new RealEnsemble(scenario, (what) => this.#report("L2", what));
     this.#ensemble = ensemble;
-    const now = (): Micros => (ensemble.serves ? this.#since : 0);
+    const now = (): Micros => (ensemble.serves ? this.#elapsed : 0);
     options.attach?.({
       get now() {
         return now();
       },
       network: ensemble.network,
     });
-    // Its servers' epochs are known only afterwards.
+    // The servers' epochs are filled in after the run.
     this.#history = new ClientHistory(
-      () => this.#since,
+      () => this.#elapsed,
       () => 0,
     );
   }
 
-  async live(): Promise<RealReport> {
+  async run(): Promise<RealReport> {
     const locals = await this.#ensemble.layOut(path.join(this.#directory, "servers"));
     const keeping = setInterval(() => this.#logs.keep(this.#world.servers), KEEP_LOGS_MS);
     try {
-      await this.#ensemble.start((otherwise, condition) => this.#expect("L1", otherwise, SLOWNESS, condition));
+      await this.#ensemble.start((message, condition) => this.#expect("L1", message, SLACK, condition));
       await this.#addClients();
       this.#world.begin();
       await this.#until(this.#scenario.calmAt, () => false);
-      await this.#comeRound();
+      await this.#healAndRecover();
       await this.#endSession();
       const tip = await this.#readAll(locals);
       this.#events.ordered.close();
       await this.#world.end(false);
       this.#logs.keep(this.#world.servers);
-      return this.#report(tip);
+      return this.#buildReport(tip);
     } finally {
       clearInterval(keeping);
     }
@@ -157,7 +157,7 @@ class Play {
   end(): Promise<void> {
     return this.#world.end(true);
   }
-  /** The same, without waiting for anybody. */
+  /** Kills the servers without waiting for them to exit. */
   abandon(): void {
     this.#ensemble.abandon();
   }
@@ -183,25 +183,25 @@ class Play {
       prng: this.#prng.fork(name),
       program,
       history: this.#history,
-      report: this.#blame,
+      report: this.#report,
     });
     return new RealClient(name, client);
   }
 
-  /** Nothing goes wrong any more: one leads and all follow, clients get done and are served. */
-  async #comeRound(): Promise<void> {
+  /** Heals all faults, then expects a leader that all servers follow, and that clients finish and are served. */
+  async #healAndRecover(): Promise<void> {
     this.#world.strike({ kind: "heal" });
     for (const server of this.#world.servers) server.start();
-    const patience = recoveryLimitOf(this.#scenario) + SLOWNESS;
-    await this.#expect("L1", "no leader that all servers follow", patience, () => this.#events.isUnited);
+    const timeout = recoveryLimitOf(this.#scenario) + SLACK;
+    await this.#expect("L1", "no leader that all servers follow", timeout, () => this.#events.allFollowLeader);
     const { clients } = this.#world;
     const served = (): boolean => clients.every(({ client }) => client.settled);
-    await this.#expect("L1", "clients do not finish", patience + DONE_WITHIN, served);
+    await this.#expect("L1", "clients do not finish", timeout + DONE_WITHIN, served);
     clients.forEach((client, i) => client.play(new Script(livenessSteps(i, this.#scenario.ensemble))));
-    await this.#expect("L1", "clients are not served", patience, served);
+    await this.#expect("L1", "clients are not served", timeout, served);
   }
 
-  /** The first client dies. Its session ends in time, on every server; nobody else's does. */
+  /** Kills the first client. Its session, and no other, must expire in time on every server. */
   async #endSession(): Promise<void> {
     const { clients } = this.#world;
     const [dying] = clients;
@@ -209,65 +209,65 @@ class Play {
     const { session } = dying.client;
     const expired = clients.map(({ client }) => client.expired);
     this.#world.strike({ kind: "crash", host: dying.name, seed: 0, down: Infinity });
-    const otherwise = `session ${formatSession(session)} of a dead client does not expire`;
-    const within = expiryLimitOf(this.#scenario, 0) + SLOWNESS;
-    await this.#expect("E2", otherwise, within, () => this.#events.allClosed(session));
-    // A session lives two ticks at least; on a machine that is so late nobody can say that he kept his alive.
+    const message = `session ${formatSession(session)} of a dead client does not expire`;
+    const within = expiryLimitOf(this.#scenario, 0) + SLACK;
+    await this.#expect("E2", message, within, () => this.#events.allClosed(session));
+    // The shortest session is two ticks. If this process was a tick late, a live client may have missed its pings.
     if (this.#lateness >= this.#scenario.config.tickTime!) return;
     clients.forEach(({ client, name }, i) => {
-      if (client.expired > expired[i]!) this.#blame("E2", `${name} lost a session that it kept alive`);
+      if (client.expired > expired[i]!) this.#report("E2", `${name} lost a session that it kept alive`);
     });
   }
 
-  /** Reads every server's tree, and returns the zxid that all of them have come to. */
+  /** Reads every server's tree, and returns the zxid that all servers have reached. */
   async #readAll(locals: readonly LocalServer[]): Promise<number> {
     const readers = locals.map(({ clientPort }, i) =>
       this.#client(`reader${i + 1}`, new Map([[this.#ensemble.names[i]!, clientPort]]), new Walk(), READER),
     );
     for (const reader of readers) reader.start();
-    await this.#expect("L1", "the servers' trees cannot be read", recoveryLimitOf(this.#scenario) + SLOWNESS, () =>
+    await this.#expect("L1", "the servers' trees cannot be read", recoveryLimitOf(this.#scenario) + SLACK, () =>
       readers.every(({ client }) => client.settled),
     );
     for (const client of [...readers, ...this.#world.clients]) client.crash();
     const { tip } = this.#events;
-    await this.#expect("L1", "servers do not converge", SLOWNESS, () => this.#events.allHave(tip));
+    await this.#expect("L1", "servers do not converge", SLACK, () => this.#events.allHave(tip));
     return tip;
   }
 
-  #report(tip: number): RealReport {
-    const lasted = (this.#since / 1_000_000).toFixed(1);
+  #buildReport(tip: number): RealReport {
+    const lasted = (this.#elapsed / 1_000_000).toFixed(1);
     const { ordered, committed, factCount } = this.#events;
-    this.#logs.read(this.#blame);
+    this.#logs.read(this.#report);
     const stalled = this.#violation;
-    let judged: Checked = { premises: new Map(), txns: [] };
+    let checked: Checked = { premises: new Map(), txns: [] };
     if (stalled === undefined || stalled.invariant === "L1") {
-      // Where the ensemble did not come round, what it had committed is judged all the same: it may say why.
+      // Check the committed history even after a liveness violation, since a safety violation may be its cause.
       this.#violation = undefined;
-      judged = ordered.judge({
+      checked = ordered.check({
         scenario: this.#scenario,
         history: this.#history,
         logs: this.#logs,
         began: this.#ensemble.began,
         tip: stalled === undefined ? tip : committed,
-        blame: this.#blame,
+        report: this.#report,
       });
       this.#violation ??= stalled;
     }
     const eventLog = new EventLog();
     const marks = new Marks();
     const clock = { now: 0 };
-    const history = this.#ofScenario();
+    const history = this.#scenarioHistory();
     eventLog.attach(clock, history, this.#logs);
     marks.countClientMarks(history);
-    marks.countTxnMarks(judged.txns);
-    ordered.tell(this.#ensemble.began, [marks, eventLog], (instant) => (clock.now = instant));
+    marks.countTxnMarks(checked.txns);
+    ordered.deliver(this.#ensemble.began, [marks, eventLog], (instant) => (clock.now = instant));
     const end = `${factCount} events from ${this.#ensemble.names.length} processes in ${lasted} s`;
     const violation = this.#violation;
     return {
       violation,
       story: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
       log: eventLog,
-      premises: judged.premises,
+      premises: checked.premises,
       marks: marks.seen,
       struck: this.#world.struck,
       history,
@@ -276,8 +276,8 @@ class Play {
     };
   }
 
-  /** What its own clients have to tell. */
-  #ofScenario(): ClientEvents {
+  /** The history of the scenario's clients, without the final readers. */
+  #scenarioHistory(): ClientEvents {
     const names = new Set(clientsOf(this.#scenario));
     const { calls, connections, visits } = this.#history;
     const isOwn = ({ client }: { readonly client: string }): boolean => names.has(client);
@@ -290,29 +290,29 @@ class Play {
   get #events(): ServerEvents {
     return this.#ensemble.events;
   }
-  /** Since the ensemble first served: the scenario's instant 0. */
-  get #since(): Micros {
+  /** The time since the ensemble first served, which is the scenario's time 0. */
+  get #elapsed(): Micros {
     return monotonicMicros() - this.#ensemble.began;
   }
   get #now(): Millis {
-    return Math.floor(this.#since / MICROS_PER_MILLI);
+    return Math.floor(this.#elapsed / MICROS_PER_MILLI);
   }
 
-  async #expect(invariant: string, otherwise: string, within: Millis, condition: () => boolean): Promise<void> {
+  async #expect(invariant: string, message: string, within: Millis, condition: () => boolean): Promise<void> {
     if (this.#violation !== undefined) return;
     const holds = await this.#until(this.#now + within, condition);
-    if (!holds) this.#blame(invariant, `${otherwise} (within ${within} ms)`);
+    if (!holds) this.#report(invariant, `${message} (within ${within} ms)`);
   }
 
-  /** Waits for an instant, or for `condition`, which is returned. */
+  /** Waits until `condition` holds (true), or until `instant` has passed (false). */
   async #until(instant: Millis, condition: () => boolean): Promise<boolean> {
     for (;;) {
       this.#options.signal?.throwIfAborted();
       if (this.#violation !== undefined || condition()) return true;
       if (this.#now > instant) return false;
       const before = performance.now();
-      await pause(LOOK_MS);
-      this.#lateness = Math.max(this.#lateness, Math.floor(performance.now() - before - LOOK_MS));
+      await pause(POLL_MS);
+      this.#lateness = Math.max(this.#lateness, Math.floor(performance.now() - before - POLL_MS));
     }
   }
 }

@@ -3,11 +3,11 @@ import type { SimulatedBackend } from "../../testing/backend/simulated.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
 
 const LAST = 2 ** 31 - 1;
 
-export const numbersRunOut: Mode = mode({
+export const sequenceOverflow: Mode = mode({
   number: 33,
   title: "the sequence counter overflows at 2147483647",
   reported: "ZooKeeper's documentation, Sequence Nodes",
@@ -15,18 +15,18 @@ export const numbersRunOut: Mode = mode({
   breaks: "carl fails",
   naive: naiveLock,
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock");
     await world.sleep(50);
     (world.backend as SimulatedBackend).countFrom("/lock", LAST - 1);
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob", "carl", "dora"]) {
-      world.process(name, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
-        await holding.run(() => its.sleep(150));
+      world.process(name, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
+        await holding.run(() => env.sleep(150));
         await held.release();
-        await locksmith.close();
+        await mutex.close();
       });
       await world.sleep(100);
     }

@@ -1,28 +1,29 @@
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
+import { LIVENESS } from "../../testing/violation.ts";
 
-export const lostAnswer: Mode = mode({
+export const lostCreateReply: Mode = mode({
   number: 1,
   title: "a lost create reply leaves an orphan node that blocks the lock",
   reported: "Netflix/curator#3, accumulo#637, zk-ruby#54",
   whose: "user",
-  breaks: "everybody gets done",
+  breaks: LIVENESS,
   naive: naiveLock,
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock");
     world.loseReply("ann", 1);
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
-        await its.sleep(50);
+      world.process(name, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
+        await env.sleep(50);
         await held.release();
-        // The session goes on, as those of services do.
-        await its.sleep(500);
-        await locksmith.close();
+        // Keep the session open, as a service would.
+        await env.sleep(500);
+        await mutex.close();
       });
     }
   },

@@ -2,11 +2,11 @@ import { exclusive } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
 
-export const everybodysOwnClock: Mode = mode({
+export const clockSkew: Mode = mode({
   number: 37,
   title: "processes judge a timeout by their own clocks and disagree",
   reported: "ClickHouse#79071",
@@ -14,18 +14,18 @@ export const everybodysOwnClock: Mode = mode({
   breaks: "one at a time: the lock",
   naive: lockWithDeadline,
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
+      world.process(name, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
         await holding.run(async () => {
-          for (let rest = 30; rest > 0 && held.held; rest--) await its.sleep(10);
+          for (let remaining = 30; remaining > 0 && held.held; remaining--) await env.sleep(10);
         });
         await held.release();
-        await locksmith.close();
+        await mutex.close();
       });
       if (name === "bob") world.strike({ kind: "stepWall", host: name, by: 60_000 });
       await world.sleep(50);
@@ -37,11 +37,11 @@ const LEASE = 10_000;
 
 /** The node holds a deadline, after which another process may take the lock. */
 function lockWithDeadline(client: Adapter): Recipe<Lock> {
-  return async (its, path, asked) => {
-    const zk = await client.connect(its, asked);
+  return async (env, path, options) => {
+    const zk = await client.connect(env, options);
     const acquire = async (): Promise<Held> => {
       for (;;) {
-        const { data, version } = await again(() => zk.get(path));
+        const { data, version } = await retrying(() => zk.get(path));
         const until = Date.now() + LEASE;
         const isMine =
           Date.now() > Number(data) &&
@@ -50,14 +50,14 @@ function lockWithDeadline(client: Adapter): Recipe<Lock> {
             () => false,
           ));
         if (!isMine) {
-          await its.sleep(20);
+          await env.sleep(20);
           continue;
         }
         return {
           get held() {
             return Date.now() < until;
           },
-          release: async () => void (await again(() => zk.set(path, "0"))),
+          release: async () => void (await retrying(() => zk.set(path, "0"))),
           write: async (node, text) => void (await zk.set(node, text)),
         };
       }

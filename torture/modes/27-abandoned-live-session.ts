@@ -2,31 +2,32 @@ import { eventually } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again, changeOf, firstOf } from "../naive-lock.ts";
+import { retrying, changeOf, firstOf } from "../naive-lock.ts";
 import type { Latch, Recipe } from "../recipes.ts";
-import { anyServer, isolate, SESSION } from "../scenery.ts";
+import { anyServer, isolate, SESSION } from "../helpers.ts";
+import { LEADER_IS_ELECTED } from "../properties.ts";
 
-export const twoClocksForASession: Mode = mode({
+export const abandonedLiveSession: Mode = mode({
   number: 27,
   title: "a leader abandons a session that is still alive, and none leads",
   reported: "SOLR-18301, SOLR-18298",
   whose: "user",
-  breaks: "somebody leads",
+  breaks: LEADER_IS_ELECTED,
   naive: impatientLatch,
   careful: ({ recipes }) => recipes.latch,
-  async play(world, latch) {
+  async test(world, latch) {
     await (await world.connect()).create("/latch");
     const leading = new Set<string>();
-    eventually(world, "somebody leads", () => leading.size === 1);
+    eventually(world, LEADER_IS_ELECTED, () => leading.size === 1);
     for (const name of ["ann", "bob"]) {
       world.process(
         name,
-        async (its) => {
-          const candidate = await latch(its, "/latch", anyServer(world));
+        async (env) => {
+          const candidate = await latch(env, "/latch", anyServer(world));
           for (;;) {
             if (candidate.leads) leading.add(name);
             else leading.delete(name);
-            await its.sleep(20);
+            await env.sleep(20);
           }
         },
         { daemon: true },
@@ -39,27 +40,27 @@ export const twoClocksForASession: Mode = mode({
   },
 });
 
-/** Takes its session for lost when it has been without a connection for half its time, and stands again. */
+/** After half a session timeout without a connection, assumes that its node is gone and creates another. */
 function impatientLatch(client: Adapter): Recipe<Latch> {
-  return async (its, path, asked) => {
+  return async (env, path, options) => {
     let leads = false;
     let own: string | undefined;
-    let patience: ReturnType<typeof setTimeout> | undefined;
-    const session = client.connect(its, {
-      ...asked,
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const session = client.connect(env, {
+      ...options,
       onState(state) {
-        clearTimeout(patience);
-        if (state === "connected" && own === undefined) void stand();
-        if (state === "suspended") patience = setTimeout(giveUp, SESSION / 2);
+        clearTimeout(timer);
+        if (state === "connected" && own === undefined) void runForLeader();
+        if (state === "suspended") timer = setTimeout(giveUp, SESSION / 2);
       },
     });
     const giveUp = (): void => {
       leads = false;
       own = undefined;
     };
-    const stand = async (): Promise<void> => {
+    const runForLeader = async (): Promise<void> => {
       const zk = await session;
-      own = await again(() => zk.create(`${path}/latch-`, "", "ephemeral_sequential"));
+      own = await retrying(() => zk.create(`${path}/latch-`, "", "ephemeral_sequential"));
       for (let first = await firstOf(zk, path); first !== own; first = await firstOf(zk, path)) {
         await changeOf(zk, first!);
       }

@@ -3,47 +3,48 @@ import type { Adapter, Session } from "../adapter.ts";
 import { isCode } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
+import { retrying } from "../naive-lock.ts";
 import type { Recipe } from "../recipes.ts";
-import { anyServer, SESSION } from "../scenery.ts";
+import { anyServer, SESSION } from "../helpers.ts";
+import { REGISTERED } from "../properties.ts";
 
-export const wrongSession: Mode = mode({
+export const nodeOfPreviousSession: Mode = mode({
   number: 28,
   title: "a service's node belongs to its previous session",
   reported: "helix#641",
   whose: "user",
-  breaks: "ann is found",
+  breaks: REGISTERED,
   naive: changingSessions,
   careful: ({ recipes }) => recipes.registration,
-  async play(world, registration) {
+  async test(world, registration) {
     await (await world.connect()).create("/services");
-    eventually(world, "ann is found", () => world.tree().has("/services/ann"));
+    eventually(world, REGISTERED, () => world.tree().has("/services/ann"));
     world.loseReply("ann", 1);
-    world.process("ann", async (its) => {
-      await registration(its, "/services/ann", anyServer(world), "ann");
+    world.process("ann", async (env) => {
+      await registration(env, "/services/ann", anyServer(world), "ann");
     });
     await world.sleep(2.5 * SESSION);
   },
 });
 
-/** Begins a new session when it loses its connection, and closes the old one when that is found again. */
+/** Opens a new session on a disconnect, and closes the old one when it reconnects. */
 function changingSessions(client: Adapter): Recipe<object, [data: string]> {
-  return async (its, path, asked, data) => {
+  return async (env, path, options, data) => {
     let current: Promise<Session>;
     const open = (): Promise<Session> => {
-      const opened = client.connect(its, {
-        ...asked,
+      const opened = client.connect(env, {
+        ...options,
         onState(state) {
           if (state === "suspended" && current === opened) current = open();
           if (state === "connected" && current !== opened)
-            void opened.then((session) => its.sleep(50).then(() => session.close()));
+            void opened.then((session) => env.sleep(50).then(() => session.close()));
         },
       });
       return opened;
     };
     current = open();
     const zk = await current;
-    await again(() => zk.create(path, data, "ephemeral")).catch((error: unknown) => {
+    await retrying(() => zk.create(path, data, "ephemeral")).catch((error: unknown) => {
       if (!isCode(error, "NODEEXISTS")) throw error;
     });
     return { close: async () => (await current).close() };

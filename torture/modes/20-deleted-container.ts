@@ -1,9 +1,9 @@
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
 
-export const reapedParent: Mode = mode({
+export const deletedContainer: Mode = mode({
   number: 20,
   title: "a lock's empty container is deleted under the next contender",
   reported: "CURATOR-308, CURATOR-435, CURATOR-180, kazoo#563",
@@ -12,17 +12,17 @@ export const reapedParent: Mode = mode({
   naive: naiveLock,
   careful: ({ recipes }) => recipes.lock,
   plan: { config: { containerCheckInterval: 50 } },
-  async play(world, lock) {
+  async test(world, lock) {
     await (await world.connect()).create("/lock", null, { mode: "container" });
-    world.process("ann", async (its) => {
-      const locksmith = await lock(its, "/lock", anyServer(world));
+    world.process("ann", async (env) => {
+      const mutex = await lock(env, "/lock", anyServer(world));
       for (let times = 10; times > 0; times--) {
-        const held = await locksmith.acquire();
-        await its.sleep(10);
+        const held = await mutex.acquire();
+        await env.sleep(10);
         await held.release();
-        await its.sleep(its.random() * 100);
+        await env.sleep(env.random() * 100);
       }
-      await locksmith.close();
+      await mutex.close();
     });
   },
 });

@@ -2,54 +2,52 @@ import { PacketLog } from "../../sim/wire/packet-log.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again, firstOf } from "../naive-lock.ts";
+import { retrying, firstOf } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
-import { anyServer } from "../scenery.ts";
+import { anyServer } from "../helpers.ts";
+import { NO_HERD } from "../properties.ts";
 
 const CONTENDERS = 12;
 
-export const herd: Mode = mode({
+export const herdEffect: Mode = mode({
   number: 34,
   title: "releasing a lock wakes every waiter (herd effect)",
   reported: "ZooKeeper's documentation, Recipes",
   whose: "user",
-  breaks: "a release wakes few",
-  naive: lockOfAll,
+  breaks: NO_HERD,
+  naive: lockWatchingAllChildren,
   careful: ({ recipes }) => recipes.lock,
-  async play(world, lock) {
+  async test(world, lock) {
     let notifications = 0;
     new PacketLog(["client"], (_from, _to, says) => void (notifications += says.startsWith("event") ? 1 : 0)).listen(
       world.backend.network,
     );
     await (await world.connect()).create("/lock");
     for (let index = 0; index < CONTENDERS; index++) {
-      world.process(`client${index + 1}`, async (its) => {
-        const locksmith = await lock(its, "/lock", anyServer(world));
-        const held = await locksmith.acquire();
-        await its.sleep(20);
+      world.process(`client${index + 1}`, async (env) => {
+        const mutex = await lock(env, "/lock", anyServer(world));
+        const held = await mutex.acquire();
+        await env.sleep(20);
         await held.release();
-        await locksmith.close();
+        await mutex.close();
         if (notifications > 2 * CONTENDERS) {
-          world.reportViolation(
-            "a release wakes few",
-            `${notifications} notifications for at most ${CONTENDERS} releases`,
-          );
+          world.reportViolation(NO_HERD, `${notifications} notifications for at most ${CONTENDERS} releases`);
         }
       });
     }
   },
 });
 
-/** Looks again whenever anything changes. */
-function lockOfAll(client: Adapter): Recipe<Lock> {
-  return async (its, path, asked) => {
-    const zk = await client.connect(its, asked);
+/** Every waiter watches the whole list of children. */
+function lockWatchingAllChildren(client: Adapter): Recipe<Lock> {
+  return async (env, path, options) => {
+    const zk = await client.connect(env, options);
     const acquire = async (): Promise<Held> => {
-      const own = await again(() => zk.create(`${path}/lock-`, "", "ephemeral_sequential"));
+      const own = await retrying(() => zk.create(`${path}/lock-`, "", "ephemeral_sequential"));
       for (;;) {
         let changed = (): void => {};
         const change = new Promise<void>((resolve) => (changed = resolve));
-        await again(() => zk.children(path, changed));
+        await retrying(() => zk.children(path, changed));
         if ((await firstOf(zk, path)) === own) break;
         await change;
       }

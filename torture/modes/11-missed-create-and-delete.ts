@@ -1,8 +1,9 @@
 import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { again } from "../naive-lock.ts";
-import { anyServer, isolate } from "../scenery.ts";
+import { retrying } from "../naive-lock.ts";
+import { anyServer, isolate } from "../helpers.ts";
+import { LIVENESS } from "../../testing/violation.ts";
 
 interface Waiting {
   readonly client: Adapter;
@@ -10,19 +11,19 @@ interface Waiting {
   readonly wait: (zk: Session, parent: string, name: string) => Promise<void>;
 }
 
-export const cameAndWent: Mode = mode({
+export const missedCreateAndDelete: Mode = mode({
   number: 11,
   title: "a node is created and deleted while its watcher is disconnected",
   reported: "ZooKeeper's documentation, Gotchas",
   whose: "user",
-  breaks: "everybody gets done",
+  breaks: LIVENESS,
   naive: (client): Waiting => ({ client, wait: untilItExists }),
-  careful: (client): Waiting => ({ client, wait: untilSomethingChanged }),
-  async play(world, { client, wait }) {
+  careful: (client): Waiting => ({ client, wait: untilChildrenChange }),
+  async test(world, { client, wait }) {
     const zk = await world.connect();
     await zk.create("/signals");
-    const ann = world.process("ann", async (its) => {
-      const session = await client.connect(its, anyServer(world));
+    const ann = world.process("ann", async (env) => {
+      const session = await client.connect(env, anyServer(world));
       await wait(session, "/signals", "go");
       await session.close();
     });
@@ -38,12 +39,12 @@ export const cameAndWent: Mode = mode({
 async function untilItExists(zk: Session, parent: string, name: string): Promise<void> {
   let arrived = (): void => {};
   const arrival = new Promise<void>((resolve) => (arrived = resolve));
-  if ((await again(() => zk.exists(`${parent}/${name}`, arrived))) === undefined) await arrival;
+  if ((await retrying(() => zk.exists(`${parent}/${name}`, arrived))) === undefined) await arrival;
 }
 
-/** The parent remembers that a child has come, also when it is gone. */
-async function untilSomethingChanged(zk: Session, parent: string, name: string): Promise<void> {
+/** A child watch on the parent fires after the reconnect, even if the child has been deleted again. */
+async function untilChildrenChange(zk: Session, parent: string, name: string): Promise<void> {
   let changed = (): void => {};
   const change = new Promise<void>((resolve) => (changed = resolve));
-  if (!(await again(() => zk.children(parent, changed))).includes(name)) await change;
+  if (!(await retrying(() => zk.children(parent, changed))).includes(name)) await change;
 }

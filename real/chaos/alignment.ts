@@ -1,22 +1,25 @@
-/** Finds the recorded step at which a fault really struck. A retry earlier in the run moves a trigger that counts lines. */
+/**
+ * Aligns a run with the baseline (the run without faults), to find the baseline step at which a fault was really
+ * injected. Triggers count replies, so an earlier retry makes them fire at another step than planned.
+ */
 import type { PacketPoint } from "../../sim/faults/when.ts";
 import type { Recording } from "./points.ts";
 import { kindOf } from "./points.ts";
 import type { Step } from "./steps.ts";
 
-/** Of the table that aligns two runs. Beyond it, a trigger is trusted if it met the right kind of step. */
+/** The size limit of the alignment table. Beyond it, a trigger is trusted if it fired at the right kind of step. */
 const CELLS_MAX = 4_000_000;
-/** Steps, which include the reconnect. */
+/** A request counts as retried if it is repeated within this many steps, including the reconnect. */
 const RETRY_WITHIN = 8;
 
-export interface Landing {
-  /** Of the baseline. */
+export interface Hit {
+  /** The baseline's step. */
   readonly step: Step;
   /** The client sent the same request once more than in the baseline. */
   readonly wasRetried: boolean;
 }
 
-export class Landings {
+export class Alignment {
   readonly #baseline: Recording;
   readonly #run: Recording;
   /** By client: the baseline's step for each of the run's. */
@@ -27,8 +30,8 @@ export class Landings {
     this.#run = run;
   }
 
-  /** Undefined if the trigger that was meant for `aim` met a step that the baseline does not have. */
-  of(aim: Step, when: PacketPoint): Landing | undefined {
+  /** The step at which the trigger that was planned for `aim` fired. Undefined if the baseline has no such step. */
+  of(aim: Step, when: PacketPoint): Hit | undefined {
     const { client } = aim;
     const met = counted(this.#run, when)[when.nth - 1];
     if (met === undefined) return undefined;
@@ -61,7 +64,7 @@ function stepsOf({ steps }: Recording, client: string): Step[] {
   return steps.filter((step) => step.client === client);
 }
 
-/** What is left of a step whose path may be random. */
+/** A step's operation and path depth, for comparing steps whose paths may be random. */
 export function shapeOf({ op, path }: Step): string {
   return `${op} ${path.split("/").length}`;
 }
@@ -84,7 +87,7 @@ function align(run: readonly Step[], baseline: readonly Step[]): Map<Step, Step>
   return pairs;
 }
 
-/** A kind that the other run lacks may have a random path. */
+/** The strings to align. A kind that the other run lacks may have a random path, so only its shape is used. */
 function tokensOf(steps: readonly Step[], others: readonly Step[]): string[] {
   const known = new Set(others.map((step) => kindOf(step, true)));
   return steps.map((step) => {

@@ -1,0 +1,49 @@
+/** Session options and faults that several failure modes use. */
+import type { Millis } from "../core/actor.ts";
+import type { Environment, Exclusive, World } from "../testing/index.ts";
+import type { SessionOptions } from "./adapter.ts";
+import type { Latch } from "./recipes.ts";
+
+export const SESSION: Millis = 1000;
+
+/** Options for a short session at any server. */
+export function anyServer(world: World): SessionOptions {
+  return { hosts: world.connectString, sessionTimeout: SESSION };
+}
+
+/** The connect string of these servers. */
+export function addressesOf(servers: readonly string[]): string {
+  return servers.map((server) => `${server}:2181`).join(",");
+}
+
+/**
+ * Resets the connection instead of delivering the client's nth request that starts with `request`. Call it before the
+ * client connects.
+ */
+export function loseRequest(world: World, client: string, request: string, nth: number = 1): void {
+  for (const server of world.servers) {
+    world.arm(
+      { says: request, nth, from: client, to: server },
+      { kind: "cut", from: client, to: server, how: "reset" },
+    );
+  }
+}
+
+/** Partitions a client from all servers. */
+export function isolate(world: World, client: string, lasts: Millis): void {
+  world.partition([[client], world.servers], lasts);
+}
+
+/** For `lasts` ms, keeps the calling process inside the section `leading` whenever its latch says that it leads. */
+export async function leadWhenever(env: Environment, leading: Exclusive, latch: Latch, lasts: Millis): Promise<void> {
+  let resign: (() => void) | undefined;
+  for (let remaining = lasts; remaining > 0; remaining -= 10) {
+    if (latch.leads) resign ??= leading.enter();
+    else {
+      resign?.();
+      resign = undefined;
+    }
+    await env.sleep(10);
+  }
+  resign?.();
+}

@@ -1,0 +1,34 @@
+import type { Mode } from "../mode.ts";
+import { mode } from "../mode.ts";
+import { retrying } from "../naive-lock.ts";
+import type { ConnectReadOnly } from "../naive-library.ts";
+import { connectNaively } from "../naive-library.ts";
+import { anyServer } from "../helpers.ts";
+import { LIVENESS } from "../../testing/violation.ts";
+
+/** Together the names exceed the naive client's limit for one reply. */
+const CHILDREN = 120;
+const NAME = "long-".repeat(400);
+
+export const oversizedReply: Mode = mode({
+  number: 23,
+  title: "a reply exceeds the client's size limit, and it retries forever",
+  reported: "ZOOKEEPER-2940, ZOOKEEPER-3593, pulsar#22373",
+  whose: "client",
+  breaks: LIVENESS,
+  naive: (): ConnectReadOnly => connectNaively,
+  careful:
+    (client): ConnectReadOnly =>
+    (env, options) =>
+      client.connect(env, options),
+  async test(world, connect) {
+    const zk = await world.connect();
+    await zk.create("/many");
+    await Promise.all(Array.from({ length: CHILDREN }, (_, n) => zk.create(`/many/${NAME}${n}`)));
+    world.process("ann", async (env) => {
+      const session = await connect(env, anyServer(world));
+      await retrying(() => session.children("/many"));
+      await session.close();
+    });
+  },
+});
