@@ -13,11 +13,11 @@ export class Configurations {
   /** One bit for an operation; those with unknown outcomes begin at a word of their own. */
   readonly #placed: Int32Array;
   readonly #definiteWords: number;
-  /** Every word before it is full. */
+  /** All words before this one are full. */
   #low = 0;
-  /** Every word behind it is empty, up to the unknown ones. */
+  /** All words after this one are empty, up to those of the unknown outcomes. */
   #high = 0;
-  /** Of the set. It changes with every bit that does (Zobrist's hashing). */
+  /** The hash of the set, updated with each bit (Zobrist hashing). */
   #hash = 0;
   /** Open addressing: where an entry begins in the words, plus one; 0 is a free slot. */
   #slots: Int32Array = new Int32Array(SLOTS_FIRST);
@@ -55,10 +55,7 @@ export class Configurations {
     if (word < this.#low) this.#low = word;
   }
 
-  /**
-   * Remembers that the search is here, after so many unknown outcomes in a row. False if it has been before, in a
-   * position that was no worse.
-   */
+  /** Records a visit, after that many unknown outcomes in a row. False if an earlier visit already covers it. */
   enter(state: number, inRow: number): boolean {
     const placed = this.#placed;
     const last = this.#definiteWords - 1;
@@ -124,7 +121,7 @@ export class Configurations {
   }
 }
 
-/** splitmix32's finisher. */
+/** The finalizer of splitmix32. */
 function mix(word: number): number {
   let z = word | 0;
   z = Math.imul(z ^ (z >>> 16), 0x21f0aaad);

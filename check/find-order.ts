@@ -11,7 +11,7 @@ export interface SearchLimits {
 }
 
 const STEPS = 10_000_000;
-/** What every part gets at first, so that one hard part does not keep a violation in another from being found. */
+/** The steps that each part gets first, so that one hard part cannot hide a violation in another. */
 const STEPS_FIRST = 10_000;
 const STEPS_GROWTH = 8;
 
@@ -49,8 +49,8 @@ export function findOrder<State, Input, Output>(
 }
 
 /**
- * One order for all parts. An operation takes effect at the latest call up to it in its part's order: that lies between
- * its own call and its return, and never goes back within a part.
+ * Merges the parts' orders. An operation takes effect at the latest call time up to it in its part's order. That lies
+ * between its own call and return, and never decreases within a part.
  */
 function merged<Input, Output>(orders: readonly (readonly Operation<Input, Output>[])[]): Operation<Input, Output>[] {
   const [only] = orders;

@@ -42,7 +42,7 @@ export class HistoryError extends Error {
   }
 }
 
-/** @throws {HistoryError} at the first operation that could not be true. */
+/** @throws {HistoryError} at the first malformed operation. */
 export function assertWellFormed({ operations, pipelined = false }: History): void {
   let sorted = true;
   let latest = -Infinity;
@@ -50,7 +50,7 @@ export function assertWellFormed({ operations, pipelined = false }: History): vo
     if (!Number.isFinite(called)) throw new HistoryError(index, `its call time ${called} is not a finite number`);
     // Written so that NaN fails, too.
     if (!(returned >= called)) throw new HistoryError(index, `it was called at ${called} and returned at ${returned}`);
-    // What was not answered may have come to anything; the search counts on that.
+    // An unanswered operation must have no output: the search relies on that.
     if (returned === Infinity && output !== undefined) {
       throw new HistoryError(index, "it has an answer, and the history does not say when that came (`returned`)");
     }
@@ -68,7 +68,7 @@ export function assertWellFormed({ operations, pipelined = false }: History): vo
       const complaint = `process ${process} called at ${called}, while it waited for an answer that came at ${before}`;
       throw new HistoryError(index, `${complaint}; a history in which that is right says that it is "pipelined"`);
     }
-    // Who never heard of an operation's end may go on all the same.
+    // A process may continue after an operation that got no reply.
     if (returned !== Infinity) answered.set(process, returned);
   }
 }

@@ -1,14 +1,15 @@
 /**
- * Looks for an order of one part's operations, in the way of Wing, Gong and Lowe: place one operation that may come next
- * after another, go back where it leads nowhere, and never look twice at the same set of operations in the same state.
- * Nothing is recursive, so no history is too long for the stack; it stops when it is told to, and can go on.
+ * Searches for a linearization of one part's operations (Wing and Gong; Lowe): it places one candidate at a time,
+ * backtracks at a dead end, and never visits the same set of operations in the same state twice. It is iterative, so no
+ * history overflows the stack, and it can be suspended and resumed.
  *
- * What may come next is every operation that was called before the first of the others returned. Three rules keep the
- * choices few without losing an order:
+ * The candidates are the operations that were called before the first unplaced one returned. Three rules prune them
+ * without losing an order:
  *
- * - A read that is right now is placed at once: it could not do any harm there, nor more good later.
- * - Of operations that ask for the same, one goes first (twins.ts).
- * - One of unknown outcome is tried last, only just before one that it makes a difference to, and few in a row at first.
+ * - A read that is valid in the current state is placed at once: it changes nothing, so placing it later cannot help.
+ * - Operations with the same input are tried in only one order (twins.ts).
+ * - An operation of unknown outcome is tried last, only directly before one that it affects, and at first only few in a
+ * row.
  */
 import { Configurations } from "./configurations.ts";
 import type { Operation } from "./history.ts";
@@ -18,23 +19,23 @@ import { findTwins } from "./twins.ts";
 import type { Violation } from "./verdict.ts";
 import { describe } from "./verdict.ts";
 
-/** How much of the longest order a report shows, and how many of those that wait. */
+/** How many placed and how many pending operations a report shows. */
 const LINES = 5;
-/** In place of an entry: the configuration is new, nothing has been tried. */
+/** A sentinel entry: the configuration is new, and nothing has been tried. */
 const NEW = -1;
 /**
- * An answer rarely needs several unknown outcomes at once, and trying all their orders is what takes longest: so it is
- * first looked for an order with few of them in a row.
+ * A result rarely needs several unknown outcomes at once, and trying all their orders is the slowest part. So the
+ * search first allows only few of them in a row.
  */
 const IN_ROW_FIRST = 1;
 const IN_ROW_GROWTH = 3;
-/** In place of a state. */
+/** A sentinel state. */
 const IMPOSSIBLE = -1;
 
 export class PartSearch<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #name: string;
-  /** By call, and those without an answer behind the others; reads among them are left out, they say nothing. */
+  /** Sorted by call, with the unanswered ones last. Unanswered reads constrain nothing, and are left out. */
   readonly #operations: readonly Operation<Input, Output>[];
   readonly #answered: number;
   readonly #reads: Uint8Array;
@@ -45,27 +46,30 @@ export class PartSearch<State, Input, Output> {
   readonly #states: State[] = [];
   readonly #numbers: Map<unknown, number> = new Map();
 
-  /** What was placed, in order, and what was so before: the state, and the return that had to be reached. */
+  /** The placed operations in order, each with the previous state and deadline. */
   readonly #placed: Int32Array;
   readonly #statesBefore: Int32Array;
   readonly #deadlinesBefore: Int32Array;
   #depth = 0;
   #state = 0;
-  /** The first operation to return of those that are not placed: nothing that was called later may come next. */
+  /** The deadline: the unplaced operation that returns first. No operation called after that may come next. */
   #deadline = 0;
   /** The entry to go on from. */
   #from = NEW;
 
-  /** How many of unknown outcome may come in a row, and whether there would have been more to try. */
+  /** The limit on unknown outcomes in a row, and whether it has pruned anything. */
   #inRowMax = IN_ROW_FIRST;
   #wasCutShort = false;
 
-  /** The latest deadline that any order met, and the first order that did: kept as a depth until it is taken apart. */
+  /**
+   * The latest deadline that any order reached, and the first such order, stored as a depth until the search
+   * backtracks.
+   */
   #furthest = -1;
   #furthestDepth = 0;
   #furthestState = 0;
   #longest: Int32Array | undefined;
-  /** How often the model was asked. */
+  /** The number of model steps. */
   steps = 0;
 
   constructor(model: Model<State, Input, Output>, { name, operations, before = [] }: Part<Input, Output>) {
@@ -88,7 +92,7 @@ export class PartSearch<State, Input, Output> {
     this.#state = this.#numberOf(state);
   }
 
-  /** Goes on for about so many steps. True: there is an order; false: there is none; undefined: not known yet. */
+  /** Runs for about `steps` steps. True: there is an order; false: there is none; undefined: not known yet. */
   run(steps: number): boolean | undefined {
     const end = this.steps + steps;
     while (this.steps < end) {
@@ -109,12 +113,12 @@ export class PartSearch<State, Input, Output> {
     return undefined;
   }
 
-  /** After `run` returned true: all that happened, in order. */
+  /** After `run` returned true: the operations that took effect, in order. */
   order(): Operation<Input, Output>[] {
     return Array.from(this.#placed.subarray(0, this.#depth), (i) => this.#operations[i]!);
   }
 
-  /** After `run` returned false: the answer that cannot be explained, and how far an explanation gets. */
+  /** After `run` returned false: the result that cannot be explained, and the longest valid order. */
   violation(): Violation<Input, Output> {
     const culprit = this.#operations[this.#furthest]!;
     const line = (i: number): string => `  ${describe(this.#operations[i]!, this.#model)}`;
@@ -142,7 +146,7 @@ export class PartSearch<State, Input, Output> {
     return { kind: "violation", operation: culprit, prefix, concurrent, explanation: lines.join("\n") };
   }
 
-  /** Places every read that is right in this state, and finds the deadline on the way. */
+  /** Places every read that is valid in this state, and finds the deadline on the way. */
   #placeReads(): void {
     const timeline = this.#timeline;
     let at = timeline.after(START);
@@ -193,8 +197,8 @@ export class PartSearch<State, Input, Output> {
   }
 
   /**
-   * Whether one of the unknown outcomes placed last could as well come after `i`, or never: then it is too early for it, and
-   * the order in which it comes later is tried elsewhere. `state` is the one that `i` leads to.
+   * Whether one of the last placed unknown outcomes could equally come after `i`, or never. If so this branch is
+   * redundant: the order in which it comes later is tried elsewhere. `state` is the state after `i`.
    */
   #isPremature(i: number, state: number): boolean {
     for (let at = this.#depth - 1; at >= 0 && this.#placed[at]! >= this.#answered; at--) {
@@ -213,12 +217,12 @@ export class PartSearch<State, Input, Output> {
     return false;
   }
 
-  /** Whether another that asks for the same goes first. */
+  /** Whether another operation with the same input goes first. */
   #yieldsToTwin(i: number): boolean {
     const twin = this.#twins?.[i] ?? -1;
     if (twin < 0 || this.#configurations.has(this.#bitOf(twin))) return false;
     if (this.#operations[twin]!.called > this.#operations[this.#deadline]!.returned) return false;
-    // One that was answered may not be possible now, where one that can answer anything is.
+    // An answered twin may be impossible in this state, while an unanswered one may have any result.
     return i < this.#answered || twin >= this.#answered || this.#step(this.#state, twin) !== undefined;
   }
 
@@ -229,7 +233,7 @@ export class PartSearch<State, Input, Output> {
     return this.#depth - at;
   }
 
-  /** Everything was tried: again, if something was left out. */
+  /** The search is exhausted. Repeat it if the limit on unknown outcomes pruned anything. */
   #tryHarder(): boolean {
     if (!this.#wasCutShort) return false;
     this.#wasCutShort = false;
@@ -253,7 +257,7 @@ export class PartSearch<State, Input, Output> {
   /** Takes back the last choice. False: there was none, everything has been tried. */
   #goBack(): boolean {
     this.#longest ??= this.#placed.slice(0, this.#furthestDepth);
-    // Most histories are right at the first try, and need not know.
+    // Most histories succeed without backtracking, so this is computed lazily.
     this.#twins ??= findTwins(this.#operations, this.#answered, (i) => this.#reads[i] === 1);
     while (this.#depth > 0) {
       const i = this.#placed[--this.#depth]!;
@@ -261,7 +265,7 @@ export class PartSearch<State, Input, Output> {
       this.#deadline = this.#deadlinesBefore[this.#depth]!;
       this.#configurations.unplace(this.#bitOf(i));
       this.#from = this.#timeline.unlift(i);
-      // A read was no choice.
+      // Placing a read was not a choice, so keep backtracking.
       if (this.#reads[i] === 0) return true;
     }
     return false;

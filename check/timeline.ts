@@ -32,7 +32,7 @@ export class Timeline {
     };
     let called = 0;
     for (const i of byReturn) {
-      // At the same instant calls come first: what touches overlaps.
+      // Intervals that touch count as overlapping, so at equal times calls come first.
       for (; called < answered && operations[called]!.called <= operations[i]!.returned; called++)
         append(2 * called + 1);
       append(2 * i + 2);

@@ -1,14 +1,15 @@
 /**
- * Operations that ask for the same thing are interchangeable: which of them came first is only worth trying once. Of those
- * that could come next, the one that has to be answered first goes first; whatever the other could do, it can do later.
- * Without this, ten writes of unknown outcome are a thousand histories.
+ * Operations with the same input (twins) are interchangeable, so only one order of them is tried. Among the candidates,
+ * the one that returns first goes first; the other can still take any later position. Without this, ten writes of
+ * unknown outcome multiply the search by a thousand.
  */
 import type { Operation } from "./history.ts";
 import { textOf } from "./values.ts";
 
 /**
- * For each operation the one that goes before it if both can come next, or -1. `operations` are in the order of calls, the
- * first `answered` of them answered. An unanswered one may follow any that asked the same, an answered one only its like.
+ * For each operation, the twin that precedes it if both are candidates, or -1. `operations` are in call order, the
+ * first `answered` of them answered. An unanswered one may follow any with the same input; an answered one also needs
+ * the same output.
  */
 export function findTwins(
   operations: readonly Operation[],
@@ -23,11 +24,11 @@ export function findTwins(
   for (const i of byReturn) {
     if (isRead(i)) continue;
     const { input, output } = operations[i]!;
-    const asked = textOf(input);
-    const heard = `${asked} ${textOf(output)}`;
-    twins[i] = latest.get(i < answered ? heard : asked) ?? -1;
-    latest.set(heard, i);
-    latest.set(asked, i);
+    const inputKey = textOf(input);
+    const resultKey = `${inputKey} ${textOf(output)}`;
+    twins[i] = latest.get(i < answered ? resultKey : inputKey) ?? -1;
+    latest.set(resultKey, i);
+    latest.set(inputKey, i);
   }
   return twins;
 }

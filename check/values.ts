@@ -1,7 +1,7 @@
 /** A JSON value. */
 export type Value = null | boolean | number | string | readonly Value[] | { readonly [name: string]: Value };
 
-/** As a Map compares keys: the same for equal values, however deep, and for no others. */
+/** A Map key that is equal exactly for deeply equal values. */
 export function keyOfValue(value: unknown): unknown {
   return typeof value === "object" && value !== null ? `\0${textOf(value)}` : value;
 }
@@ -10,7 +10,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
   return a === b || (typeof a === "object" && typeof b === "object" && textOf(a) === textOf(b));
 }
 
-/** JSON with the names of every object in order. Undefined and what JSON lacks are written in their own way. */
+/** JSON with sorted keys. Undefined and other non-JSON values get their own notation. */
 export function textOf(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null) return String(value);
@@ -24,7 +24,7 @@ export function textOf(value: unknown): string {
 const numbers: WeakMap<object, number> = new WeakMap();
 let count = 0;
 
-/** Of an object without fields to be seen: it may be empty, or keep what it has to itself. */
+/** For an object without enumerable fields, which may be empty or have private state. */
 function textOfClosed(value: object): string {
   const prototype = Object.getPrototypeOf(value) as object | null;
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
@@ -37,12 +37,12 @@ function textOfClosed(value: object): string {
   return `#${prototype.constructor.name} ${number}`;
 }
 
-/** An object with names, as opposed to an array or null. */
+/** A plain object, as opposed to an array or null. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Compares texts for sorting, the same everywhere. */
+/** Compares strings by code unit, independent of the locale. */
 export function byUnit(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -33,7 +33,7 @@ export interface Undecided {
   readonly steps: number;
 }
 
-/** The operation in a line: who, what, and when. */
+/** Formats an operation as one line: process, input, output and times. */
 export function describe<State, Input, Output>(
   operation: Operation<Input, Output>,
   model: Model<State, Input, Output>,

@@ -41,8 +41,8 @@ export function verifyOrder<State, Input, Output>(
 }
 
 /**
- * Whether some of those that claim no place explain the answers of the others. That takes a search, in which an operation's
- * claimed place is the instant at which it happened.
+ * Whether some of the operations without an `order` explain the others' results. That needs a search, in which each
+ * claimed position serves as the operation's time.
  */
 function findPlaces<State, Input, Output>(
   order: readonly Operation<Input, Output>[],
@@ -66,13 +66,13 @@ function findPlaces<State, Input, Output>(
   return { kind: "violation", operation, explanation };
 }
 
-/** What was answered before another was called comes before it. */
+/** An operation that returned before another was called must precede it. */
 function againstTime<State, Input, Output>(
   order: readonly Operation<Input, Output>[],
   model: Model<State, Input, Output>,
   isRead: (operation: Operation<Input, Output>) => boolean,
 ): Violation<Input, Output> | undefined {
-  /** Of those before, the one that was called last. */
+  /** The latest call among the preceding operations. */
   let latest = order[0];
   let before = order[0];
   for (const operation of order) {

@@ -1,7 +1,7 @@
 /**
- * How a client on Node finds and reaches servers (Java: StaticHostProvider, and ClientCnxnSocketNetty for TLS). Names are
- * resolved anew at every attempt, so that a server which has moved is found; and of several addresses each is the first to
- * be tried once in a round, because one that takes connections and then says nothing would keep the others from their chance.
+ * How a client on Node finds and reaches servers (Java: StaticHostProvider, and ClientCnxnSocketNetty for TLS). Names
+ * are resolved at every attempt, so that a server that has moved is found. A name's addresses are tried first in
+ * rotation, because one that accepts connections and stays silent would otherwise block the others.
  */
 import dns from "node:dns";
 import net from "node:net";
@@ -55,7 +55,7 @@ export function clientDialling(options: ClientDiallingOptions, seed: number): Di
   const openSecure = (host: string, port: number): tls.TLSSocket => {
     if (port !== 0) return tls.connect({ ...serverName(host), ...secure, host, port, lookup });
     const plain = openPlain(host, port, {});
-    // Without a host of its own it expects the name that the plain socket was connected to, which is the record's.
+    // Without `host`, TLS would verify the name that the plain socket connected to, which is the SRV record's.
     const socket = tls.connect({ ...secure, socket: plain });
     plain.on("error", (error) => socket.destroy(error));
     return socket;
@@ -63,21 +63,21 @@ export function clientDialling(options: ClientDiallingOptions, seed: number): Di
   return secure === undefined ? { open: openPlain } : { tls: { connect: openSecure } };
 }
 
-/** Addresses have no place in a handshake. */
+/** SNI does not allow IP addresses. */
 function serverName(host: string): tls.ConnectionOptions {
   return net.isIP(host) === 0 ? { servername: host } : {};
 }
 
 /**
- * Whose turn it is among those behind one name: everybody's once in a round, and where a round begins is chance. Otherwise a
- * client that looks for a better server with every second attempt would find it each time, and then go to the other one.
+ * Round robin over the addresses of one name, with a random start for each round. In a fixed order, a client that
+ * probes for a read-write server on every second attempt would find it each time, and then connect to the other one.
  */
 class Rounds {
   readonly #prng: Prng;
   readonly #firstOf: (count: number) => number;
   readonly #rounds: Map<string, { readonly first: number; taken: number }> = new Map();
 
-  /** `firstOf`: where the first round begins, among so many. */
+  /** `firstOf`: the start of the first round, given the number of addresses. */
   constructor(prng: Prng, firstOf: (count: number) => number) {
     this.#prng = prng;
     this.#firstOf = firstOf;
@@ -98,7 +98,7 @@ function rotating(lookup: LookupFunction, prng: Prng): LookupFunction {
   const rounds = new Rounds(prng, (count) => prng.below(count));
   return (name, options, done) =>
     lookup(name, { ...options, all: true }, (error, found) => {
-      // Whoever writes one of their own may say nothing where Node says null.
+      // A custom resolver may pass undefined where Node passes null.
       if (error) return done(error, []);
       const addresses = found as dns.LookupAddress[];
       const first = rounds.next(name, addresses.length);

@@ -99,7 +99,7 @@ export function dataFiles(directory: string, kind: "log" | "snapshot"): string[]
   }
 }
 
-/** Ephemeral nodes of this server's sessions would be none when its snapshot is read again. */
+/** With such an id, this server's ephemeral nodes would be read back from a snapshot as TTL nodes. */
 export function checkServerId(serverId: number | undefined, config: ServeConfig): void {
   if (!config.server.extendedTypesEnabled || serverId === undefined || serverId <= EXTENDED_SERVER_ID_MAX) return;
   throw new StartError(

@@ -1,4 +1,4 @@
-/** What a host knows about itself and four-letter words print. Java: Environment, Version. */
+/** The version and environment that the four-letter words print. Java: Environment, Version. */
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -36,7 +36,7 @@ function packageVersion(here: URL): string {
   return "unknown";
 }
 
-/** `envi`'s keys, in ZooKeeper's order. What only a JVM has is told of Node. */
+/** `envi`'s keys, in ZooKeeper's order. The JVM's keys describe Node. */
 function environment(version: string): [string, string][] {
   const megabytes = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)}MB`;
   const memory = process.memoryUsage();
@@ -63,7 +63,7 @@ function environment(version: string): [string, string][] {
   ];
 }
 
-/** A container may run under a number that has no name. */
+/** A container may run under a uid that has no name. */
 export function userInfo(): { username: string } {
   try {
     return os.userInfo();

@@ -16,8 +16,8 @@ export const REASONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * One level after the other: Node's own `recursive` never returns where a directory exists and yet nothing can be made
- * in it because the system says that it does not (such as /proc).
+ * Creates one level at a time. Node's `recursive` loops forever if mkdir fails with ENOENT inside a directory that
+ * exists, such as /proc.
  */
 export function makeDirectories(directory: string): void {
   if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true) return;
@@ -62,14 +62,14 @@ export function prepareDirectory(directory: string, where: string): void {
 }
 
 /**
- * A claim is an empty file named after the process that made it: its id, and when it began, since ids come again; and
- * after the directory that it was made in, since backups have copies of claims whose processes live on.
+ * Locks a directory with a claim: an empty file named after the process's id and start time (ids are reused), and after
+ * the directory's identity (a backup may contain the claim of a live process).
  *
- * First a process makes its own claim, then it looks for others: of two that start at once each sees the other, so
- * both may give up, but never do both go on. A claim whose process is gone can be removed at any time,
- * because it is never made again. Nothing to lock, nothing to time out.
+ * A process creates its own claim first, and then looks for others. Two that start at once see each other, so both may
+ * fail, but both never proceed. The claim of a dead process can be removed at any time, because its name is never
+ * reused. So no OS lock or timeout is needed.
  *
- * Processes in other containers or on other machines cannot be seen and count as gone. Returns the claim's file, for
+ * Processes in other containers or on other machines are invisible and count as dead. Returns the claim's file, for
  * {@link releaseDirectory}; throws {@link StartError}.
  */
 export function claimDirectory(
@@ -113,7 +113,7 @@ function refuse(message: string): never {
   throw new StartError(message, ExitCode.dataDirectory);
 }
 
-/** What tells a directory from its copies, under whatever name. */
+/** Distinguishes a directory from its copies, under any path. */
 function placeOf(directory: string): string {
   const { dev, ino } = fs.statSync(directory, { bigint: true });
   return `${dev}-${ino}`;
@@ -129,7 +129,7 @@ function isAlive(pid: number, start: number): boolean {
   return now !== ENDED && (now === undefined || start === 0 || now === start);
 }
 
-/** Of a process that has ended and is still listed. */
+/** The start time given to a zombie process. */
 const ENDED = -1;
 
 /** In clock ticks since the machine started; undefined where there is no /proc. */

@@ -1,4 +1,4 @@
-/** Letters to add, drop or change to make `b` of `a`: Levenshtein's. */
+/** The Levenshtein distance between `a` and `b`. */
 export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {

@@ -1,6 +1,6 @@
 /**
- * Facts into log lines: JSON for machines, in the form that pino made usual, and plain lines for
- * a terminal. Java: log4j's part. Our own, because every server of an ensemble pays for what it loads.
+ * Formats facts as log lines: JSON in pino's format, or plain lines for a terminal. Java: log4j. It uses no library, to
+ * keep every server's start fast.
  */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
@@ -32,7 +32,7 @@ export function createLogger(level: LogLevel, out: LogOutput = standardOutput())
   };
 }
 
-/** Facts that are lines, and nothing else. */
+/** Facts that only write log lines. */
 export function loggingFacts(logger: Logger): Facts {
   return { ...NO_FACTS, log: (level, message, fields) => logger.log(level, message, fields) };
 }
@@ -69,7 +69,7 @@ function plain(value: unknown): string {
   return typeof text === "string" ? text : (JSON.stringify(text, toJsonValue) ?? "");
 }
 
-/** JSON has no bigints; those we have are session ids. Of errors it would print nothing. */
+/** JSON has no bigints; those here are session ids. It would print an error as `{}`. */
 function toJsonValue(_key: string, value: unknown): unknown {
   if (typeof value === "bigint") return `0x${BigInt.asUintN(64, value).toString(16)}`;
   if (value instanceof Error) return { type: value.name, message: value.message, stack: value.stack };

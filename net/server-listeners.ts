@@ -135,7 +135,7 @@ export function describeBindError(config: ServeConfig, listener: Listener, error
   }
 }
 
-/** What said where to listen; without a key for the address it is the same one. */
+/** The key that set the address, or the port's key if there is none. */
 function keysOf(config: ServeConfig, { port }: Listener): { key: string; addressKey: string | undefined } {
   if (port === "quorum" || port === "election") return { key: config.ensemble!.key, addressKey: undefined };
   const key = port === "client" ? "clientPort" : "secureClientPort";

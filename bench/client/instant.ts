@@ -1,4 +1,6 @@
-/** A server that has every answer ready, so that what is measured on it is the client. Tells its parent the port it got. */
+/**
+ * A fake server with precomputed replies, so that a benchmark measures only the client. Sends its port to its parent.
+ */
 import net from "node:net";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -36,7 +38,7 @@ function packet(write: (w: Writer) => void): Uint8Array {
 
 const SESSION = { protocolVersion: 0, timeOut: 20_000, sessionId: 1n as SessionId, passwd: new Uint8Array(16) };
 const CONNECTED = packet((w) => writeConnectResponse(w, { ...SESSION, readOnly: false, hasReadOnly: true }));
-/** The xid, which every reply has of its request, is still open. */
+/** Each reply's xid is filled in later from its request. */
 function reply(body: (w: Writer) => void): Uint8Array {
   return packet((w) => {
     writeReplyHeader(w, 0, ZXID, Code.OK);

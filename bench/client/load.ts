@@ -1,4 +1,4 @@
-/** One client in a process of its own, which does what its parent says: `load.js SUBJECT HOSTS NATIVELY`. */
+/** Runs one client in its own process, on its parent's commands: `load.js SUBJECT HOSTS NATIVELY`. */
 import { performance } from "node:perf_hooks";
 import { SUBJECTS } from "./subjects.ts";
 import type { Answered } from "./subjects.ts";
@@ -16,7 +16,7 @@ export interface Outage {
 export interface Result {
   /** Per second. */
   readonly rate: number;
-  /** Microseconds of the processor for each operation. */
+  /** Microseconds of CPU time per operation. */
   readonly cost: number;
   /** Milliseconds without an answer. */
   readonly outage: number;

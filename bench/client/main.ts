@@ -1,8 +1,8 @@
 /**
- * `npm run client-speed`: our client against others for Node; on a server that answers at once, which shows what the clients
- * can do, on Apache's, and on ours. Each client is a process of its own, and they take turns, so that all find the machine in
- * the same mood; what counts is the fastest of the rounds. Behind the rate: microseconds of the client's processor for one
- * operation. The npm package `zookeeper` is a binding to the C client that has to be compiled: without `--native` it is left out.
+ * `npm run client-speed`: compares Vivarium's client with other Node clients, on a fake server that replies at once, on
+ * Apache's server and on Vivarium's. Each client has its own process. They take turns, so that all see the same machine
+ * load, and the fastest round counts. After each rate comes the client's CPU time per operation, in microseconds. The
+ * npm package `zookeeper` binds the C client and must be compiled, so it runs only with `--native`.
  */
 import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
@@ -38,7 +38,7 @@ const names = Object.keys(SUBJECTS).filter((name) => name !== "zookeeper" || nat
 const children = new Set<ChildProcess>();
 process.once("exit", () => children.forEach(end));
 
-/** A way to the server that can be killed like one, and comes back. */
+/** A TCP proxy that can be killed and restarted in place of the server. */
 class Door {
   readonly #target: number;
   readonly #sockets: Set<net.Socket> = new Set();
@@ -104,7 +104,7 @@ async function compareLoads(address: string): Promise<void> {
   for (const name of names) clients.push(await start(name, address));
   for (const { kind, depth } of WORKLOADS) {
     const best = names.map((): Result => ({ rate: 0, cost: Infinity, outage: 0 }));
-    // The first is for the engines to compile.
+    // The first round is a warm-up for the JIT.
     for (let round = 0; round <= rounds; round++) {
       for (const [i, child] of clients.entries()) {
         const { rate, cost } = await ask(child, { kind, depth, seconds: ROUND_SECONDS });

@@ -1,4 +1,6 @@
-/** The clients that are compared, each asked in the way that costs it least: ours by promises, the others by callbacks. */
+/**
+ * The clients that are compared, each through its cheapest API: Vivarium's with promises, the others with callbacks.
+ */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { connect } from "../../net/client.ts";
@@ -56,7 +58,7 @@ export const SUBJECTS: Readonly<Record<string, (hosts: string, natively: string)
   },
 };
 
-/** The little that we call of the binding to the C client. */
+/** The part of the C client's binding that is used. */
 interface NativeClient {
   once(event: "connect", listener: () => void): void;
   init(options: object): void;

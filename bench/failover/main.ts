@@ -20,10 +20,10 @@ const WINDOW = 4;
 const PACE = 2;
 const DATA = "x".repeat(100);
 const WARM_UP = 3000;
-/** Between two kills: the ensemble is whole again and has been for so long. */
+/** How long the ensemble is complete again before the next kill. */
 const REST = 1500;
 const FAILOVER_TIMEOUT = 60_000;
-/** Seeds of the same story in virtual time. */
+/** Seeds for the same failover in the simulator. */
 const SIMULATED = 40;
 const RATIO_MAX = 0.5;
 /** As zkServer.sh starts it. */
@@ -38,7 +38,7 @@ const { kills } = script("failover", "for how long writes fail when the leader i
 class Load {
   readonly #sessions: ZooKeeper[] = [];
   #running = true;
-  /** When the call began that succeeded, of all that did the latest. */
+  /** The latest start time of any call that has succeeded. */
   latestBegin = 0;
   writes = 0;
 

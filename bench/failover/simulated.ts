@@ -1,4 +1,4 @@
-/** The same fail-over in the simulator, with the same settings: what is left when processes, disks and networks cost little. */
+/** The same failover in the simulator, with the same settings. It shows the protocol's share of the time. */
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { Ensemble } from "../../sim/ensemble/ensemble.ts";

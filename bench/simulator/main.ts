@@ -1,6 +1,6 @@
 /**
- * `npm run speed`: how fast the simulator is on one core. Rates are per second of processor time, garbage collection and
- * compilation included, in the fastest of several rounds: whatever else a machine does can only slow one down.
+ * `npm run speed`: the simulator's speed on one core. Rates are per second of CPU time, including garbage collection
+ * and compilation. The fastest of several rounds counts, because other load can only slow a round down.
  */
 import { whole } from "../../cli/options/integer.ts";
 import { script } from "../../test/support/script.ts";
@@ -8,7 +8,7 @@ import { failOver, lightLoad, SHORT, USUAL } from "./runs.ts";
 import type { Run } from "./runs.ts";
 
 const ROUND_SECONDS = 0.1;
-/** The engine compiles for so long. */
+/** The warm-up time for the JIT. */
 const WARM_UP_SECONDS = 6;
 const FIRST_LOOK = 1000;
 
@@ -44,7 +44,7 @@ function round(run: Run, checked: boolean, nextSeed: () => number): Rate {
   return { events: events / lasted, seconds: seconds / lasted, runs: runs / lasted };
 }
 
-/** With checkers and without them in turn: neighbours find the machine in the same mood, and the median pair tells. */
+/** Alternates runs with and without checkers, so that a pair sees the same machine load, and takes the median pair. */
 function measure(run: Run): { readonly rate: Rate; readonly checks: number } {
   let seed = 0;
   const nextSeed = (): number => ++seed;
@@ -66,7 +66,7 @@ function row(...cells: readonly string[]): void {
   console.log(cells.map((cell, column) => (column === 0 ? cell.padEnd(40) : cell.padStart(14))).join(""));
 }
 
-function tell(what: string, run: Run): void {
+function print(what: string, run: Run): void {
   const { rate, checks } = measure(run);
   const figures = [rate.events, rate.seconds, rate.runs].map((figure) => Math.round(figure).toLocaleString("en"));
   row(what, ...figures, `${Math.round(100 * checks)} %`);
@@ -79,10 +79,10 @@ function heapMegabytes(): string {
 }
 
 row("three servers, every checker on", "events/s", "simulated s/s", "runs/s", "checks");
-tell("light load, ZooKeeper's times", lightLoad(USUAL, 60));
-tell("light load, short times", lightLoad(SHORT, 60));
-tell("30 s with a fail-over, ZooKeeper's times", failOver(USUAL));
-tell("30 s with a fail-over, short times", failOver(SHORT));
+print("light load, ZooKeeper's times", lightLoad(USUAL, 60));
+print("light load, short times", lightLoad(SHORT, 60));
+print("30 s with a fail-over, ZooKeeper's times", failOver(USUAL));
+print("30 s with a fail-over, short times", failOver(SHORT));
 
 const life = lightLoad(USUAL, 1);
 for (let seed = 1, look = FIRST_LOOK; seed <= options.seeds; seed++) {

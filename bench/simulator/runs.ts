@@ -1,4 +1,4 @@
-/** What is measured: three servers with a client, left alone or failing over, with every online checker or without. */
+/** The benchmark's workloads: three servers and a client, steady or failing over, with or without the checkers. */
 import type { Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
 import { invariant } from "../../core/invariant.ts";
@@ -16,7 +16,7 @@ export interface Ran {
 }
 export type Run = (seed: number, checked: boolean) => Ran;
 
-/** How often servers speak when nobody asks for anything, and how soon they miss each other. */
+/** The tick and the timeouts. */
 export interface Times {
   readonly config: Pick<ServerConfig, "tickTime" | "minSessionTimeout" | "maxSessionTimeout">;
   readonly session: Millis;
@@ -51,10 +51,10 @@ export function failOver(times: Times): Run {
     const { ensemble, client } = begin(seed, checked, times, WRITES);
     ensemble.world.run({ until: FAILS_AT });
     const first = ensemble.leader();
-    invariant(first !== undefined, "somebody leads within seconds");
+    invariant(first !== undefined, "a server leads within seconds");
     ensemble.crash(first, "mixed");
     const before = client.served;
-    // What was under way when the power failed may still be answered.
+    // A request that was in flight when the power failed may still be answered.
     const served = ensemble.until(() => client.served > before + 1 && ensemble.leader() !== undefined, SERVED_WITHIN);
     invariant(served, "a new leader serves the client");
     ensemble.start(first);

@@ -1,4 +1,4 @@
-/** The library's own client with one request after the other at a steady pace: what an application does all day. */
+/** The client library, sending one request at a time at a steady rate. */
 import type { Address, Context, Millis } from "../../core/actor.ts";
 import { Client } from "../../core/client/client.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../core/client/config.ts";
@@ -20,7 +20,7 @@ export class SteadyClient extends Client {
   readonly #pace: Pace;
   #next: Millis = 0;
   #asked = 0;
-  /** Requests that were answered with what was asked for. */
+  /** Requests that succeeded. */
   served = 0;
 
   constructor(servers: readonly Address[], seed: number, sessionTimeout: Millis, pace: Pace) {
@@ -35,7 +35,7 @@ export class SteadyClient extends Client {
     super.onDeadline(cx);
     if (cx.now < this.#next) return;
     this.#next = cx.now + this.#pace.every;
-    // What is asked while there is no connection would all be sent at once later.
+    // Requests made while disconnected would all be sent at once later.
     if (this.state === "connected") this.#ask(cx, this.#asked++);
   }
 

@@ -1,7 +1,7 @@
 /**
- * Reads JSON and EDN, the notation of Clojure and so of Jepsen, and knows the line it is in. From EDN comes plain data:
- * nil is null; lists, vectors and sets are arrays; keywords keep their colon; tags are dropped. An integer that a number
- * cannot hold exactly is its digits as text, so that two of them are never mistaken for each other.
+ * Parses JSON and EDN (the notation of Clojure and Jepsen), and tracks line numbers. EDN becomes plain data: nil is
+ * null; lists, vectors and sets are arrays; keywords keep their colon; tags are dropped. An integer that is too large
+ * for a number stays a string of digits, so that two different ones never compare equal.
  */
 import type { Value } from "../values.ts";
 import { byUnit, textOf } from "../values.ts";
@@ -67,16 +67,16 @@ export class DataReader {
     if (this.peek() !== "") throw this.error(`nothing should follow the last ${closing}`);
   }
 
-  /** Of what comes next, from 1. */
+  /** The line of the next value, from 1. */
   get line(): number {
     for (; this.#counted < this.#at; this.#counted++) if (this.#text.charCodeAt(this.#counted) === 10) this.#line++;
     return this.#line;
   }
 
-  /** What comes next; empty at the end. */
+  /** The next character; empty at the end. */
   peek(): string {
     this.#match(GAP[this.#notation]);
-    // A discarded form is as good as a gap.
+    // A discarded form (`#_`) counts as whitespace.
     while (this.#notation === "edn" && this.#text.startsWith("#_", this.#at)) {
       this.#at += 2;
       this.value();
@@ -85,7 +85,7 @@ export class DataReader {
     return this.#text.charAt(this.#at);
   }
 
-  /** Passes over the character, if it is next. */
+  /** Consumes the character, if it is next. */
   accept(character: string): boolean {
     const isNext = this.peek() === character && character !== "";
     if (isNext) this.#at++;

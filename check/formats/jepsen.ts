@@ -7,11 +7,11 @@ import { isRecord, textOf } from "../values.ts";
 import { DataReader, FormatError } from "./data-reader.ts";
 import type { MutableOperation, Recorded } from "./recorded.ts";
 
-/** The value is what to store; the answer is that it was done. Operations with other names have maps for values. */
+/** Operations whose value is the input. Operations with other names have maps as values. */
 export const STORING: readonly string[] = ["write", "cas", "put", "append", "enqueue"];
-/** The value is the answer. */
+/** Operations whose value is the result. */
 export const ASKING: readonly string[] = ["read", "get", "dequeue"];
-/** `0  :invoke  :cas  [1 2]`, alone or behind what a logger writes. */
+/** `0  :invoke  :cas  [1 2]`, alone or after a logger's prefix. */
 const TABLE_LINE = /(?:^|\s)(\S+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)(?:[ \t]+(.*))?$/;
 
 interface Event {
@@ -70,8 +70,8 @@ export function readTable(text: string): Recorded {
 }
 
 /**
- * Each call with its completion. The instant of an event is its line, or a little later if it shares one: the order in the
- * file is what counts, `:time` can be the same for several.
+ * Pairs each call with its completion. An event's time is its line number, or slightly more if it shares a line. File
+ * order is used because several events can have the same `:time`.
  */
 function pairUp(events: readonly Event[]): Recorded {
   const clients = events.filter(({ process }) => typeof process === "number");
@@ -102,7 +102,7 @@ function pairUp(events: readonly Event[]): Recorded {
     if (open.call.f !== f)
       throw new FormatError(line, `this answers a ${f}; on line ${open.call.line} it was a ${open.call.f}`);
     begun.delete(process);
-    // A cas that found another value tells of it; in Jepsen it looks like one that never was.
+    // A cas that found another value is an observation, but Jepsen records it like one that never ran.
     const isRefused = type === ":fail" && event.isRefused;
     if (type === ":fail" && !isRefused) failed.add(open.call);
     if (type !== ":ok" && !isRefused) continue;
@@ -153,7 +153,7 @@ function nameOf(f: Value | undefined): string {
   return typeof f === "string" ? f.replace(/^:/, "") : textOf(f);
 }
 
-/** With names that are text, where EDN has keywords. */
+/** Converts EDN's keyword keys to strings. */
 function withoutColons(value: Value): Value {
   if (Array.isArray(value)) return value.map(withoutColons);
   if (!isRecord(value)) return value;

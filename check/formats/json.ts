@@ -1,6 +1,7 @@
 /**
- * Histories as JSON: one operation on a line, with the fields of {@link Operation}; `returned` is left out if there was no
- * answer. A first line may say what it is about: `{"model": "register", "pipelined": true}`. The same in one array will do.
+ * Histories as JSON: one operation per line, with the fields of {@link Operation}; `returned` is omitted if there was
+ * no reply. The first line may be a header: `{"model": "register", "pipelined": true}`. The same values in one array
+ * work too.
  */
 import type { History } from "../history.ts";
 import type { Value } from "../values.ts";
@@ -69,12 +70,12 @@ function readOperation(
   const place = places.from(order);
   if (place === undefined && order !== undefined)
     throw new FormatError(line, `its order is no number: ${textOf(order)}`);
-  // Many programs write null for what there is not.
+  // Many programs write null for an absent value.
   const answer = until === Infinity && output === null ? undefined : output;
   return { process, called: from, returned: until, input, output: answer, order: place };
 }
 
-/** Nanoseconds since 1970 are more than a number can hold exactly: such a column is counted from its first entry. */
+/** Nanoseconds since 1970 exceed a number's precision, so such times are made relative to the first. */
 class Numbers {
   #first: bigint | undefined;
 

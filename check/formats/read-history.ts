@@ -9,7 +9,7 @@ import type { Recorded } from "./recorded.ts";
  * @throws {FormatError} if the text is in none of these, is truncated or inconsistent, or has no operations.
  */
 export function readHistory(text: string): Recorded {
-  // Windows marks the beginning of its files.
+  // A byte order mark.
   const marked = text.startsWith("\uFEFF") ? text.slice(1) : text;
   const recorded = readerOf(marked)(marked);
   if (recorded.operations.length === 0) throw new FormatError(1, "there is no operation in it");
@@ -17,7 +17,7 @@ export function readHistory(text: string): Recorded {
 }
 
 function readerOf(text: string): (text: string) => Recorded {
-  // JSON has text for names, EDN keywords, and perhaps tags before its maps.
+  // JSON has string keys. EDN has keywords, and perhaps tags before its maps.
   const start = new DataReader(text, "edn");
   while (start.accept("[") || start.accept("(")) continue;
   const next = start.peek();

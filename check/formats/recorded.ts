@@ -13,7 +13,7 @@ export interface Recorded {
   readonly lines: readonly number[];
 }
 
-/** While it is being read. */
+/** The mutable form, used while parsing. */
 export interface MutableOperation {
   process: Process;
   called: number;

@@ -14,7 +14,7 @@ export function writeEdn({ operations }: History): string {
     { operation, isCall: true, instant: operation.called },
     { operation, isCall: false, instant: operation.returned },
   ]);
-  // What touches overlaps: so calls come first.
+  // Intervals that touch count as overlapping, so at equal times calls come first.
   events.sort((a, b) => (a.instant === b.instant ? Number(b.isCall) - Number(a.isCall) : a.instant - b.instant));
   const processes = new Processes();
   return events
@@ -62,7 +62,7 @@ function named(f: string, output: unknown): unknown {
   return ASKING.includes(f) ? output : withColons(output);
 }
 
-/** With keywords for names. */
+/** Converts string keys to keywords. */
 function withColons(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withColons);
   if (!isRecord(value)) return value;

@@ -1,4 +1,4 @@
-/** What the inputs of the small models have in common: the name of a function, and the key of the object it is about. */
+/** Helpers for the inputs of the small models, which have a function name and an optional key. */
 import { textOf } from "../values.ts";
 
 export function named({ f, key }: { readonly f: string; readonly key?: unknown }): string {

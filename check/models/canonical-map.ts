@@ -1,7 +1,6 @@
 /**
- * A persistent map of which equal ones have the same number: comparing two states of a tree costs nothing, however many
- * nodes it has, and changing one costs a few steps. It is a binary trie over numbered keys in which every distinct part
- * exists once (hash consing).
+ * A persistent map in which equal maps have the same id, so comparing two tree states takes constant time and a change
+ * takes a few steps. It is a binary trie over numbered keys in which each distinct subtrie exists once (hash consing).
  */
 
 /** A part of the trie: nothing, one entry, or a fork by the next bit of the key's number. */
@@ -10,10 +9,10 @@ type Branch<Value> =
   | { readonly kind: "fork"; readonly id: number; readonly even: Branch<Value>; readonly odd: Branch<Value> }
   | undefined;
 
-/** Two ids side by side are a safe integer. */
+/** Two ids concatenated must fit in a safe integer. */
 const ID_LIMIT = 2 ** 26;
 
-/** What all maps of one family have been made of so far. */
+/** The interning tables that all maps of one family share. */
 class Family<Value> {
   readonly keys: Map<string, number> = new Map();
   readonly #leaves: Map<string, Branch<Value>> = new Map();
@@ -33,7 +32,7 @@ class Family<Value> {
   }
 
   fork(even: Branch<Value>, odd: Branch<Value>): Branch<Value> {
-    // An entry sits as high as it can: so there is one shape for each content.
+    // An entry is stored as near the root as possible, so each content has exactly one shape.
     if (odd === undefined && even?.kind !== "fork") return even;
     if (even === undefined && odd?.kind !== "fork") return odd;
     const pair = (even?.id ?? 0) * ID_LIMIT + (odd?.id ?? 0);
@@ -57,12 +56,12 @@ export class CanonicalMap<Value> {
     this.#root = root;
   }
 
-  /** The first of a family. `textOf`: equal for equal values and for no others. */
+  /** An empty map of a new family. `textOf` must be equal exactly for equal values. */
   static empty<Value>(textOf: (value: Value) => string): CanonicalMap<Value> {
     return new CanonicalMap(new Family(textOf), undefined);
   }
 
-  /** Within a family, equal maps have the same, and no others. */
+  /** Within a family, the id is equal exactly for equal maps. */
   get id(): number {
     return this.#root?.id ?? 0;
   }
@@ -75,7 +74,7 @@ export class CanonicalMap<Value> {
     return at?.key === number ? at.value : undefined;
   }
 
-  /** The same with another value for `key`, or without it. */
+  /** A copy with another value for `key`, or without it. */
   with(key: string, value: Value | undefined): CanonicalMap<Value> {
     const { keys } = this.#family;
     let number = keys.get(key);
@@ -85,7 +84,7 @@ export class CanonicalMap<Value> {
     return root === this.#root ? this : new CanonicalMap(this.#family, root);
   }
 
-  /** `bits`: of `key`, those that are not yet used up, `depth` of them gone. */
+  /** `bits`: the remaining bits of `key`, after `depth` have been consumed. */
   #replace(at: Branch<Value>, key: number, bits: number, depth: number, leaf: Branch<Value>): Branch<Value> {
     if (at === undefined) return leaf;
     if (at.kind === "leaf") {

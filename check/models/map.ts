@@ -19,7 +19,7 @@ export const map: Model<Value, MapInput, MapOutput> = {
   step(state, input, output) {
     switch (input.f) {
       case "get":
-        // Many systems do not tell what is absent from what is empty.
+        // Many systems do not distinguish absent from empty.
         if (output === undefined || (state === null && output === "")) return state;
         return sameValue(state, output) ? state : undefined;
       case "put":

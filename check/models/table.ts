@@ -1,4 +1,4 @@
-/** The models by name, for histories that come out of files. */
+/** The models by name, for histories that are read from files. */
 import type { Recorded } from "../formats/recorded.ts";
 import type { Model } from "../model.ts";
 import { isRecord } from "../values.ts";

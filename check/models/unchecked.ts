@@ -10,7 +10,7 @@ const WITH_VALUE: ReadonlySet<string> = new Set(["write", "cas", "put", "append"
 /** Operations whose `output` is not. */
 const WITHOUT_OUTPUT: ReadonlySet<string> = new Set(["write", "put", "append", "delete", "enqueue"]);
 
-/** Complains of a read that returned without a result. The model has accepted the operation. */
+/** The error for a read that returned without a result. The model has accepted the operation. */
 export function missingOutput({ input, output, returned }: Operation): string | undefined {
   if (output !== undefined || returned === Infinity) return undefined;
   const { f } = input as { readonly f: string };

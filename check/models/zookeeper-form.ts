@@ -1,4 +1,4 @@
-/** Whether something out of a file is an operation on nodes: what fields each has, and what may be in them. */
+/** Validates a ZooKeeper operation that was read from a file: its fields and their types. */
 import { isRecord, textOf } from "../values.ts";
 
 type Rule = readonly [isRight: (value: unknown) => boolean, what: string];
@@ -18,7 +18,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   operations: [Array.isArray, "an array of operations"],
   results: [Array.isArray, "an array of answers"],
 };
-/** What must be there, and what may. */
+/** The required fields, and the optional ones. */
 const INPUTS: Readonly<Record<string, readonly [needed: readonly string[], possible: readonly string[]]>> = {
   create: [["path"], ["data", "sequential", "session"]],
   setData: [["path"], ["data", "version"]],

@@ -10,39 +10,39 @@ import type { ZooKeeperInput, ZooKeeperOutput } from "./zookeeper.ts";
 
 type NodeOperation = Operation<ZooKeeperInput, ZooKeeperOutput>;
 
-/** A node, or a session, and what all operations together say of it. */
-class Thing {
+/** A node or a session, and how the history's operations use it. */
+class Entity {
   readonly name: string;
-  /** Of a node other than the root. */
-  readonly parent: Thing | undefined;
-  /** Another thing of the same part, or itself if it stands for the part. */
-  tied: Thing = this;
+  /** Its parent; absent for the root. */
+  readonly parent: Entity | undefined;
+  /** Its parent in the union-find forest; itself if it represents the part. */
+  tied: Entity = this;
   /** An operation creates exactly this path. */
   isWanted = false;
-  /** The operation that made it, if it certainly did and did nothing else. */
+  /** The operation that created it, if that certainly succeeded and did nothing else. */
   created: NodeOperation | undefined;
   /** An operation tries to delete it, or its session may end. */
   isRemovable = false;
   /** Nodes below it get sequence numbers. */
   isNumbering = false;
-  /** When anything below it was first asked for. */
+  /** The time of the first call on any node below it. */
   used = Infinity;
-  /** Of the one that stands for a part. */
+  /** Set on the representative of a part. */
   part: { readonly operations: NodeOperation[]; readonly before: Set<NodeOperation> } | undefined;
 
-  constructor(name: string, parent: Thing | undefined) {
+  constructor(name: string, parent: Entity | undefined) {
     this.name = name;
     this.parent = parent;
   }
 
-  get root(): Thing {
+  get root(): Entity {
     let root = this.tied;
     while (root.tied !== root) root = root.tied;
     this.tied = root;
     return root;
   }
 
-  tieTo(other: Thing): void {
+  tieTo(other: Entity): void {
     this.root.tied = other.root;
   }
 
@@ -56,41 +56,38 @@ class Thing {
 }
 
 export function partitionNodes(operations: readonly NodeOperation[]): Part<ZooKeeperInput, ZooKeeperOutput>[] {
-  const things = new Map<string, Thing>();
-  const touched = operations.map((operation) => touch(things, operation));
-  for (const thing of things.values()) {
-    const { parent } = thing;
-    if (parent !== undefined && (parent.isNumbering || !parent.isSettled)) thing.tieTo(parent);
+  const entities = new Map<string, Entity>();
+  const touched = operations.map((operation) => touch(entities, operation));
+  for (const entity of entities.values()) {
+    const { parent } = entity;
+    if (parent !== undefined && (parent.isNumbering || !parent.isSettled)) entity.tieTo(parent);
   }
-  tieWhatLiesBetween(things.values());
+  tieWhatLiesBetween(entities.values());
   for (const [index, operation] of operations.entries()) {
     const { root } = touched[index]!;
     root.part ??= { operations: [], before: new Set() };
     root.part.operations.push(operation);
   }
   const parts: Part<ZooKeeperInput, ZooKeeperOutput>[] = [];
-  for (const thing of things.values()) if (thing.parent !== undefined) addParents(thing.root, thing.parent);
-  for (const { name, part } of things.values()) {
+  for (const entity of entities.values()) if (entity.parent !== undefined) addParents(entity.root, entity.parent);
+  for (const { name, part } of entities.values()) {
     if (part !== undefined) parts.push({ name, operations: part.operations, before: [...part.before] });
   }
   return parts;
 }
 
-/**
- * What a part takes for granted was made before everything in the part: a node whose own parent is judged there belongs there
- * too.
- */
-function tieWhatLiesBetween(things: Iterable<Thing>): void {
-  const all = [...things];
+/** A part's setup must precede all its operations, so a node whose parent is checked in the part joins it too. */
+function tieWhatLiesBetween(entities: Iterable<Entity>): void {
+  const all = [...entities];
   for (let isTied = true; isTied;) {
     isTied = false;
-    for (const thing of all) {
-      const between: Thing[] = [];
+    for (const entity of all) {
+      const between: Entity[] = [];
       // The root always exists.
-      for (let above = thing.parent; above?.parent !== undefined; above = above.parent) {
-        if (above.root !== thing.root) between.push(above);
+      for (let above = entity.parent; above?.parent !== undefined; above = above.parent) {
+        if (above.root !== entity.root) between.push(above);
         else if (between.length > 0) {
-          for (const one of between.splice(0)) one.tieTo(thing);
+          for (const one of between.splice(0)) one.tieTo(entity);
           isTied = true;
         }
       }
@@ -98,51 +95,51 @@ function tieWhatLiesBetween(things: Iterable<Thing>): void {
   }
 }
 
-/** Notes what the operation says of everything it touches, ties that together, and returns one of it. */
-function touch(things: Map<string, Thing>, operation: NodeOperation): Thing {
+/** Records how the operation uses each node that it touches, joins them into one part, and returns one of them. */
+function touch(entities: Map<string, Entity>, operation: NodeOperation): Entity {
   const { input, called, returned, output } = operation;
   const all = input.f === "multi" ? input.operations : [input];
-  // A multi without operations can stand anywhere.
-  let touched = all.length === 0 ? find(things, "/") : undefined;
+  // An empty multi can go into any part.
+  let touched = all.length === 0 ? find(entities, "/") : undefined;
   for (const one of all) {
     const isNumbered = one.f === "create" && one.sequential === true;
     const name = one.f === "closeSession" ? one.session : isNumbered ? parentOf(one.path) : one.path;
-    const thing = find(things, name);
-    if (touched === undefined) touched = thing;
-    else thing.tieTo(touched);
-    const parent = isNumbered ? thing : thing.parent;
+    const entity = find(entities, name);
+    if (touched === undefined) touched = entity;
+    else entity.tieTo(touched);
+    const parent = isNumbered ? entity : entity.parent;
     if (parent !== undefined) parent.used = Math.min(parent.used, called);
-    thing.isRemovable ||= one.f === "delete";
+    entity.isRemovable ||= one.f === "delete";
     if (one.f !== "create") continue;
-    if (isNumbered) thing.isNumbering = true;
+    if (isNumbered) entity.isNumbering = true;
     else {
-      thing.isWanted = true;
+      entity.isWanted = true;
       const isCertain = returned !== Infinity && output !== undefined && output.error === undefined;
-      if (isCertain && input.f === "create") thing.created = operation;
+      if (isCertain && input.f === "create") entity.created = operation;
     }
     if (one.session === undefined) continue;
-    thing.isRemovable ||= !isNumbered;
-    find(things, one.session).tieTo(touched);
+    entity.isRemovable ||= !isNumbered;
+    find(entities, one.session).tieTo(touched);
   }
   return touched!;
 }
 
-function find(things: Map<string, Thing>, name: string): Thing {
-  let thing = things.get(name);
-  if (thing === undefined) {
+function find(entities: Map<string, Entity>, name: string): Entity {
+  let entity = entities.get(name);
+  if (entity === undefined) {
     const hasParent = name.startsWith("/") && name !== "/";
-    things.set(name, (thing = new Thing(name, hasParent ? find(things, parentOf(name)) : undefined)));
+    entities.set(name, (entity = new Entity(name, hasParent ? find(entities, parentOf(name)) : undefined)));
   }
-  return thing;
+  return entity;
 }
 
-/** What the part takes for granted, from the top down; what belongs to it, it judges. */
-function addParents(root: Thing, node: Thing): void {
+/** The ancestors that the part needs as its setup, from the top down, except those that it checks itself. */
+function addParents(root: Entity, node: Entity): void {
   if (node.parent !== undefined) addParents(root, node.parent);
   if (node.created !== undefined && node.root !== root) root.part?.before.add(node.created);
 }
 
-/** Of a path with a slash. */
+/** The parent of a path that contains a slash. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf("/")));
 }

@@ -55,10 +55,10 @@ interface Node {
 type Session = readonly string[] | "ended";
 type Nodes = CanonicalMap<Node | Session>;
 
-/** What decides whether these happen is in the model; any other error is taken at its word. */
+/** The errors that the model predicts. Any other error is accepted without a check. */
 const ERRORS = ["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"];
 const FRESH = { data: "", version: 0, children: 0, created: 0, session: undefined };
-/** What is there from the beginning, and cannot be deleted. */
+/** The built-in nodes, which cannot be deleted. */
 const RESERVED = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
 const DONE: ZooKeeperOutput = {};
 
@@ -178,7 +178,7 @@ function refused(nodes: Nodes, error: string): Outcome {
   return { nodes, answer: { error } };
 }
 
-/** Whether everything that was said is what the model says. */
+/** Whether every field that the output has matches the model. */
 function agrees(said: ZooKeeperOutput, answer: ZooKeeperOutput): boolean {
   if (said.error !== answer.error) return false;
   if (said.failed !== undefined && said.failed !== answer.failed) return false;
@@ -193,7 +193,7 @@ function agrees(said: ZooKeeperOutput, answer: ZooKeeperOutput): boolean {
 function nodeAt(nodes: Nodes, path: string): Node | undefined {
   return (nodes.get(path) as Node | undefined) ?? (RESERVED.includes(path) ? FRESH : undefined);
 }
-/** Sessions are entries like nodes, whose names begin with a slash. */
+/** Sessions share the map with nodes, whose keys begin with a slash. */
 function sessionOf(nodes: Nodes, session: string): Session {
   return (nodes.get(session) as Session | undefined) ?? [];
 }

@@ -1,10 +1,10 @@
-/** The rows of zoo.cfg's keys that are about ensembles. Java: QuorumPeerConfig, and system properties all over. */
+/** The keys of zoo.cfg that configure an ensemble. Java: QuorumPeerConfig, and many system properties. */
 import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
 import { ensemble, ensembleOnly, ignored, only, optional, QUORUM_TLS, row, THREADS, tlsRows } from "./rows.ts";
 import type { ConfigDraft, KeyRow } from "./rows.ts";
 import { decimal, flag, milliseconds, oneOf, text, integer, yesOrNo } from "./values.ts";
 
-/** A line of a dynamic configuration: what it means is for all of them together (ensemble.ts). */
+/** A line of a dynamic configuration. ensemble.ts interprets all of them together. */
 function memberLine(key: string, kind: string, example: string, meaning: string): KeyRow {
   return {
     key,

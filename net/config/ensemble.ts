@@ -1,5 +1,5 @@
 /**
- * What zoo.cfg says of an ensemble: who its members are, which of them this server is, where it listens for the others.
+ * Derives the ensemble settings from zoo.cfg: the members, this server's id, and its quorum and election addresses.
  * Java: QuorumPeerConfig.setupQuorumPeerConfig and what it calls.
  */
 import fs from "node:fs";
@@ -16,9 +16,9 @@ import { ExitCode, StartError } from "../start-error.ts";
 import { shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 
-/** What the host of a server of an ensemble does; what the server itself does is in core's EnsembleConfig. */
+/** The host's settings for a member of an ensemble. The server's own are in core's EnsembleConfig. */
 export interface QuorumPorts {
-  /** The key that says all this, for complaints. */
+  /** The key of the server's member line, for error messages. */
   readonly key: string;
   /** As the server's own line has them. */
   readonly quorumAddresses: readonly Address[];
@@ -37,14 +37,14 @@ export interface QuorumPorts {
   readonly hosts: readonly string[];
   /** Where the configuration file lies, when the server may change it. */
   readonly configDirectory: string | undefined;
-  /** Its permissions: it may hold passwords, and what is written in its place or copied from it does then too. */
+  /** That file's permissions. It may hold passwords, so its replacements and copies get the same. */
   readonly configMode: number | undefined;
 }
 
 /** Of one member, in an ensemble or alone. */
 export interface Membership {
   readonly serverId: number | undefined;
-  /** Undefined: the list makes a single server of it. */
+  /** Undefined if the member list describes a standalone server. */
   readonly ensemble: EnsembleConfig | undefined;
   readonly serving: QuorumPorts | undefined;
   readonly notes: readonly string[];
@@ -55,14 +55,14 @@ export interface ConfigSource {
   /** Absolute; undefined when a program gave the keys. */
   readonly file: string | undefined;
   readonly written: (key: string) => boolean;
-  /** Complaints about `key` begin with this. */
+  /** The prefix of error messages about `key`. */
   readonly where: (key: string) => string;
   readonly complain: (key: string, complaint: string) => never;
 }
 
 /**
- * Undefined when nothing is said of members. Fills in the client port from this server's line. `dataDir` is where
- * `myid` is. Throws {@link StartError}.
+ * Undefined if no members are configured. Fills in the client port from this server's line. `myid` is read from
+ * `dataDir`. Throws {@link StartError}.
  */
 export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir: string): Membership | undefined {
   const found = readMembers(draft, source);
@@ -105,7 +105,7 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
 
 interface Members {
   readonly config: QuorumConfig;
-  /** What to blame when the list as a whole is wrong. */
+  /** The key to name in errors about the list as a whole. */
   readonly key: string;
 }
 
@@ -148,8 +148,8 @@ function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource
 }
 
 /**
- * A name without a directory is found from where the server was started, as Java does; but what was made for this very
- * configuration file, `zoo.cfg.dynamic.…`, lies beside it wherever the server is started from.
+ * A relative name is resolved against the working directory, as in Java. The exception is this configuration file's own
+ * `zoo.cfg.dynamic.…`, which is always beside it.
  */
 function locate(given: string, configFile: string | undefined): string {
   if (configFile !== undefined && given.startsWith(`${path.basename(configFile)}.dynamic`)) {
@@ -167,7 +167,7 @@ function readText(file: string): string | undefined {
   }
 }
 
-/** One voter alone is a single server, unless that is not wanted. */
+/** A single voter runs standalone, unless standaloneEnabled is false. */
 function isAlone(draft: ConfigDraft, config: QuorumConfig, key: string, { complain }: ConfigSource): boolean {
   const { standaloneEnabled } = draft.ensemble;
   if (config.voters.length > 1 || !standaloneEnabled) return false;

@@ -56,9 +56,9 @@ export interface ServeConfig {
   readonly where: (key: string) => string;
   /** The effective lines and flags, with secrets hidden. */
   readonly properties: readonly Property[];
-  /** What was accepted and changes nothing: lines for the log. */
+  /** Log lines about settings that were accepted and have no effect. */
   readonly notes: readonly string[];
-  /** What was accepted and is probably not meant. */
+  /** Warnings about settings that were accepted and are probably unintended. */
   readonly warnings: readonly string[];
 }
 
@@ -222,7 +222,7 @@ type Complain = (key: string, problem: string) => void;
 /** Checks that involve several keys. */
 function check(draft: ConfigDraft, ensemble: boolean, complain: Complain): void {
   if (draft.clientPort === undefined) {
-    // A server of an ensemble may be there for the others only.
+    // A member of an ensemble need not have a client port.
     if (draft.secureClientPort === undefined && !ensemble)
       complain("clientPort", "is missing; write e.g. clientPort=2181");
     if (draft.clientPortAddress !== undefined)

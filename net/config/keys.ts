@@ -1,6 +1,6 @@
 /**
- * Every key of zoo.cfg that this server knows: one row each, which says what its value is, what holds without it and
- * where it goes. Documentation is printed from these rows. Java: QuorumPeerConfig, and system properties all over.
+ * The table of zoo.cfg's keys. Each row has a key's value type, its default and the setting that it fills in. The
+ * documentation is generated from it. Java: QuorumPeerConfig, and many system properties.
  */
 import { DIGEST_ALGORITHM_NAMES, digestAlgorithmNamed } from "../../core/auth/digest-algorithms.ts";
 import { ENSEMBLE, ENSEMBLE_TLS } from "./ensemble-keys.ts";

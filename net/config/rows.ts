@@ -1,6 +1,6 @@
 /**
- * What a row of the table of zoo.cfg's keys is, what rows fill in, and the few shapes that rows have. The rows are in
- * keys.ts and ensemble-keys.ts.
+ * The row type of the table of zoo.cfg's keys, the draft configuration that rows fill in, and builders for common rows.
+ * The rows are in keys.ts and ensemble-keys.ts.
  */
 import type { AuthConfig, ConnectionThrottleConfig, EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
@@ -57,10 +57,10 @@ export interface QuorumDraft {
   dynamicConfigFile?: string;
   /** Quorum and election ports speak TLS. */
   tlsOn: boolean;
-  /** They take both. */
+  /** They accept both TLS and plaintext. */
   plainToo: boolean;
   listenOnAllIPs: boolean;
-  /** How often a port is asked for; 0: until it is free. */
+  /** How often binding a port is attempted; 0: until it is free. */
   bindTries?: number;
   keepAlive: boolean;
 }
@@ -97,13 +97,13 @@ export type StoreType = "PEM" | "PKCS12" | "JKS" | "BCFKS";
 export interface KeyRow {
   /** As zoo.cfg spells it, without the optional prefix `zookeeper.`; a final `*` stands for any ending. */
   readonly key: string;
-  /** What a value is, and one that could be written. */
+  /** A description of the value, and an example. */
   readonly kind: string;
   readonly example: string;
-  /** What holds when the key is absent. */
+  /** The default. */
   readonly byDefault: string;
   readonly meaning: string;
-  /** Returns a complaint that ends the sentence `key: `, or nothing. `key` is the one written, for rows with `*`. */
+  /** Returns an error that completes `key: `, or nothing. `key` is the one written, for rows with `*`. */
   readonly apply: (draft: ConfigDraft, value: string, key: string) => string | undefined;
   /** Set for keys that are read and change nothing here: why. Logged at start. */
   readonly note?: string;
@@ -176,7 +176,7 @@ const { connectionThrottle: THROTTLE, ...DEFAULTS } = DEFAULT_SERVER_CONFIG;
 const KB = 1024;
 /** Why a single server does not need a row that is for ensembles only. */
 export const ENSEMBLES_ONLY = "only an ensemble uses it";
-/** Reasons that several rows have. */
+/** Reasons that several rows share. */
 export const THREADS = "everything runs on one thread here";
 
 /** Fields that are one number, text or flag. */
@@ -236,7 +236,7 @@ export function ensemble<K extends Exclude<EnsembleField, "members">>(
   );
 }
 
-/** The other side of a connection, in the rows about TLS, and where the rows go. */
+/** The peer's name in the descriptions of the TLS rows, and the settings that they fill in. */
 interface TlsUse {
   readonly prefix: "ssl." | "ssl.quorum.";
   readonly peers: string;
@@ -249,7 +249,7 @@ export const QUORUM_TLS: TlsUse = {
   settings: (draft) => draft.quorum.tls,
 };
 
-/** The complaint about `trustStore.location` if nothing is trusted. */
+/** The error about `trustStore.location` if nothing is trusted. */
 export function missingTrust(
   { trustStore, trustSystemCAs }: TlsSettings,
   { prefix, peers }: TlsUse,

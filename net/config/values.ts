@@ -1,4 +1,4 @@
-/** Kinds of values in zoo.cfg: what they are called, an example, and how to read one. */
+/** The value types of zoo.cfg, each with a description, an example and a parser. */
 
 export interface ValueKind<T> {
   /** Ends the sentence `"x" is not …`. */

@@ -1,4 +1,4 @@
-/** What a start or a salvage would come to, found by running it on a host that changes nothing. */
+/** Predicts the result of a start or a salvage, by running it on a host that changes nothing. */
 import fs from "node:fs";
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
@@ -18,7 +18,7 @@ import type { ServeConfig } from "../config/file.ts";
 import type { Changes } from "./read-only-host.ts";
 import { noChanges, pathOf, runJobReadOnly, startConfig } from "./read-only-host.ts";
 
-/** What a start would come to. */
+/** The predicted result of a start. */
 export interface Outlook {
   readonly zxid: Zxid;
   readonly nodes: number;

@@ -16,7 +16,7 @@ export class Chunks {
     return Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(length)));
   }
 
-  /** The giver must not touch `chunk` again. */
+  /** The caller must not use `chunk` again. */
   give(chunk: Buffer): void {
     for (let i = 0; i < SIZES.length; i++) {
       if (chunk.length !== SIZES[i]!) continue;

@@ -10,12 +10,12 @@ import type { CloseCause, ConnId, Millis } from "../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import type { Chunks } from "./buffer-pool.ts";
 
-/** What a link tells its host. Called from the event loop only, never from within a call into the link. */
+/** A link's callbacks to its host. They run from the event loop only, never within a call into the link. */
 export interface LinkEvents {
   connected(conn: ConnId): void;
   received(conn: ConnId, bytes: Uint8Array): void;
   drained(conn: ConnId): void;
-  /** `detail`: what the system says. */
+  /** `detail`: the system's error message. */
   closed(conn: ConnId, cause: CloseCause, detail?: string): void;
 }
 
@@ -55,7 +55,7 @@ export class Link {
   #everSent = false;
   #passedHighWater = false;
   #paused = false;
-  /** The actor hears and says nothing on it any more, but for its end. */
+  /** The actor can no longer send or receive on it, and gets only its close event. */
   #over = false;
   /**
    * The close event, delayed until the send queue is empty. A connection limit is also a memory limit,
@@ -94,14 +94,14 @@ export class Link {
     return this.#used + this.#inFlight;
   }
 
-  /** Hears what the socket has to say; bytes come through {@link received}. */
+  /** Subscribes to the socket's events; bytes come through {@link received}. */
   listen(gone: (link: Link) => void): void {
     const { socket } = this;
     socket.on("error", (error: NodeJS.ErrnoException) => this.#finish(this.#causeOf(error), detailOf(error)));
     socket.on("end", () => this.#peerFinished());
     socket.on("close", () => {
       this.#finish(this.#connecting ? "unreachable" : "peer");
-      this.#tell();
+      this.#reportClosed();
       clearTimeout(this.#linger);
       this.#drop();
       gone(this);
@@ -155,7 +155,7 @@ export class Link {
       return;
     }
     this.#inFlight = length;
-    // An empty write behind the other one: the cheapest way to hear of its end only when it did not end at once.
+    // An empty write after the real one: the cheapest way to get a callback only if that did not complete at once.
     socket.write(NOTHING, (error) => {
       if (error) return;
       this.#chunks.give(chunk);
@@ -175,7 +175,7 @@ export class Link {
     this.socket.resume();
   }
 
-  /** The actor's close. `closed` is told in a later turn. */
+  /** The actor's close. `closed` is called in a later turn. */
   close(within?: Millis): void {
     if (this.#over) return;
     this.#finish("local");
@@ -188,7 +188,7 @@ export class Link {
     this.#endAfterFlush();
   }
 
-  /** Drops everything at once. Nothing is told. */
+  /** Drops everything at once, without callbacks. */
   destroy(): void {
     this.#over = true;
     this.#pendingClose = undefined;
@@ -210,7 +210,7 @@ export class Link {
     if (this.#ended) return;
     if (this.queued > 0) return this.#destroyAfter(FLUSH_MS);
     this.#ended = true;
-    setImmediate(() => this.#tell());
+    setImmediate(() => this.#reportClosed());
     const isQuiet = this.#lastReadTurn !== this.#turns.turn && !this.#paused && !("encrypted" in this.socket);
     // The kernel would go on sending what it holds, with no descriptor left to reset.
     if (isQuiet && !this.#isLimited) return void this.socket.destroy();
@@ -226,7 +226,7 @@ export class Link {
     this.#linger = setTimeout(() => this.socket.destroy(), delay);
   }
 
-  /** A client that has closed its end gets what was sent before, but does not ask any more. */
+  /** A client that has half-closed still gets the bytes sent before, but sends no more requests. */
   #peerFinished(): void {
     this.#finish("peer");
     this.#endAfterFlush();
@@ -238,10 +238,10 @@ export class Link {
     this.#pendingClose = () => this.#events.closed(this.conn, cause, detail);
   }
 
-  #tell(): void {
-    const tell = this.#pendingClose;
+  #reportClosed(): void {
+    const reportClosed = this.#pendingClose;
     this.#pendingClose = undefined;
-    tell?.();
+    reportClosed?.();
   }
 
   #drop(): void {
@@ -270,8 +270,8 @@ function reset(socket: Socket): void {
 }
 
 /**
- * With several addresses there are several errors, and the whole says nothing. What OpenSSL says for people is its
- * `reason`; the message has addresses in memory and lines of its source beside it.
+ * With several addresses there are several errors, and their aggregate has no message. OpenSSL's readable text is its
+ * `reason`; its message also has memory addresses and source lines.
  */
 export function detailOf(error: Error): string {
   const errors: readonly OpenSslError[] = error instanceof AggregateError ? (error.errors as Error[]) : [error];

@@ -1,4 +1,4 @@
-/** Calls to the file system that node:fs leaves half done: short reads and writes, a listing with sizes, kinds of errors. */
+/** Wrappers around node:fs that handle short reads and writes, list files with sizes, and classify errors. */
 import fs from "node:fs";
 import path from "node:path";
 import type { DiskError, FileEntry } from "../../core/actor.ts";

@@ -31,11 +31,11 @@ export interface Volumes {
   readonly forceSync?: boolean;
 }
 
-/** Something a file's queue does in its turn. `finish` must be called exactly once, when it is over. */
+/** One step in a file's queue. It must call `finish` exactly once, when it is done. */
 type Step =
   | { readonly kind: "write"; bytes: Buffer; length: number }
-  /** `doomed`: appends that it was to cover were dropped, see {@link Disk.#forsake}. */
-  | { readonly kind: "sync"; readonly op: DiskOp; doomed?: NodeJS.ErrnoException }
+  /** `dropError`: appends that it was to cover were dropped, see {@link Disk.#dropQueuedAppends}. */
+  | { readonly kind: "sync"; readonly op: DiskOp; dropError?: NodeJS.ErrnoException }
   | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void };
 
 interface OpenFile {
@@ -60,7 +60,7 @@ interface OpenFile {
   failure: NodeJS.ErrnoException | undefined;
 }
 
-/** What a file is opened for. Only appending makes one. */
+/** The purpose of opening a file. Only appending creates it. */
 type Purpose = "read" | "write" | "append";
 
 const ONE_HOP = process.platform === "linux" && fs.constants.O_DSYNC !== undefined;
@@ -213,7 +213,7 @@ export class Disk {
     });
   }
 
-  /** Starts what was asked for since the last call. */
+  /** Starts the operations requested since the last call. */
   flush(): void {
     if (this.#waiting.size === 0) return;
     const files = [...this.#waiting];
@@ -281,7 +281,7 @@ export class Disk {
     file.busy = true;
     this.#running++;
     if (step.kind === "run") return step.run(file, () => this.#finished(file));
-    if (step.kind === "sync") return this.#sync(file, step.op, step.doomed);
+    if (step.kind === "sync") return this.#sync(file, step.op, step.dropError);
     if (file.fd < 0 && file.position < 0 && file.failure === undefined) this.#begin(file, step.bytes, step.length);
     const next = file.steps[0];
     if (ONE_HOP && next?.kind === "sync" && !file.unsynced && file.isForced) {
@@ -297,16 +297,16 @@ export class Disk {
     if (file.steps.length === 0) {
       if (this.#running === 0) this.#onIdle?.();
     } else if (file.steps.length === 1 && file.steps[0]!.kind === "write" && this.#onIdle === undefined) {
-      // The outcome that is about to be told may well bring the sync that belongs to this write: wait for it.
+      // The actor may react to the next outcome with the sync for this write, so wait for it.
       this.#waiting.add(file);
       this.#wantFlush();
     } else this.#pump(file);
   }
 
   /**
-   * A new file gets its first bytes in the moment in which it is made: Apache's server does not start beside a log without a
-   * header, and between two trips through the thread pool a process is killed easily. They are written again with the
-   * others, so whatever fails here is told then.
+   * A new file is created with its first bytes synchronously: Apache's server does not start beside a log without a
+   * header, and a kill between two trips through the thread pool is likely. The bytes are written again with the rest,
+   * so any failure here is reported then.
    */
   #begin(file: OpenFile, bytes: Buffer, length: number): void {
     const { O_RDWR, O_CREAT, O_EXCL } = fs.constants;
@@ -359,12 +359,12 @@ export class Disk {
     this.#recycle(bytes);
   }
 
-  #sync(file: OpenFile, op: DiskOp, doomed?: NodeJS.ErrnoException): void {
-    const failure = doomed ?? file.failure;
+  #sync(file: OpenFile, op: DiskOp, dropError?: NodeJS.ErrnoException): void {
+    const failure = dropError ?? file.failure;
     if (failure !== undefined) {
-      // The step before may be about to tell its own outcome, and the next one must not run before this is told.
+      // The previous step may be about to report its outcome, and the next must not run before this one is reported.
       return process.nextTick(() => {
-        if (doomed === undefined) this.#forsake(file, failure);
+        if (dropError === undefined) this.#dropQueuedAppends(file, failure);
         this.#failed(op, failure);
         this.#finished(file);
       });
@@ -383,15 +383,15 @@ export class Disk {
   }
 
   /**
-   * Bytes are missing. What was asked for before the actor could know must not be appended behind the gap, and no sync
-   * that was to cover it may succeed.
+   * After a failed write the file has a gap. Appends that the actor requested before it could know must not be written
+   * after the gap, and no sync that covers them may succeed.
    */
-  #forsake(file: OpenFile, failure: NodeJS.ErrnoException): void {
+  #dropQueuedAppends(file: OpenFile, failure: NodeJS.ErrnoException): void {
     file.failure = undefined;
     const waiting = file.steps.splice(0);
     for (const step of waiting) {
       if (step.kind === "write") this.#recycle(step.bytes);
-      else file.steps.push(step.kind === "sync" ? { ...step, doomed: failure } : step);
+      else file.steps.push(step.kind === "sync" ? { ...step, dropError: failure } : step);
     }
   }
 
@@ -440,7 +440,7 @@ export class Disk {
     }
   }
 
-  /** The file under this name is another one from here on, or none. */
+  /** From here on this name refers to another file, or to none. */
   #forget(file: OpenFile): void {
     closeDescriptors(file);
     this.#opened.delete(file);

@@ -7,7 +7,7 @@ import type { Millis } from "../../core/actor.ts";
 const LIMIT_KEPT: Millis = 1000;
 const WARNED_EVERY: Millis = 60_000;
 
-/** The last that could be read: with no descriptor left, nothing can. */
+/** The last limit that was read. With no descriptor left, it cannot be read again. */
 let limit: number | undefined;
 let refused = 0;
 
@@ -26,7 +26,7 @@ export function fileDescriptors(): readonly [open: number, max: number] | undefi
   const max = readLimit();
   if (max === undefined) return undefined;
   try {
-    // To look takes one.
+    // Reading it takes a descriptor.
     return [fs.readdirSync("/proc/self/fd").length - 1, max];
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === "EMFILE" ? [max, max] : undefined;

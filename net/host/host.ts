@@ -28,7 +28,7 @@ export interface NetHostOptions {
 
 /** How a server stopped. */
 export interface Halt {
-  /** 0: it was asked to. Others are ZooKeeper's (org.apache.zookeeper.server.ExitCode). */
+  /** 0 after a requested stop. Other codes are ZooKeeper's (org.apache.zookeeper.server.ExitCode). */
   readonly code: number;
   /** The cause, as text. */
   readonly reason: string;
@@ -126,14 +126,14 @@ export class NetHost {
     this.#tcp.startAccepting();
   }
 
-  /** Tells the actor that the process is wanted to end; see {@link halted}. */
+  /** Asks the actor to stop; see {@link halted}. */
   requestStop(): void {
     this.run((cx) => this.#actor.onStopRequested(cx));
   }
 
   /**
-   * An event of the caller's own: `f` may ask for effects. During an event it waits for the end of the turn, and so do
-   * calls that come after one that waits.
+   * Runs `f` as an event, so that it may request effects. During another event it waits for the end of the turn, and
+   * later calls queue behind it.
    */
   run(f: (cx: Context) => void): void {
     if (!this.#inEvent && this.#later.length === 0) return this.#event(f);

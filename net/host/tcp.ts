@@ -34,14 +34,14 @@ export interface TlsListener {
   readonly plainToo: boolean;
   /** How long a connection may keep that byte back, in milliseconds. */
   readonly detectionTimeout: number;
-  /** What the peer's certificate calls it, if it showed one; undefined refuses the peer. Never rejects. */
+  /** The identity in the peer's certificate, if it sent one; undefined refuses the peer. Never rejects. */
   readonly identify: (socket: TLSSocket) => Identified | undefined | Promise<Identified | undefined>;
 }
 interface Identified {
   readonly subject: string | undefined;
 }
 
-/** How connections of this host's own are made. */
+/** How outgoing connections are made. */
 export interface Dialling {
   readonly keepAlive?: boolean | undefined;
   /** How long an attempt may take, TLS included, in milliseconds; absent: as long as the system lets it. */
@@ -53,7 +53,7 @@ export interface Dialling {
   readonly lookup?: LookupFunction | undefined;
 }
 export interface TlsDialler {
-  /** Begins a connection that emits `secureConnect` once the other side is who it should be. */
+  /** Starts a connection that emits `secureConnect` once the peer is verified. */
   readonly connect: (host: string, port: number, lookup?: LookupFunction) => TLSSocket;
 }
 
@@ -79,7 +79,7 @@ export class Tcp {
   /** Links whose sockets are open although the actor is done with them. */
   readonly #lingering: Set<Link> = new Set();
   readonly #servers: Map<Listener, Server> = new Map();
-  /** What TLS speaks on, or may: open before there is a link, if there ever is one. */
+  /** The sockets below TLS, which are open before their link exists, if it ever does. */
   readonly #rawSockets: Set<Socket> = new Set();
   readonly #turns: TurnCounter = { turn: 0 };
   #dirty: Link[] = [];
@@ -94,7 +94,7 @@ export class Tcp {
     if (this.#lingering.size === 0) this.#onQuiet?.();
   };
   readonly #descriptors: DescriptorReserve;
-  /** Of clients. */
+  /** Counted for client ports. */
   failedHandshakes = 0;
   readonly handshaking: Handshakes = new Handshakes();
   /** What each name was last bound as, for a listener that moves while DNS is down. */
@@ -128,7 +128,7 @@ export class Tcp {
       if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
         return void socket.destroy();
       if (startTls === undefined) return this.#acceptPlain(socket, listener.port);
-      // Node keeps an address that was asked for, and `remoteAddressOf` wants it when the socket is closed.
+      // Node caches an address once it is read, and `remoteAddressOf` needs it after the socket has closed.
       if (socket.remoteAddress === undefined) return void socket.destroy();
       if (!this.handshaking.begin(socket, isPeer)) {
         this.failedHandshakes++;
@@ -163,7 +163,7 @@ export class Tcp {
         const options = { noDelay: true, keepAlive, allowHalfOpen: true, onread };
         return open === undefined ? net.connect({ ...options, host, port, lookup }) : open(host, port, options);
       } catch (error) {
-        // A port that cannot be: fails like a host that is not there, and as late.
+        // An invalid port fails like an unreachable host, and as asynchronously.
         const socket = new net.Socket();
         setImmediate(() => socket.destroy(error as Error));
         return socket;
@@ -233,7 +233,7 @@ export class Tcp {
     this.#accepting = true;
   }
 
-  /** What was accepted stays. */
+  /** Accepted connections stay open. */
   unlisten(listener: Listener): void {
     this.#servers.get(listener)?.close();
     this.#servers.delete(listener);
@@ -248,7 +248,7 @@ export class Tcp {
     for (const listener of this.#servers.keys()) this.unlisten(listener);
   }
 
-  /** Everything at once; nothing is told. */
+  /** Closes everything at once, without callbacks. */
   destroy(): void {
     this.stopListening();
     for (const link of this.#links.values()) link.destroy();
@@ -293,7 +293,7 @@ export class Tcp {
 
   #acceptStream(socket: Socket, port: Port, subject: string | undefined): void {
     const from = addressOf(socket);
-    // A handshake may be over after the actor is.
+    // A handshake may complete after the actor has halted.
     if (from === undefined || !this.#accepting) return void socket.destroy();
     this.handshaking.end(socket);
     const conn = this.#nextConn();

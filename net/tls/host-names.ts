@@ -11,7 +11,7 @@ const REVERSE_LOOKUPS_MAX = 1024;
 /** In progress, by address. */
 const reverseLookups: Map<string, Promise<string | undefined>> = new Map();
 
-/** What is wrong with the certificate of a server that was dialled as `host`. An address will do as well, as in Java. */
+/** Why a server's certificate does not match the `host` that was dialled. An IP address also matches, as in Java. */
 export function checkServer(
   certificate: tls.PeerCertificate,
   host: string,

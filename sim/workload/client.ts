@@ -273,7 +273,8 @@ export class SimClient implements ScenarioClient {
     const [call] = this.#sent.splice(xid === Xids.auth ? this.#sent.findIndex((sent) => sent.xid === xid) : 0, 1);
     if (call?.xid !== xid) return this.#report("C2", `got a reply to xid ${xid} instead of ${call?.xid}`);
     // A request that fails before it becomes a txn is answered with the server's last zxid, or with none.
-    if (zxid > 0 && zxid < this.#lastZxid) this.#report("C3", `was answered with ${zxid} after ${this.#lastZxid}`);
+    if (zxid > 0 && zxid < this.#lastZxid)
+      this.#report("C3", `got a reply with zxid ${zxid} after zxid ${this.#lastZxid}`);
     this.#lastZxid = Math.max(this.#lastZxid, zxid);
     this.answered++;
     history.answer(call, zxid, err, r.bytes.slice(r.offset, r.end));

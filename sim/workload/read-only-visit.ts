@@ -25,7 +25,7 @@ export class ReadOnlyVisit {
   onReply(xid: number, zxid: number, err: number): string | undefined {
     const [request, expected] = REQUESTS[this.#answered++] ?? [];
     if (request === undefined || xid !== this.#answered) return `got reply ${this.#answered} with xid ${xid}`;
-    if (err !== expected) return `was answered ${err} instead of ${expected} to ${request.op}`;
+    if (err !== expected) return `got the code ${err} instead of ${expected} for ${request.op}`;
     this.#zxid ??= zxid;
     return zxid === this.#zxid ? undefined : `saw the state change from ${this.#zxid} to ${zxid}`;
   }

@@ -1,11 +1,11 @@
-/** Small histories that everybody can judge by eye, and what both checkers say of them. */
+/** Small histories with known verdicts, for both checkers (findOrder and verifyOrder). */
 import { expect, test } from "vitest";
 import type { Operation, QueueInput, QueueOutput, RegisterInput, RegisterOutput, Value } from "../../check/index.ts";
 import { findOrder, HistoryError, queue, register, verifyOrder } from "../../check/index.ts";
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
-/** `ann 0-4 write 1`, `bob 2-3 read 1`, `eve 3- cas 1 2`: a row each, as a person would draw it. */
+/** Parses rows such as `ann 0-4 write 1`, `bob 2-3 read 1`, `eve 3- cas 1 2`. */
 function drawn(text: string): RegisterOperation[] {
   return text
     .trim()
@@ -86,7 +86,7 @@ const WRONG = {
 test.each(Object.entries(RIGHT))("linearizable: %s", (_, operations) => {
   const verdict = findOrder({ operations }, register);
   expect(verdict.kind).toBe("linearizable");
-  // The order that was found convinces the witness.
+  // verifyOrder accepts the order that was found.
   const order = verdict.kind === "linearizable" ? verdict.order : [];
   const claimed = operations.map((one) => ({ ...one, order: order.includes(one) ? order.indexOf(one) : undefined }));
   expect(verifyOrder({ operations: claimed }, register).kind).toBe("linearizable");
@@ -96,7 +96,7 @@ test.each(Object.entries(WRONG))("not linearizable: %s", (_, operations) => {
   expect(findOrder({ operations }, register).kind).toBe("violation");
 });
 
-test("a violation names the answer that cannot be explained, and how far an explanation gets", () => {
+test("a violation names the result that cannot be explained, and the longest valid order", () => {
   const operations = drawn(`
     ann 0-1 write 1
     ann 2-3 write 2
@@ -117,7 +117,7 @@ None of these concurrent operations makes it possible:
   );
 });
 
-test("the witness rejects an order against real time, against the model, and with two in one place", () => {
+test("verifyOrder rejects an order that breaks real time or the model, or has two writes at one position", () => {
   const [write, read] = drawn(`
     ann 0-1 write 1
     bob 2-3 read  1`);
@@ -147,14 +147,14 @@ when it holds 1.`.trim(),
   );
 });
 
-test("a read shares the place of the write that it saw, whoever was called first", () => {
+test("verifyOrder: a read may have the same position as the write that it saw, in either call order", () => {
   const operations = drawn(`
     bob 0-9 read  1
     ann 1-2 write 1`).map((one) => ({ ...one, order: 5 }));
   expect(verifyOrder({ operations }, register).kind).toBe("linearizable");
 });
 
-test("the witness wants a place for whatever was answered, and takes the rest to have happened or not", () => {
+test("verifyOrder requires a position for every answered operation, and treats unanswered ones as optional", () => {
   const [write, read] = drawn(`
     ann 0-  write 1
     bob 2-3 read  null`);
@@ -164,7 +164,7 @@ test("the witness wants a place for whatever was answered, and takes the rest to
   );
 });
 
-test("the witness finds a place for writes without an answer: once, and after they were asked for", () => {
+test("verifyOrder places an unanswered write at most once, and only after its call", () => {
   const judge = (text: string): string => {
     const operations = drawn(text).map((one, order) => (one.returned === Infinity ? one : { ...one, order }));
     const verdict = verifyOrder({ operations }, register);
@@ -194,7 +194,7 @@ whichever of those without an answer happened.`.trim(),
   ).toContain("no place for\n  process bob: read → 7");
 });
 
-test("a history that contradicts itself is an error, not a verdict", () => {
+test("a malformed history throws instead of getting a verdict", () => {
   const complaint = (operations: RegisterOperation[], pipelined = false): string => {
     try {
       return findOrder({ operations, pipelined }, register).kind;
@@ -217,7 +217,7 @@ test("a history that contradicts itself is an error, not a verdict", () => {
   expect(complaint(twice, true)).toBe("linearizable");
 });
 
-test("a queue gives each value once, in order", () => {
+test("the queue model dequeues each value once, in order", () => {
   const at = (called: number, returned: number) => ({ process: called, called, returned });
   const put = (value: number) => ({ input: { f: "enqueue", value } as const });
   const take = (output: number | null) => ({ input: { f: "dequeue" } as const, output });
@@ -233,7 +233,7 @@ test("a queue gives each value once, in order", () => {
   expect(judge({ ...at(0, 1), ...take(null) }, { ...at(2, 3), ...put(1) })).toBe("linearizable");
 });
 
-test("objects of other classes are equal if that can be seen, and never taken for each other", () => {
+test("class instances are compared by their fields, and opaque objects by identity", () => {
   class Money {
     readonly #cents: number;
     constructor(cents: number) {

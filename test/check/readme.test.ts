@@ -1,4 +1,4 @@
-/** docs/linearizability.md tells the truth: its script prints what it says, its histories are histories, its table has the models. */
+/** Checks the example, the histories and the table of models in docs/linearizability.md. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -9,7 +9,7 @@ import { ROOT } from "../support/project.ts";
 const PAGE = readFileSync(new URL("../../docs/linearizability.md", import.meta.url), "utf8");
 const BLOCKS = blocksOf(PAGE);
 
-test("the example prints what it is said to print", () => {
+test("the example in docs/linearizability.md prints the documented output", () => {
   const [script, printed] = BLOCKS;
   // In the package's own directory `import "vivarium/check"` means the package.
   const out = execFileSync(process.execPath, ["--input-type=module", "--eval", script!.text], {
@@ -19,14 +19,14 @@ test("the example prints what it is said to print", () => {
   expect(out.trimEnd()).toBe(printed!.text);
 });
 
-test("the histories that it shows can be read and judged", () => {
+test("the histories in docs/linearizability.md can be parsed and checked", () => {
   const shown = BLOCKS.filter(({ language }) => language === "json" || language === "clj");
   expect(shown).toHaveLength(2);
   for (const { text } of shown)
     expect(findOrder(readHistory(text), MODELS["register"]!.model).kind).toBe("linearizable");
 });
 
-test("every model is in its table", () => {
+test("docs/linearizability.md lists every model", () => {
   const models = new Set(Object.values(MODELS).map(({ model }) => model));
   for (const [name, { model }] of Object.entries(MODELS))
     if (models.delete(model)) expect(PAGE).toContain(`| \`${name}\` `);

@@ -1,4 +1,4 @@
-/** The search's shortcuts lose no order, and its bounds hold. */
+/** The search's pruning loses no valid order, and its limits hold. */
 import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import type { AnyModel, Operation, RegisterInput, RegisterOutput } from "../../check/index.ts";
@@ -10,17 +10,17 @@ import { WORKLOADS } from "../campaigns/agreement/workloads.ts";
 
 const HISTORIES = 3000;
 
-test("both checkers agree on random histories, right and wrong ones", () => {
+test("findOrder and verifyOrder agree on random histories, valid and invalid", () => {
   const outcomes = Array.from({ length: HISTORIES }, (_, seed) => ({ seed, ...judge(seed) }));
   expect(outcomes.filter(({ disagreement }) => disagreement !== undefined)).toEqual([]);
-  // A system without a fault is right, and each fault shows.
+  // A system without a bug passes, and each bug is detected.
   expect(outcomes.filter(({ fault, linearizable }) => fault === "none" && !linearizable)).toEqual([]);
   for (const fault of FAULTS.slice(1)) {
     expect(outcomes.filter((one) => one.fault === fault && !one.linearizable).length, fault).toBeGreaterThan(50);
   }
 });
 
-test("it finds an order exactly where trying everything does", () => {
+test("findOrder agrees with a brute-force search", () => {
   for (let seed = 0; seed < 500; seed++) {
     for (const [name, workload] of Object.entries(WORKLOADS)) {
       const prng = new Prng(seed);
@@ -32,7 +32,7 @@ test("it finds an order exactly where trying everything does", () => {
   }
 });
 
-test("ten thousand operations over a hundred keys by twenty clients, right and with one wrong answer", () => {
+test("checks 10,000 operations on 100 keys by 20 clients, with and without one wrong result", () => {
   const operations = busyRegisters(1, { operations: 10_000, keys: 100, clients: 20 });
   expect(findOrder({ operations }, register).kind).toBe("linearizable");
   expect(verifyOrder({ operations }, register).kind).toBe("linearizable");
@@ -45,7 +45,7 @@ test("ten thousand operations over a hundred keys by twenty clients, right and w
   });
 });
 
-test("no history is too long for the stack", () => {
+test("a very long history does not overflow the stack", () => {
   const operations: Operation<RegisterInput, RegisterOutput>[] = [];
   for (let i = 0; i < 200_000; i++) {
     operations.push({ process: 1, called: 2 * i, returned: 2 * i + 1, input: { f: "write", value: i } });
@@ -53,8 +53,8 @@ test("no history is too long for the stack", () => {
   expect(findOrder({ operations }, register).kind).toBe("linearizable");
 });
 
-test("it gives up when it is told to", () => {
-  // Which of the writes came last before the read that no write explains: all orders have to be looked at.
+test("the search is undecided when it reaches its step limit", () => {
+  // No write explains the read, so every order of the writes has to be tried.
   const writes = Array.from({ length: 24 }, (_, value) => write(value, 0, 100));
   const operations = [
     ...writes,
@@ -65,7 +65,7 @@ test("it gives up when it is told to", () => {
   expect(verdict.kind === "undecided" && verdict.steps).toBeLessThan(60_000);
 });
 
-test("a violation is found though another part is too hard", () => {
+test("a violation is found although another partition exceeds the step limit", () => {
   const hard = Array.from({ length: 24 }, (_, value) => write(value, 0, 100, "hard"));
   const unexplained = {
     process: "bob",
@@ -79,13 +79,13 @@ test("a violation is found though another part is too hard", () => {
   expect(verdict).toMatchObject({ kind: "violation", operation: easy });
 });
 
-test("writes of unknown outcome that ask for the same cost nothing", () => {
+test("identical writes of unknown outcome do not blow up the search", () => {
   const silent = Array.from({ length: 200 }, (_, i) => write(i % 2, i, Infinity));
   const reads = Array.from({ length: 200 }, (_, i) => {
     return { process: "bob", called: 200 + 2 * i, returned: 201 + 2 * i, input: { f: "read" } as const, output: i % 2 };
   });
   expect(findOrder({ operations: [...silent, ...reads] }, register, { steps: 100_000 }).kind).toBe("linearizable");
-  // One more change than there are writes for.
+  // One more change than the writes can explain.
   const more = [...silent.slice(1), ...reads];
   expect(findOrder({ operations: more }, register, { steps: 1_000_000 }).kind).toBe("violation");
 });
@@ -104,13 +104,13 @@ function write(
   };
 }
 
-test("a thousand operations on nodes, an eighth of them never answered", () => {
+test("checks 1,000 ZooKeeper operations, an eighth of them unanswered", () => {
   const shape = { operations: 1000, clients: 10, faulty: 1, silent: 8 };
   const operations = run(WORKLOADS["zookeeper"]!, new Prng(5), "none", shape);
   expect(findOrder({ operations }, WORKLOADS["zookeeper"]!.model, { steps: 1_000_000 }).kind).toBe("linearizable");
 });
 
-/** The search as one would write it down: every choice, and nothing remembered but where it has been. */
+/** A brute-force search, with a visited set and no other pruning. */
 function hasOrder(operations: readonly Operation[], model: AnyModel): boolean {
   const seen = new Set<string>();
   const keyOf = (state: unknown): string =>

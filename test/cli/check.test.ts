@@ -1,4 +1,4 @@
-/** `vivarium check` as people and scripts use it: what is printed, where, and with which exit code. */
+/** `vivarium check`: its output, streams and exit codes. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,7 +25,7 @@ function check(text: string, ...options: readonly string[]): [code: number | nul
   return [status, `${stdout}${stderr && `! ${stderr}`}`.trimEnd()];
 }
 
-test("0: linearizable, 1: not, and why", () => {
+test("check: exits with 0 if linearizable, and otherwise with 1 and an explanation", () => {
   expect(check(RIGHT)).toEqual([0, "linearizable (2 operations, model register)"]);
   expect(check(WRONG)).toEqual([
     1,
@@ -39,7 +39,7 @@ None of these concurrent operations makes it possible:
   ]);
 });
 
-test("2: the file or the command is wrong, and where", () => {
+test("check: exits with 2 for an invalid file or command line, and names the position", () => {
   expect(check(RIGHT.slice(0, -30))).toEqual([
     2,
     "! vivarium check: history: line 2, column 68: the file ends inside text that began on line 2",
@@ -62,7 +62,7 @@ test("2: the file or the command is wrong, and where", () => {
   expect([missing.status, missing.stderr]).toEqual([2, expect.stringMatching(/nowhere.edn: cannot be read: ENOENT/)]);
 });
 
-test("3: undecided within so many steps", () => {
+test("check: exits with 3 if undecided within the step limit", () => {
   const writes = Array.from(
     { length: 24 },
     (_, i) => `{"process": ${i}, "called": 0, "returned": 9, "input": {"f": "write", "value": ${i}}}`,
@@ -95,14 +95,14 @@ test("--to prints the history in the other format, which can be checked again", 
   );
 });
 
-test("what is wrong stays wrong in the other format", () => {
+test("check --to: a violation survives the conversion to the other format", () => {
   const refused = `{"process": 1, "called": 1, "returned": 2, "input": {"f": "write", "value": 1}}
 {"process": 1, "called": 3, "returned": 4, "input": {"f": "cas", "value": [1, 2]}, "output": false}`;
   const [, edn] = check(refused, "--to", "edn");
   expect([check(refused)[0], check(edn)[0]]).toEqual([1, 1]);
 });
 
-test("whoever has read enough ends it without a word", () => {
+test("check: exits quietly when the reader closes the pipe", () => {
   writeFileSync(path.join(place, "history"), RIGHT);
   const command = `"${process.execPath}" "${COMMAND}" check history --to json; echo "exit code $?" >&2`;
   const { stderr } = spawnSync(`{ ${command}; } | true`, { cwd: place, encoding: "utf8", shell: true });

@@ -17,7 +17,7 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-ensemble-"));
 let count = 0;
 const fresh = (): string => path.join(root, String(count++));
 
-/** What was started and what it said; every process of it is gone after the test. */
+/** A started command and its output. All its processes are ended after the test. */
 class Run {
   readonly child: ChildProcess;
   readonly ended: Promise<number | null>;
@@ -39,7 +39,7 @@ class Run {
   get hosts(): string | undefined {
     return /is listening on (.*)$/m.exec(this.out)?.[1];
   }
-  /** Those that serve according to what was said last of each. */
+  /** The servers that are serving, according to the latest output about each. */
   leader(): number | undefined {
     const [, id] = [...this.out.matchAll(/server (\d) leads/g)].at(-1) ?? [];
     return id === undefined ? undefined : Number(id);
@@ -64,7 +64,7 @@ async function client(hosts: string): Promise<ZooKeeper> {
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
-    // A dead child whose parent has not looked yet is none that could do harm.
+    // A zombie process counts as ended.
     return !/^State:\s+Z/m.test(fs.readFileSync(`/proc/${pid}/status`, "utf8"));
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === "EPERM";
@@ -108,7 +108,7 @@ test("three servers elect a leader, another when it is killed, and keep their da
   const other = await client(await until("a greeting", () => again.hosts));
   expect(await other.getChildren("/")).toEqual(expect.arrayContaining(["kept", "later"]));
   await again.said(/server 4 observes server \d/);
-  // Whoever is refused has changed nothing: a server that is started again reads the ports that the others know.
+  // A refused second command must change nothing: a restarted server must read the same ports as the others know.
   const config = path.join(dataDir, "server-1", "zoo.cfg");
   const before = fs.readFileSync(config, "utf8");
   const clash = start("--base-port", "0", "--data-dir", dataDir);
@@ -139,7 +139,7 @@ test("with --restart a server that dies comes back", async () => {
   expect(await run.ended).toBe(0);
 });
 
-test("to stop a server that still waits for its port stops nobody else", async () => {
+test("stopping a server that still waits for its port does not stop the others", async () => {
   const dataDir = fresh();
   const run = start("--base-port", "0", "--data-dir", dataDir, "--restart", "--set", "electionPortBindRetry=0");
   await until("a greeting", () => run.hosts);
@@ -158,7 +158,7 @@ test("to stop a server that still waits for its port stops nobody else", async (
   expect([await run.ended, run.err]).toEqual([0, ""]);
 });
 
-test("it goes on when nobody reads what it says any more", async () => {
+test("the ensemble keeps running when its output is no longer read", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
   const hosts = await until("a greeting", () => run.hosts);
   run.child.stdout!.destroy();
@@ -177,7 +177,7 @@ test("no server outlives the command, however it ends", async () => {
   await until("its servers are gone", () => !pids.some(isAlive));
 });
 
-test("what cannot be is one line, and nothing is left running", async () => {
+test("an invalid request prints one line, and leaves no process running", async () => {
   const wrong = start("--base-port", "0", "--data-dir", fresh(), "--set", "snapCount=many");
   expect(await wrong.ended).toBe(2);
   expect(wrong.err).toMatch(/^vivarium: server \d: zoo\.cfg:16: snapCount: "many" is not a whole number .*\n$/);
@@ -204,7 +204,7 @@ test("a base port in use is named, with one that is free", async () => {
   );
 });
 
-test("without a base port ports are found", async () => {
+test("without a base port, free ports are chosen", async () => {
   const servers = await layOut({ servers: 3, observers: 1, basePort: undefined, dataDir: fresh(), lines: ["a=b"] });
   const [first, , , observer] = servers;
   expect([first!.quorumPort - first!.clientPort, first!.electionPort - first!.clientPort]).toEqual([707, 1707]);

@@ -1,4 +1,4 @@
-/** `vivarium scenarios`: the catalogue as people and programs read it, and files that `vivarium replay` takes. */
+/** `vivarium scenarios`: the catalogue as text and JSON, and its scenarios as files. */
 import { readFileSync } from "node:fs";
 import { beforeEach, expect, test } from "vitest";
 import type { ScenariosOptions } from "../../cli/scenarios.ts";
@@ -21,31 +21,31 @@ function run(name?: string, options: ScenariosOptions = {}, columns = 80): numbe
   return showScenarios(name, options, columns, terminal);
 }
 
-test("every story is listed under its theme, in lines that fit", () => {
+test("scenarios: lists every scenario under its theme, within the terminal's width", () => {
   expect(run()).toBe(0);
   for (const { scenario } of SCENARIOS) expect(out).toContain(`\n  ${scenario.name} `);
   expect(out).toMatch(/^Leaders and elections\n/);
   expect(Math.max(...out.split("\n").map((line) => line.length))).toBeLessThanOrEqual(82);
 });
 
-test("programs get the same as JSON", () => {
+test("scenarios --json: lists the same scenarios", () => {
   expect(run(undefined, { json: true })).toBe(0);
   const listed = JSON.parse(out) as { readonly name: string }[];
   expect(listed.map(({ name }) => name)).toEqual(SCENARIOS.map(({ scenario }) => scenario.name));
 });
 
-test("a name gives the scenario's file", () => {
+test("scenarios NAME: prints the scenario as a file", () => {
   expect(run("two-leaders")).toBe(0);
   expect(readScenario(out)).toEqual(findScenario("two-leaders")!.scenario);
 });
 
-test("a wrong name gives the right one, and exit code 2", () => {
+test("scenarios: a misspelled name gets a suggestion and exit code 2", () => {
   expect(run("two-leader")).toBe(2);
   expect(err).toBe('there is no scenario "two-leader"; is it two-leaders?');
   expect(out).toBe("");
 });
 
-test("the file that the catalogue's page shows can be lived through", () => {
+test("the example file in docs/scenarios.md runs and passes", () => {
   const page = readFileSync(new URL("../../docs/scenarios.md", import.meta.url), "utf8");
   const [, file] = /```json\n([^]*?)```/.exec(page)!;
   const { violation, marks } = runScenario(readScenario(file!));

@@ -37,7 +37,7 @@ test("a server that still waits for its port can be stopped", { timeout: 30_000 
   fs.rmSync(directory, { recursive: true });
 });
 
-test("SIGQUIT is answered with a line, and the server goes on", { timeout: 30_000 }, async () => {
+test("SIGQUIT logs a line, and the server keeps running", { timeout: 30_000 }, async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const server = spawn(process.execPath, [COMMAND, "serve", "--port", "0", "--data", directory], { stdio: "pipe" });
   const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));
@@ -50,7 +50,7 @@ test("SIGQUIT is answered with a line, and the server goes on", { timeout: 30_00
 });
 
 test("leaked connections leave descriptors for logs, snapshots and probes", { timeout: 30_000 }, async () => {
-  // Elsewhere a server cannot know.
+  // Only on Linux can a server read its descriptor limit.
   if (!fs.existsSync("/proc/self/limits")) return;
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const file = path.join(directory, "zoo.cfg");
@@ -87,24 +87,28 @@ test("leaked connections leave descriptors for logs, snapshots and probes", { ti
   fs.rmSync(directory, { recursive: true });
 });
 
-test("a server whose log is not read serves, stops, and says what was not written", { timeout: 30_000 }, async () => {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
-  const file = path.join(directory, "zoo.cfg");
-  fs.writeFileSync(file, `dataDir=${directory}\nclientPort=0\nclientPortAddress=127.0.0.1\naudit.enable=true`);
-  const server = spawn(process.execPath, [COMMAND, "serve", file], { stdio: "pipe", env: {} });
-  const exited = new Promise((resolve) => server.on("exit", resolve));
-  const port = /"clientPort":(\d+)/.exec(await heard(server, '"listening"'))![1];
-  server.stdout.pause();
-  const zk = await connect(`127.0.0.1:${port}`);
-  for (let i = 0; i < 20; i++) await zk.create(`/${i}${"n".repeat(100_000)}`);
-  await zk.close();
-  server.kill("SIGTERM");
-  expect((await server.stderr.toArray()).join("")).toMatch(/did not take the last \d+ log lines and [1-9]\d* audit/);
-  expect(await exited).toBe(0);
-  fs.rmSync(directory, { recursive: true });
-});
+test(
+  "a server whose log is not read still serves and stops, and reports the dropped lines",
+  { timeout: 30_000 },
+  async () => {
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
+    const file = path.join(directory, "zoo.cfg");
+    fs.writeFileSync(file, `dataDir=${directory}\nclientPort=0\nclientPortAddress=127.0.0.1\naudit.enable=true`);
+    const server = spawn(process.execPath, [COMMAND, "serve", file], { stdio: "pipe", env: {} });
+    const exited = new Promise((resolve) => server.on("exit", resolve));
+    const port = /"clientPort":(\d+)/.exec(await heard(server, '"listening"'))![1];
+    server.stdout.pause();
+    const zk = await connect(`127.0.0.1:${port}`);
+    for (let i = 0; i < 20; i++) await zk.create(`/${i}${"n".repeat(100_000)}`);
+    await zk.close();
+    server.kill("SIGTERM");
+    expect((await server.stderr.toArray()).join("")).toMatch(/did not take the last \d+ log lines and [1-9]\d* audit/);
+    expect(await exited).toBe(0);
+    fs.rmSync(directory, { recursive: true });
+  },
+);
 
-test("without a terminal, as under nohup, a server outlives the end of one", { timeout: 30_000 }, async () => {
+test("without a terminal, as under nohup, a server survives SIGHUP", { timeout: 30_000 }, async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const server = spawn(process.execPath, [COMMAND, "serve", "--port", "0", "--data", directory], { stdio: "pipe" });
   const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));

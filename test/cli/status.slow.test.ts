@@ -36,7 +36,7 @@ function status(directory: string, env: NodeJS.ProcessEnv = {}): Promise<{ code:
   );
 }
 
-test("it prints Apache's lines and exits with 0 only while the server serves", async () => {
+test("status: prints Apache's lines, and exits with 0 only while the server serves", async () => {
   const port = await freePort();
   const directory = configure(`clientPort=${port}`, "clientPortAddress=127.0.0.1", "4lw.commands.whitelist=ruok");
   const server = await serve(directory);
@@ -48,7 +48,7 @@ test("it prints Apache's lines and exits with 0 only while the server serves", a
   expect(await status(directory)).toEqual({ code: 1, out: found + NOT_RUNNING, err: refused });
 });
 
-test("it finds the port in the dynamic file, and fails for a member without a quorum", async () => {
+test("status: finds the port in the dynamic file, and fails for a member without a quorum", async () => {
   const ports: number[] = [];
   while (ports.length < 5) ports.push(await freePort());
   const directory = configure("initLimit=5", "syncLimit=2");
@@ -64,7 +64,7 @@ test("it finds the port in the dynamic file, and fails for a member without a qu
   });
 });
 
-test("it uses the secure port if there is no other, with the stores in CLIENT_JVMFLAGS", async () => {
+test("status: uses the secure port if there is no other, with the stores in CLIENT_JVMFLAGS", async () => {
   const port = await freePort();
   const stores = (key: string): string[] => [
     `ssl.keyStore.location=${CERTIFICATES}/${key}`,
@@ -79,7 +79,7 @@ test("it uses the secure port if there is no other, with the stores in CLIENT_JV
   expect(await status(directory)).toMatchObject({ code: 1, out: found + NOT_RUNNING });
 });
 
-test("without a port or a file it says so", async () => {
+test("status: reports a missing port or configuration file", async () => {
   const directory = configure();
   const out = "Unable to find either secure or unsecure client port in any configs. Terminating.\n";
   expect(await status(directory)).toMatchObject({ code: 1, out });

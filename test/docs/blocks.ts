@@ -1,4 +1,4 @@
-/** What is inside the fences of a page, in order. */
+/** Extracts the fenced code blocks of a Markdown page, in order. */
 
 export interface Block {
   readonly language: string;
@@ -37,7 +37,7 @@ export interface Exchange {
   readonly output: string;
 }
 
-/** `$ command`, then its output up to the next `$`. A command goes on behind a backslash at the end of a line. */
+/** `$ command`, then its output up to the next `$`. A backslash at the end of a line continues the command. */
 export function exchangesOf(transcript: string): Exchange[] {
   return transcript
     .split(/^\$ /m)

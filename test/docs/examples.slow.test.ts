@@ -1,7 +1,6 @@
 /**
- * Every example in the manual works: commands are run with the built command against a server on a port of its
- * own, scripts are run by Node, and what they are said to print is what they print. A language that is not known here
- * fails, so that nothing slips by.
+ * Runs every example in the manual and compares its output. Commands use the built CLI and a server on its own port;
+ * scripts run in Node. A block in an unknown language fails, so that none is skipped silently.
  */
 import type { ChildProcess } from "node:child_process";
 import { execFile, spawn } from "node:child_process";
@@ -33,11 +32,11 @@ const SCRIPTS = (
   }
 ).scripts;
 
-/** The reader's directory, new for each page: what the page had them write, and an npx that finds the build. */
+/** A new working directory for each page, with the files that the page creates and an npx that finds the build. */
 let place: string;
 let port = 0;
 
-test("README begins with the two commands", () => {
+test("README begins with the commands to start and to test", () => {
   const lines = blocksIn("README.md")[0]!.text.split("\n");
   expect(lines.map((line) => line.replace(/\s*#.*/, ""))).toEqual(["npm ci && npm start", "npm ci && npm test"]);
 });
@@ -82,7 +81,7 @@ async function check(block: Block, next: Block | undefined): Promise<void> {
   }
 }
 
-/** What npm is asked for exists; servers start, and stop when told to. */
+/** The npm scripts must exist; servers must start, and stop on request. */
 async function checkCommands(line: string): Promise<void> {
   for (const command of line.split(" && ")) {
     const words = command.trim().split(/\s+/);
@@ -133,7 +132,7 @@ async function checkFailingTest(block: Block, next: Block): Promise<void> {
   expect(code).toBe(1);
 }
 
-/** It is read without a complaint, and becomes the reader's zoo.cfg. */
+/** It must parse without a warning, and becomes the page's zoo.cfg. */
 function checkConfiguration(block: Block): void {
   const data = path.join(place, "zookeeper");
   mkdirSync(data, { recursive: true });

@@ -1,16 +1,16 @@
-/** What a record may consist of, read off its schema: "`host`, `how` (reset/half), `again?`". */
+/** Lists a record's fields from its schema: "`host`, `how` (reset/half), `again?`". */
 import type { Schema } from "../../sim/base/schema.ts";
 
-/** As much of valibot's schemas as is looked at. */
+/** The parts of valibot's schemas that are read here. */
 interface Shape {
   readonly entries?: Readonly<Record<string, Shape>>;
-  /** Of what may be left out. */
+  /** Set for an optional field. */
   readonly wrapped?: Shape;
-  /** Of a list of words. */
+  /** Set for an enumeration. */
   readonly options?: readonly unknown[];
 }
 
-/** `but`: a field that is told elsewhere. */
+/** `but`: a field to leave out. */
 export function fieldsOf(schema: Schema<unknown>, but: string): string {
   const { entries = {} } = schema as Shape;
   const names = Object.keys(entries).filter((name) => name !== but);

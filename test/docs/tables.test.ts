@@ -1,4 +1,4 @@
-/** Our pages' tables cannot go stale: `npm run docs` prints them anew from the code. */
+/** The generated tables in the docs match the code. `npm run docs` regenerates them. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { ZooKeeper } from "../../core/client/index.ts";
@@ -12,11 +12,11 @@ const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.me
   readonly scripts: Readonly<Record<string, string>>;
 };
 
-test.each(PAGES)("the tables of %s are the code's own", async (page) => {
+test.each(PAGES)("the generated tables of %s are up to date", async (page) => {
   await expect(withTables(read(page)), `${page} is behind the code: npm run docs`).toMatchFileSnapshot(`../../${page}`);
 });
 
-test("what the code can print stands on some page", () => {
+test("every generated table is used on some page", () => {
   expect(PAGES.flatMap((page) => partsOf(read(page))).sort()).toEqual([...PART_NAMES].sort());
 });
 
@@ -43,7 +43,7 @@ test("the manual names every entry point of the package, and none that it does n
   expect(named).toEqual(entries);
 });
 
-test("README speaks of no script that package.json does not have", () => {
+test("README mentions only scripts that package.json has", () => {
   const named = [...readme.matchAll(/\bnpm run ([\w:-]+)/g)].map((match) => match[1]!);
   expect(named.filter((name) => !Object.hasOwn(manifest.scripts, name))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** The parts of our pages that are printed from the code, and where they go. */
+/** Generates the tables of the docs from the code. */
 import { differencesOf } from "../../real/world.ts";
 import { METRICS } from "../../core/server/monitoring/metrics.ts";
 import { CONFIG_KEY_GROUPS } from "../../net/config/keys.ts";

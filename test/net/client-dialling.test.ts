@@ -1,4 +1,4 @@
-/** How the client finds servers and talks to them: names, records, TLS, and what it says when it does not. */
+/** How the client finds and reaches servers: DNS names, SRV records, TLS, and its connection errors. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import net from "node:net";
 import type { LookupFunction } from "node:net";
@@ -46,7 +46,7 @@ async function client(hosts: string, options: ConnectOptions = {}): Promise<ZooK
   return zk;
 }
 
-/** A name service with one answer for everything, that counts. */
+/** A resolver that gives the same answer for every name, and counts its calls. */
 function names(...addresses: readonly string[]): { readonly lookup: LookupFunction; readonly asked: string[] } {
   const asked: string[] = [];
   const lookup: LookupFunction = (name, _options, done) => {
@@ -57,7 +57,7 @@ function names(...addresses: readonly string[]): { readonly lookup: LookupFuncti
   return { lookup, asked };
 }
 
-/** Takes connections, and says nothing. */
+/** Accepts connections, and sends nothing. */
 async function silentServer(host: string, at = 0): Promise<number> {
   const sockets = new Set<net.Socket>();
   const silent = net.createServer((socket) => sockets.add(socket.on("error", () => {})));
@@ -82,26 +82,26 @@ test("a name is resolved anew at every attempt, so that a server that has moved 
   expect(zk.server).toBe(`zk.example:${port}`);
 });
 
-test("of several addresses behind one name all are tried, also when one takes connections and says nothing", async () => {
-  // Nobody listens on the first.
+test("all addresses of a name are tried, also when one accepts connections and stays silent", async () => {
+  // Nothing listens on the first.
   await client(`zk.example:${port}`, names("127.0.0.9", "127.0.0.1"));
   await silentServer("127.0.0.8", port);
   const options = { ...names("127.0.0.8", "127.0.0.1"), sessionTimeout: 1500, connectTimeout: 10_000 };
   await Promise.all([client(`zk.example:${port}`, options), client(`zk.example:${port}`, options)]);
 }, 20_000);
 
-test("of several names with several addresses each, every address gets its chance", async () => {
+test("with several names that have several addresses each, every address is tried", async () => {
   const asked = new Map<string, string[]>([
     ["a.example", ["127.0.0.8", "127.0.0.1"]],
     ["b.example", ["127.0.0.7", "127.0.0.8"]],
   ]);
-  // They take connections and end them, as a server without a quorum does.
+  // They accept connections and close them, as a server without a quorum does.
   for (const host of ["127.0.0.7", "127.0.0.8"]) {
     const unwilling = net.createServer((socket) => socket.destroy());
     await new Promise<void>((resolve) => unwilling.listen(port, host, resolve));
     cleanups.push(() => unwilling.close());
   }
-  // Somebody else's, who says nothing where Node says null.
+  // A third-party resolver, which passes undefined where Node passes null.
   const lookup = ((name: string, _options: object, done: (error: undefined, found: object[]) => void) =>
     done(
       undefined,
@@ -111,7 +111,7 @@ test("of several names with several addresses each, every address gets its chanc
   await Promise.all(Array.from({ length: 8 }, () => client(hosts, { lookup })));
 });
 
-test("a client that serves itself from a read-only server finds the one with a quorum behind the same name", async () => {
+test("a client on a read-only server finds the read-write server behind the same name", async () => {
   let visits = 0;
   const readOnly = net.createServer((socket) => {
     socket.on("error", () => {});
@@ -133,7 +133,7 @@ test("a client that serves itself from a read-only server finds the one with a q
   expect(visits).toBeLessThan(200);
 }, 20_000);
 
-test("a record names servers and their ports; one after the other gets its chance", async () => {
+test("the client tries the servers and ports of an SRV record in turn", async () => {
   const { lookup, asked } = names("127.0.0.1");
   const resolveSrv: ConnectOptions["resolveSrv"] = async (name) => {
     asked.push(name);
@@ -156,7 +156,7 @@ test("IPv6 addresses are written in brackets", async () => {
   await client(`[::1]:${probe.clientPort}`);
 });
 
-test("TLS has the options of Node: the server must be trusted, and the client can show who it is", async () => {
+test("TLS takes Node's options: the server must be trusted, and the client can present a certificate", async () => {
   const ca = readFileSync(certificate("ca.pem"));
   const key = readFileSync(certificate("client.pem"));
   const secure = server.secureClientPort;
@@ -183,7 +183,7 @@ test("TLS has the options of Node: the server must be trusted, and the client ca
   });
 });
 
-test("who shows a certificate is known by it", async () => {
+test("a client certificate becomes the client's x509 identity", async () => {
   const key = readFileSync(certificate("server.pem"));
   const tls = { ca: readFileSync(certificate("ca.pem")), key, cert: key };
   const zk = await client(`localhost:${server.secureClientPort}`, { tls });
@@ -195,7 +195,7 @@ test("who shows a certificate is known by it", async () => {
   await expect(plain.getData("/mine")).rejects.toMatchObject({ code: "NOAUTH" });
 });
 
-test("on a port for both, who shows a certificate is known by it as well", async () => {
+test("a client certificate becomes the x509 identity on a port that also accepts plaintext", async () => {
   const dataDir = mkdtempSync(path.join(tmpdir(), "vivarium-unified-"));
   const unified = await startServer({
     clientPort: 0,
@@ -225,7 +225,7 @@ test.each([
   ["::1:2181", /not a server: "::1:2181"/],
   ["http://zk:2181", /is a URL; write host:port/],
   ["_zk._tcp.example:0", /not a port/],
-])("the connect string %j is refused with what is wrong", async (hosts, message) => {
+])("the connect string %j is refused with the reason", async (hosts, message) => {
   await expect(connect(hosts)).rejects.toMatchObject({
     code: "BADARGUMENTS",
     message: expect.stringMatching(message),

@@ -1,4 +1,4 @@
-/** What the language offers around promises: signals, `for await`, `await using`. Over TCP, against our own server. */
+/** The client's support for AbortSignal, `for await` and `await using`, over TCP against Vivarium's server. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -37,7 +37,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test("a client that is being used ends with its block, and its ephemeral nodes with it", async () => {
+test("await using closes the client at the end of its block, which deletes its ephemeral nodes", async () => {
   const other = await client();
   {
     await using zk = await connect(`127.0.0.1:${port}`);
@@ -80,7 +80,7 @@ test("a signal that has aborted rejects every call with its reason, and nothing 
   expect(await zk.exists("/never")).toBe(null);
 });
 
-test("what waits for a connection is withdrawn when its signal aborts; what has gone out may have been done", async () => {
+test("an abort withdraws a call that waits for a connection; a call that was sent may have taken effect", async () => {
   const zk = await client();
   const sent = new AbortController();
   const gone = zk.create("/sent", "", { mode: "ephemeral", signal: sent.signal });
@@ -99,7 +99,7 @@ test("what waits for a connection is withdrawn when its signal aborts; what has 
   expect(await zk.exists("/withdrawn")).toBe(null);
 });
 
-test("a watch whose call was aborted hears nothing", async () => {
+test("a watch whose call was aborted gets no event", async () => {
   const [zk, other] = [await client(), await client()];
   const { signal } = new AbortController();
   const controller = new AbortController();
@@ -131,7 +131,7 @@ test("data is followed through creation, change, deletion and being created anew
   await states.return!();
 });
 
-test("whoever is slow gets the newest state only, and never one twice in a row", async () => {
+test("a slow iterator gets only the newest state, and never the same one twice in a row", async () => {
   const [zk, other] = [await client(), await client()];
   await other.create("/slow", "0");
   const seen: (string | null | undefined)[] = [];
@@ -145,7 +145,7 @@ test("whoever is slow gets the newest state only, and never one twice in a row",
   await other.delete("/slow");
 });
 
-test("children and existence are followed", async () => {
+test("iterators follow a node's children and its existence", async () => {
   const [zk, other] = [await client(), await client()];
   const children = zk.watchChildren("/family");
   const stats = zk.watch("/family");
@@ -178,7 +178,7 @@ test("an iteration goes on over a restart of the server, and shows what changed 
   await other.delete("/over");
 });
 
-test("an iteration ends with its client, with its signal, and when it is told to while it waits", async () => {
+test("an iteration ends with its client, with its signal, or by return() while it waits", async () => {
   const zk = await client();
   const controller = new AbortController();
   const [aborted, returned, closed] = [zk.watch("/", controller), zk.watchChildren("/"), zk.watchData("/")];
@@ -194,7 +194,7 @@ test("an iteration ends with its client, with its signal, and when it is told to
   expect(await zk.watch("/").next()).toEqual({ done: true, value: undefined });
 });
 
-test("an iteration throws when the session has expired, and what a read is refused with", async () => {
+test("an iteration throws when the session expires or a read fails", async () => {
   const zk = await client();
   await expect(zk.watch("no-slash").next()).rejects.toMatchObject({ code: "BADARGUMENTS" });
   await zk.create("/closed", "", { acl: [{ perms: 4, scheme: "digest", id: "a:b" }], mode: "ephemeral" });
@@ -220,7 +220,7 @@ test("without a server an iteration ends when the client gives up", async () => 
   await expect(zk.watch("/").next()).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
-test("without a server an iteration ends when it is told to, also if its client never gives up", async () => {
+test("without a server return() ends an iteration, also if its client retries forever", async () => {
   const zk = open("127.0.0.1:1", { connectTimeout: Infinity, retry: true });
   clients.push(zk);
   const states = zk.watchData("/");

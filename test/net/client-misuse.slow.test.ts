@@ -1,4 +1,7 @@
-/** What applications do wrong, and what they hear. Wrong arguments are in client.test.ts, connect strings in client-dialling. */
+/**
+ * Misuse of the client, and the resulting errors. Invalid arguments are in client.test.ts, connect strings in
+ * client-dialling.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { getEventListeners } from "node:events";
 import { tmpdir } from "node:os";
@@ -33,7 +36,7 @@ async function client(options: ConnectOptions = {}, port = server.clientPort): P
   return zk;
 }
 
-test("what no server would take is refused before it costs the connection", async () => {
+test("a request that a server would close the connection for is refused locally", async () => {
   const zk = await client();
   const other = zk.getData("/");
   await expect(zk.create("/large", new Uint8Array(1024 * 1024))).rejects.toMatchObject({
@@ -49,7 +52,7 @@ test("what no server would take is refused before it costs the connection", asyn
   await expect(connect("127.0.0.1", { requestBytesMax: 0 })).rejects.toThrow(/requestBytesMax must be a positive/);
 });
 
-test("options that would be ignored are refused, and so are servers that are no text", async () => {
+test("options that would be ignored are refused, and so is a connect string that is not a string", async () => {
   const zk = await client();
   const three = 3 as unknown as object;
   await expect(zk.create("/x", "", "ephemeral" as unknown as object)).rejects.toThrow(
@@ -76,14 +79,14 @@ test("options that would be ignored are refused, and so are servers that are no 
   }
 });
 
-test("a call that is refused lets go of its signal", async () => {
+test("a refused call removes its listener from the signal", async () => {
   const zk = await client();
   const { signal } = new AbortController();
   await expect(zk.getData("a/", { signal })).rejects.toMatchObject({ code: "BADARGUMENTS" });
   expect(getEventListeners(signal, "abort")).toEqual([]);
 });
 
-test("a list of servers is no text, and a watch that is removed is somebody's", async () => {
+test("reconfig refuses a string as its server list, and removeWatches an undefined listener", async () => {
   const zk = await client();
   await expect(zk.reconfig({ joining: "server.4=h:1:2;3" as unknown as string[] })).rejects.toThrow(
     "joining must be an array",
@@ -95,7 +98,7 @@ test("a list of servers is no text, and a watch that is removed is somebody's", 
   expect(heard).toEqual([]);
 });
 
-test("a listener of states that another one has stopped is not called any more", async () => {
+test("a state listener that another one has removed is not called again", async () => {
   const zk = await client();
   const heard: string[] = [];
   zk.onState(() => stop());
@@ -105,7 +108,7 @@ test("a listener of states that another one has stopped is not called any more",
   expect(heard).toEqual([]);
 });
 
-test("a node that cannot be created for want of a parent is not said to be missing itself", async () => {
+test("the error for a create without a parent does not call the node itself missing", async () => {
   const zk = await client();
   await expect(zk.create("/none/x")).rejects.toThrow("NONODE for /none/x: its parent does not exist");
   await expect(zk.getData("/none/x")).rejects.toThrow("NONODE for /none/x: the node does not exist");
@@ -150,7 +153,7 @@ test("a client can be closed twice, and at the same time; calls after that say s
   await expect(zk.addAuth("digest", "a:b")).rejects.toMatchObject({ code: "SESSIONEXPIRED" });
 });
 
-test("whoever repeats what a closed client refuses leaves others a turn", async () => {
+test("a retry loop on a closed client does not starve the event loop", async () => {
   const zk = await client();
   await zk.close();
   let isOver = false;
@@ -174,6 +177,6 @@ test("a hundred thousand calls that wait for a server when it is lost are settle
   );
   expect(new Set(await Promise.all(calls))).toEqual(new Set(["CONNECTIONLOSS"]));
   expect(link.cuts).toBe(1);
-  // Anything that looked through all of them for each would take minutes.
+  // A quadratic algorithm would take minutes.
   expect(process.cpuUsage(before).user / 1e6).toBeLessThan(20);
 }, 60_000);

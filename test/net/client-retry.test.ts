@@ -1,4 +1,4 @@
-/** Calls that are made again, over TCP on a way that loses requests and answers. */
+/** The client's retries, over a TCP proxy that drops requests and replies. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -20,7 +20,7 @@ beforeAll(async () => {
 beforeEach(async () => {
   link = await LossyProxy.to(server.clientPort!);
   zk = await connect(`127.0.0.1:${link.port}`, { sessionTimeout: 4000, reconnectDelayMax: 5, retry: true });
-  // From here on it knows how far the server's history has come.
+  // From here on the client knows the server's last zxid.
   await zk.create("/jobs", "0").catch(() => zk.getData("/jobs"));
 });
 afterEach(async () => {
@@ -32,7 +32,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test("a read whose answer is lost is made again, unless the call says otherwise", async () => {
+test("a read whose reply is lost is retried, unless the call opts out", async () => {
   link.loseAnswerTo("/jobs");
   expect((await zk.getData("/jobs")).data).toEqual(new TextEncoder().encode("0"));
   link.loseAnswerTo("/jobs");
@@ -42,7 +42,7 @@ test("a read whose answer is lost is made again, unless the call says otherwise"
   await expect(zk.getData("/jobs", { retry: false })).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
-test("a change that did not arrive is made again with the data it had", async () => {
+test("a write that did not arrive is retried with its original data", async () => {
   const data = Buffer.from("first");
   link.loseRequest("/jobs/a");
   const created = zk.create("/jobs/a", data, { mode: "ephemeral_sequential" });
@@ -57,7 +57,7 @@ test("a change that did not arrive is made again with the data it had", async ()
   expect(link.cuts).toBe(3);
 });
 
-test("a change that was carried out is not made again, and the caller hears that nobody knows", async () => {
+test("a write that took effect is not retried, and the caller gets an unknown outcome", async () => {
   const unknown = { code: "CONNECTIONLOSS", outcomeUnknown: true };
   link.loseAnswerTo("/jobs/b");
   await expect(zk.create("/jobs/b-", "", { mode: "ephemeral_sequential" })).rejects.toMatchObject(unknown);
@@ -69,7 +69,7 @@ test("a change that was carried out is not made again, and the caller hears that
   await expect(zk.setData("/jobs", "2")).rejects.toMatchObject(unknown);
 });
 
-test("transactions and access lists are not made again", async () => {
+test("multi and setACL are not retried", async () => {
   link.loseRequest("/jobs/c");
   const transaction = zk.transaction().create("/jobs/c").commit();
   await expect(transaction).rejects.toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
@@ -77,7 +77,7 @@ test("transactions and access lists are not made again", async () => {
   await expect(zk.setACL("/jobs", [])).rejects.toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
 });
 
-test("a request that costs every connection is given up after five", async () => {
+test("a request that breaks every connection fails after five attempts", async () => {
   link.loseRequest("/poison", true);
   await expect(zk.exists("/poison")).rejects.toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
   expect(link.cuts).toBe(5);
@@ -86,12 +86,12 @@ test("a request that costs every connection is given up after five", async () =>
   await expect(zk.exists("/poison", { signal })).rejects.toBe(signal.reason);
 });
 
-test("a change that is given up while the servers are asked about it is not made again", async () => {
+test("a write that is aborted while the client checks its outcome is not retried", async () => {
   const controller = new AbortController();
   link.loseRequest("/jobs/late");
   zk.onState((state) => state === "connected" && controller.abort(new Error("enough")));
   const created = zk.create("/jobs/late", null, { mode: "ephemeral", signal: controller.signal });
   await expect(created).rejects.toThrow("enough");
-  // One question after the other, as the client asks.
+  // One request at a time, as the client sends them.
   for (let i = 0; i < 5; i++) expect(await zk.getChildren("/jobs")).not.toContain("late");
 });

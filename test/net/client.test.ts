@@ -98,7 +98,7 @@ test("children, access lists, identities and the configuration can be read", asy
   });
 });
 
-test("a transaction is done as a whole, or fails with the operation that stood in its way", async () => {
+test("a transaction is atomic, and its error names the operation that failed", async () => {
   const zk = await client();
   const results = await zk
     .transaction()
@@ -123,14 +123,14 @@ test("a transaction is done as a whole, or fails with the operation that stood i
   expect(reads[2]).toMatchObject({ error: { code: "NONODE", path: "/nowhere" } });
 });
 
-test("calls that are made together are answered in order, in one session", async () => {
+test("concurrent calls of one session are answered in order", async () => {
   const zk = await client();
   const made = Array.from({ length: 200 }, () => zk.create("/order-", "", { mode: "ephemeral_sequential" }));
   const paths = await Promise.all(made);
   expect(paths).toEqual(paths.toSorted((a, b) => (a < b ? -1 : 1)));
 });
 
-test("a value larger than any chunk comes and goes unharmed", async () => {
+test("a value larger than any buffer chunk is written and read intact", async () => {
   const zk = await client();
   const data = Uint8Array.from({ length: 900_000 }, (_, i) => (i * 31) & 0xff);
   await zk.create("/large", data);
@@ -138,7 +138,7 @@ test("a value larger than any chunk comes and goes unharmed", async () => {
   for (const read of reads) expect(Buffer.compare(read.data!, data)).toBe(0);
 });
 
-test("a watch hears of a change before the reply that shows it", async () => {
+test("a watch fires before the reply that shows the change", async () => {
   const [zk, other] = [await client(), await client()];
   await zk.create("/w");
   const order: string[] = [];
@@ -150,7 +150,7 @@ test("a watch hears of a change before the reply that shows it", async () => {
   expect(order).toEqual(["nodeDataChanged", "new"]);
 });
 
-test("a persistent watch hears of everything until it is removed", async () => {
+test("a persistent watch fires for every change until it is removed", async () => {
   const [zk, other] = [await client(), await client()];
   const events: string[] = [];
   const listener = (event: WatchEvent): void => void events.push(`${event.type} ${event.path}`);
@@ -173,7 +173,7 @@ test("a persistent watch hears of everything until it is removed", async () => {
   await expect(zk.removeWatches("/pw", listener)).rejects.toMatchObject({ code: "NOWATCHER" });
 });
 
-test("a chroot is invisible to those who live in it", async () => {
+test("a chroot is transparent to its client", async () => {
   const outside = await client();
   await outside.create("/home");
   const zk = await client({}, "/home");
@@ -186,7 +186,7 @@ test("a chroot is invisible to those who live in it", async () => {
   expect(await zk.getChildren("/")).toEqual(["x"]);
 });
 
-test("arguments that are wrong reject, with what is wrong, and nothing is sent", async () => {
+test("invalid arguments reject with the reason, and nothing is sent", async () => {
   const zk = await client();
   const seen = zk.lastZxidSeen;
   const bad: Promise<unknown>[] = [
@@ -208,7 +208,7 @@ test("arguments that are wrong reject, with what is wrong, and nothing is sent",
   expect(await zk.create("/a-", "", { mode: "ephemeral_sequential" })).toMatch(/^\/a-[0-9]{10}$/);
 });
 
-test("a session outlives its server's restart: watches are set again and tell what was missed", async () => {
+test("a session survives its server's restart: watches are set again and report missed changes", async () => {
   const states: ClientState[] = [];
   const zk = await client({ onState: (state) => states.push(state) });
   await zk.create("/restart", "", { mode: "ephemeral" });

@@ -51,7 +51,7 @@ test("missing directories are made, with version-2 in each", () => {
   expect(fs.statSync(path.join(dataLogDir, "version-2")).isDirectory()).toBe(true);
 });
 
-test("datadir.autocreate=false leaves that to others", () => {
+test("datadir.autocreate=false does not create missing directories", () => {
   const dataDir = fresh();
   const { message, exitCode } = complaint({ dataDir, "datadir.autocreate": false });
   expect(message).toBe(
@@ -60,7 +60,7 @@ test("datadir.autocreate=false leaves that to others", () => {
   expect(exitCode).toBe(3);
 });
 
-test("a place that cannot be a directory is one line with the file's and key's name", () => {
+test("a path that cannot be a directory is a one-line error that names the file and key", () => {
   const dataDir = fresh();
   fs.mkdirSync(root, { recursive: true });
   fs.writeFileSync(dataDir, "");
@@ -78,17 +78,17 @@ test("a directory in use is refused, and free again after release", () => {
   open({ dataDir });
 });
 
-test("a claim that can no longer be removed is left where it is", () => {
+test("releasing a directory tolerates a lock file that cannot be removed", () => {
   const dataDir = fresh();
   const directories = open({ dataDir });
-  // As on a file system that had errors: whatever is asked of the claim fails.
+  // As on a file system with errors: every operation on the lock file fails.
   fs.rmSync(dataDir, { recursive: true });
   fs.writeFileSync(dataDir, "");
   directories.release();
   expect(fs.readFileSync(dataDir, "utf8")).toBe("");
 });
 
-test("another live process is named; a dead one's claim, or a recycled number, does not count", () => {
+test("a directory locked by a live process is refused; a dead process or a recycled pid holds no lock", () => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   const stat = fs.readFileSync(`/proc/${process.ppid}/stat`, "utf8");
@@ -104,7 +104,7 @@ test("another live process is named; a dead one's claim, or a recycled number, d
   expect(fs.readdirSync(dataDir).filter((name) => name.endsWith(".lock")).length).toBe(1);
 });
 
-test("a copy of a directory is nobody's, while the server of the first one goes on", () => {
+test("a copy of a directory is not locked by the original's running server", () => {
   const [dataDir, copy] = [fresh(), fresh()];
   open({ dataDir });
   fs.cpSync(dataDir, copy, { recursive: true });
@@ -127,7 +127,7 @@ test("myid is read when it is there", () => {
 test.each<[string, Settings]>([
   ["a single server", {}],
   ["a member", { "server.255": "localhost:1:2", standaloneEnabled: false, initLimit: 5, syncLimit: 5 }],
-])("%s whose id marks nodes with a time to live does not start where there may be such", (_who, settings) => {
+])("%s whose id collides with the marker of TTL nodes does not start if those may exist", (_who, settings) => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   fs.writeFileSync(path.join(dataDir, "myid"), "255\n");
@@ -158,24 +158,21 @@ test("a dataLogDir that is a link to dataDir is one directory", async () => {
   }
 });
 
-test.runIf(process.platform === "linux")(
-  "a process that has ended holds nothing, even if nobody asked how",
-  async () => {
-    const dataDir = fresh();
-    fs.mkdirSync(dataDir, { recursive: true });
-    // The shell becomes `sleep`, which does not look after the child that the shell began and that ends only then.
-    const child = "until grep -q sleep /proc/$$/comm; do :; done";
-    const parent = spawn("sh", ["-c", `{ ${child}; } & echo $!; exec sleep 60`], {
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-    try {
-      const [line] = (await once(parent.stdout, "data")) as [Buffer];
-      const stat = (): string[] => fs.readFileSync(`/proc/${Number(String(line))}/stat`, "utf8").split(" ");
-      await until("the child has ended", () => stat()[2] === "Z");
-      fs.writeFileSync(claimOf(dataDir, Number(String(line)), Number(stat()[21])), "");
-      open({ dataDir });
-    } finally {
-      parent.kill("SIGKILL");
-    }
-  },
-);
+test.runIf(process.platform === "linux")("a zombie process does not hold a directory", async () => {
+  const dataDir = fresh();
+  fs.mkdirSync(dataDir, { recursive: true });
+  // The shell execs `sleep`, which never reaps the shell's child, so that child becomes a zombie.
+  const child = "until grep -q sleep /proc/$$/comm; do :; done";
+  const parent = spawn("sh", ["-c", `{ ${child}; } & echo $!; exec sleep 60`], {
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  try {
+    const [line] = (await once(parent.stdout, "data")) as [Buffer];
+    const stat = (): string[] => fs.readFileSync(`/proc/${Number(String(line))}/stat`, "utf8").split(" ");
+    await until("the child has ended", () => stat()[2] === "Z");
+    fs.writeFileSync(claimOf(dataDir, Number(String(line)), Number(stat()[21])), "");
+    open({ dataDir });
+  } finally {
+    parent.kill("SIGKILL");
+  }
+});

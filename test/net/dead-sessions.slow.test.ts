@@ -17,7 +17,7 @@ const EVENTS = 400;
 
 interface Members {
   readonly servers: readonly RunningServer[];
-  /** Carries what passes between members. */
+  /** Proxies the traffic between members. */
   readonly proxy: FaultProxy;
 }
 

@@ -74,7 +74,7 @@ async function client(all: readonly Place[]): Promise<ZooKeeper> {
   return zk;
 }
 
-/** What the four-letter word srvr calls the server; undefined while it says nothing. */
+/** The server's mode in `srvr`; undefined while it does not serve. */
 function modeOf({ clientPort }: Place): Promise<string | undefined> {
   return new Promise((resolve) => {
     let text = "";
@@ -85,7 +85,7 @@ function modeOf({ clientPort }: Place): Promise<string | undefined> {
   });
 }
 
-test("a member has started when it has its data; three serve, one leads, and the rest go on when it goes", async () => {
+test("three members start, elect a leader, and keep serving when it stops", async () => {
   const all = await places();
   const servers = [await start(all[0]!)];
   expect(servers[0]!.clientPort).toBe(all[0]!.clientPort);
@@ -108,7 +108,7 @@ test("a member has started when it has its data; three serve, one leads, and the
 test.each([
   ["fail", () => Promise.reject(new Error("EAI_AGAIN")), []],
   ["hang", () => new Promise<never>(() => {}), [...TLS, "sslQuorum=true"]],
-])("a leader is replaced while look-ups %s, and the log names them", async (_, down, more) => {
+])("a leader is replaced while DNS look-ups %s, and the log names the hosts", async (_, down, more) => {
   const all = await places(() => more);
   for (const { file } of all)
     fs.writeFileSync(file, fs.readFileSync(file, "utf8").replaceAll(/^(server\.(\d))=127\.0\.0\.1/gm, "$1=zk$2.test"));
@@ -142,7 +142,7 @@ test("servers talk with TLS, also while it is being introduced", async () => {
   expect(await (await client(all)).getChildren("/")).toContain("mixed");
 });
 
-test("a port for other servers that is in use is asked for again, and then named", async () => {
+test("binding a busy quorum or election port is retried, and then reported", async () => {
   const [first] = await places();
   const { quorumPort } = first!;
   const warnings: string[] = [];
@@ -168,7 +168,7 @@ test("a port for other servers that is in use is asked for again, and then named
   blocker.close();
 });
 
-test("strangers on the ports for servers are closed, and nothing else happens", async () => {
+test("non-members' connections to the quorum and election ports are closed, with no other effect", async () => {
   const all = await places();
   for (const place of all) await start(place);
   const zk = await client(all);
@@ -201,7 +201,7 @@ test("strangers on the ports for servers are closed, and nothing else happens", 
   expect((await Promise.all(all.map(modeOf))).filter((mode) => mode === "leader").length).toBe(1);
 });
 
-test("a reconfiguration moves a server's port for clients, and who is connected stays so", async () => {
+test("a reconfiguration moves a server's client port, and existing connections stay open", async () => {
   const all = await places(() => ["reconfigEnabled=true", "skipACL=yes"]);
   for (const { file } of all) fs.chmodSync(file, 0o600);
   const servers: RunningServer[] = [];
@@ -250,7 +250,7 @@ test("a reconfiguration to a busy client port frees the old one, and a later one
   expect(await (await client([third])).create("/back")).toBe("/back");
 });
 
-test("ports on every interface stay open when the configuration that they are from comes into force", async () => {
+test("ports bound to all interfaces stay open when their configuration is activated", async () => {
   root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-everywhere-"));
   fs.writeFileSync(path.join(root, "myid"), "1");
   const [clientPort, quorumPort, electionPort] = [await freePort(), await freePort(), await freePort()];

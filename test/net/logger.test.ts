@@ -7,7 +7,7 @@ function logging(level: LogLevel, isTTY: boolean): { readonly logger: Logger; re
   return { logger: createLogger(level, { isTTY, write: (line) => lines.push(line) }), lines };
 }
 
-test("lines for people have the time, the level, the message and the fields", () => {
+test("plain log lines have the time, the level, the message and the fields", () => {
   const { logger, lines } = logging("info", true);
   logger.log("warn", "slow sync", { file: "log.1", milliseconds: 12, session: -1n });
   logger.log("error", "crashed", { error: new Error("a bug") });
@@ -19,7 +19,7 @@ test("lines for people have the time, the level, the message and the fields", ()
   expect(lines.length).toBe(2);
 });
 
-test("lines for machines are JSON, one object each", () => {
+test("JSON log lines are one object each", () => {
   const { logger, lines } = logging("debug", false);
   loggingFacts(logger).log("debug", "one\ntwo", { session: 0x1_0000n, level2: undefined });
   logger.log("error", "crashed", { error: new TypeError("a bug") });

@@ -1,4 +1,4 @@
-/** Real servers that return with less than they had. */
+/** Real servers that restart after losing data. */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { expect, test } from "vitest";

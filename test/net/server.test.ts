@@ -25,7 +25,7 @@ async function start(settings: Settings, facts: Facts = NO_FACTS): Promise<Runni
 }
 const fresh = (): string => path.join(root, String(count++));
 
-/** As `nc -N` and Apache's own client do: says the word, closes this end, reads the answer. */
+/** Sends a four-letter word, half-closes and reads the reply, as `nc -N` and Apache's client do. */
 function ask(port: number, word: string): Promise<string> {
   const socket = net.connect(port, "127.0.0.1");
   socket.end(word);
@@ -69,7 +69,7 @@ test("a snapshot is logged under the name that it has on the disk", async () => 
   expect(await said).toBe(`${dataDir}/version-2/snapshot.0`);
 });
 
-test("how a server ended is told also when its disk takes nothing any more", async () => {
+test("a server's exit is reported also when its disk is no longer writable", async () => {
   const server = await start({ dataDir: fresh() });
   const failing = vi.spyOn(fs, "rmSync").mockImplementation(() => {
     throw new Error("EROFS: read-only file system, unlink");
@@ -91,7 +91,7 @@ test("a standalone server with a myid of -1 starts, and its session ids begin wi
   await zk.close();
 });
 
-test("a port in use is one line that names the key, and frees the directory", async () => {
+test("a port in use is a one-line error that names the key, and the directory is released", async () => {
   const first = await start({ dataDir: fresh() });
   const dataDir = fresh();
   const clash = start({ dataDir, clientPort: first.clientPort! });
@@ -102,13 +102,13 @@ test("a port in use is one line that names the key, and frees the directory", as
   await start({ dataDir });
 });
 
-test("an address of another machine is one line", async () => {
+test("binding another machine's address is a one-line error", async () => {
   await expect(start({ dataDir: fresh(), clientPortAddress: "192.0.2.1" })).rejects.toThrow(
     /^clientPortAddress: 192\.0\.2\.1 is not an address of this machine/,
   );
 });
 
-test("a path is a zoo.cfg, and what is wrong in it is named with its line", async () => {
+test("startServer takes a zoo.cfg path, and its errors name the line", async () => {
   fs.mkdirSync(root, { recursive: true });
   const file = path.join(root, "zoo.cfg");
   fs.writeFileSync(file, `dataDir=${fresh()}\nclientPort=0\nclientPortAddress=127.0.0.1\ntickTime=many\n`);
@@ -118,7 +118,7 @@ test("a path is a zoo.cfg, and what is wrong in it is named with its line", asyn
   await expect(startServer(file)).rejects.toBeInstanceOf(StartError);
 });
 
-test("a directory in the place of a zoo.cfg is one line", async () => {
+test("a directory in place of a zoo.cfg is a one-line error", async () => {
   await expect(startServer(os.tmpdir())).rejects.toThrow(`${os.tmpdir()}: cannot be read: it is a directory`);
 });
 

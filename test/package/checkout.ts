@@ -1,4 +1,4 @@
-/** A copy of the repository as a clone would be, and what people type in it. */
+/** Copies the repository as a fresh clone would have it, and runs commands in the copy. */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
@@ -9,12 +9,12 @@ import { fileURLToPath } from "node:url";
 
 export const ROOT: string = fileURLToPath(new URL("../..", import.meta.url));
 
-/** What is or could be committed: no node_modules, nothing built, nothing that an earlier build left behind. */
+/** Copies the files that are or could be committed: no node_modules and no build output. */
 export function copyOfRepository(): string {
   const place = temporaryDirectory("checkout");
   const list = execFileSync("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], { cwd: ROOT });
   for (const file of list.toString().split("\0").filter(Boolean)) {
-    // What is deleted and not committed is still listed.
+    // A file that is deleted but not committed is still listed.
     if (existsSync(path.join(ROOT, file))) cpSync(path.join(ROOT, file), path.join(place, file));
   }
   return place;
@@ -39,13 +39,13 @@ export interface Done {
 }
 
 export function run(cwd: string, command: string, ...args: readonly string[]): Done {
-  // What surrounds these tests is an npm of its own, whose settings are not those of whoever types the command.
+  // Drops the settings of the npm that runs these tests, which a user's shell would not have.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|VITEST|NODE_ENV)/.test(name)));
   const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: "utf8", timeout: 200_000 });
   return { code: status, stdout, stderr };
 }
 
-/** Throws what was said when it went wrong. */
+/** Throws with the command's output if it failed. */
 export function must(done: Done): Done {
   if (done.code === 0) return done;
   throw new Error(`exit code ${done.code}\n${done.stdout}\n${done.stderr}`);
@@ -58,7 +58,7 @@ export interface Started {
 }
 
 export async function npmStart(cwd: string, ...options: readonly string[]): Promise<Started> {
-  // A group of its own, as a terminal makes one: Ctrl-C goes to npm and to what it started.
+  // In its own process group, as in a terminal: Ctrl-C goes to npm and its children.
   const npm = spawn("npm", ["start", "--", ...options], { cwd, detached: true, stdio: ["ignore", "pipe", "inherit"] });
   for await (const line of readline.createInterface({ input: npm.stdout })) {
     const [, hosts] = /ensemble is listening on (\S+)$/.exec(line) ?? [];

@@ -1,4 +1,4 @@
-/** The lock file, without which `npm ci` is not what we tested. */
+/** The lock file must let `npm ci` install exactly what was tested. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 

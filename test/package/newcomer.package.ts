@@ -1,6 +1,6 @@
 /**
- * The first five minutes of somebody new, and the package as others get it: from a copy of the repository with nothing
- * installed to a server with a shell on it, and on to a project that has the packed package.
+ * A new user's first steps, and the package as it is installed: from a fresh copy of the repository to a server with a
+ * shell, and on to a project that installs the packed tarball.
  */
 import { existsSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -28,7 +28,7 @@ beforeAll(() => {
   // npm 12 names the packages.
   packed = Object.values(answer)[0] as Packed;
   project = projectWith(path.join(checkout, packed.filename));
-  // What a project for vitest has anyway.
+  // The packages that a vitest project already has.
   for (const name of ["vitest", "fast-check"]) {
     symlinkSync(path.join(ROOT, "node_modules", name), path.join(project, "node_modules", name));
   }
@@ -38,7 +38,7 @@ afterAll(() => {
   for (const place of [checkout, project]) if (place !== "") rmSync(place, { recursive: true, force: true });
 });
 
-test("npm ci builds, and warns of nothing that is in the package's hands", () => {
+test("npm ci builds, with no warning that the package causes", () => {
   const warnings = `${installed.stdout}\n${installed.stderr}`
     .split("\n")
     .filter((line) => /warn|deprecated|vulnerab/i.test(line))
@@ -47,7 +47,7 @@ test("npm ci builds, and warns of nothing that is in the package's hands", () =>
   expect(warnings).toEqual([]);
 });
 
-test("npm start is an ensemble with data where it says, and npx vivarium shell talks to it", async () => {
+test("npm start runs an ensemble with its data in the printed directory, and npx vivarium shell connects to it", async () => {
   const server = await npmStart(checkout, "--base-port", "0");
   try {
     const shell = (...words: readonly string[]): Done =>
@@ -67,7 +67,7 @@ test("npx vivarium also works after a build into an empty dist", () => {
   expect(must(run(checkout, "npx", "vivarium", "--version")).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
-test("what is wrong with a first command is said in one line", () => {
+test("a mistake in a first command gives a one-line error", () => {
   const vivarium = (...words: readonly string[]): Done => run(checkout, "node", "dist/cli/main.js", ...words);
   const lines = (done: Done): string[] => done.stderr.trimEnd().split("\n");
 
@@ -121,7 +121,7 @@ test("every entry point loads and has exports", () => {
     const entries = Object.keys(exports).filter((name) => !name.endsWith(".json"));
     for (const name of entries.map((entry) => "vivarium" + entry.slice(1))) {
       const exports = Object.keys(await import(name)).length;
-      // Loading it is all that there is to do.
+      // Loading it is its only function.
       if (exports === 0 && !name.endsWith("/register")) throw new Error(name + " exports nothing");
     }
     console.log("all there");`;
@@ -146,7 +146,7 @@ test("one at a time", () =>
   }), 180_000);
 `;
 
-test("a naive lock fails with a story, and with our mutex it passes 200 runs", { timeout: 180_000 }, () => {
+test("a naive lock fails with a timeline, and Vivarium's mutex passes 200 runs", { timeout: 180_000 }, () => {
   writeFileSync(path.join(project, "lock.test.js"), NAIVE);
   const naive = run(project, "npx", "vitest", "run", "lock.test.js");
   expect(naive.code).toBe(1);
@@ -160,7 +160,7 @@ test("a naive lock fails with a story, and with our mutex it passes 200 runs", {
   must(run(project, "npx", "vitest", "run", "lock.test.js"));
 });
 
-test("the client, the core and the simulator need no Node and no package that does", () => {
+test("the client, the core and the simulator import no Node module, directly or through a package", () => {
   for (const entry of [
     "core/client/index.js",
     "core/index.js",
@@ -173,11 +173,11 @@ test("the client, the core and the simulator need no Node and no package that do
     expect(outside.filter((name) => !/^@noble\/hashes\/|^fflate$|^valibot$|^jsonc-parser$/.test(name))).toEqual([]);
     expect(files.filter((file) => !/\/dist\/(core|sim|check|scenarios)\//.test(file))).toEqual([]);
   }
-  // The client has no use for packing snapshots.
+  // The client does not need snapshot compression.
   expect(reachable(path.join(project, "node_modules/vivarium/dist/core/client/index.js")).outside).toEqual([]);
 });
 
-test("whoever wants the client alone gets nothing of servers, and it is small", () => {
+test("the client's entry point loads no server code, and is small", () => {
   const entry = path.join(project, "node_modules/vivarium/dist/net/connect.js");
   const { files, outside } = reachable(entry);
   const server =
@@ -189,7 +189,7 @@ test("whoever wants the client alone gets nothing of servers, and it is small", 
   expect(gzipSync(readFileSync(bundle)).length).toBeLessThan(40_000);
 });
 
-test("publint has nothing to say", () => {
+test("publint reports no problem", () => {
   expect(must(run(checkout, "npx", "publint", "--strict")).stdout).toContain("All good!");
 });
 

@@ -4,7 +4,7 @@ import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("members enter together and leave together, again and again", async () => {
+test("double barrier: members enter and leave together, repeatedly", async () => {
   const clients = await Promise.all([1, 2, 3].map(() => server.client()));
   const inside = [0, 0, 0];
   const member = async (index: number): Promise<void> => {
@@ -20,7 +20,7 @@ test("members enter together and leave together, again and again", async () => {
   expect(await clients[0]!.getChildren("/barrier")).toEqual([]);
 });
 
-test("what members that died have left behind lets nobody in early", async () => {
+test("double barrier: nodes left by dead members do not open it early", async () => {
   const zk = await server.client();
   await zk.create("/old");
   await zk.create("/old/ready");
@@ -35,7 +35,7 @@ test("what members that died have left behind lets nobody in early", async () =>
   await Promise.all([one.leave(), two.leave()]);
 });
 
-test("whoever gives up and enters again is not counted twice", async () => {
+test("double barrier: a member that aborts and enters again is counted once", async () => {
   const [zk, other] = [await server.client(), await server.client()];
   await other.create("/again");
   const changes: string[] = [];
@@ -56,7 +56,7 @@ test("whoever gives up and enters again is not counted twice", async () => {
   await Promise.all([entering, new DoubleBarrier(other, "/again", 2).enter()]);
 });
 
-test("whoever waits for the last to leave does not mind that the barrier goes with them", async () => {
+test("double barrier: leaving succeeds although the barrier's node is deleted with the last member", async () => {
   const [zk, other] = [await server.client(), await server.client()];
   await other.create("/reaped");
   await other.create("/reaped/_a");
@@ -69,16 +69,16 @@ test("whoever waits for the last to leave does not mind that the barrier goes wi
 });
 
 test("a member whose node is deleted while it enters is still counted", async () => {
-  const [zk, vandal] = [await server.client(), await server.client()];
+  const [zk, other] = [await server.client(), await server.client()];
   await zk.create("/razed");
   const entering = new DoubleBarrier(zk, "/razed", 2).enter();
-  const [node] = await childrenCount(vandal, "/razed", 1);
-  await vandal.transaction().delete(`/razed/${node}`).delete("/razed").commit();
-  await Promise.all([entering, new DoubleBarrier(vandal, "/razed", 2).enter()]);
+  const [node] = await childrenCount(other, "/razed", 1);
+  await other.transaction().delete(`/razed/${node}`).delete("/razed").commit();
+  await Promise.all([entering, new DoubleBarrier(other, "/razed", 2).enter()]);
   expect(await zk.getChildren("/razed")).toHaveLength(3);
 });
 
-test("whoever leaves does not wait for a member of Curator's that has entered again under its old name", async () => {
+test("double barrier: leaving does not wait for a Curator member that has re-entered under its old name", async () => {
   const [zk, curator] = [await server.client(), await server.client()];
   await curator.create("/mixed");
   const node = "/mixed/0c3e8d5e-0000-4000-8000-000000000000";
@@ -90,12 +90,12 @@ test("whoever leaves does not wait for a member of Curator's that has entered ag
   await entering;
   const left = barrier.leave();
   await childrenCount(curator, "/mixed", 2);
-  // At once, so that nobody sees it gone.
+  // Atomically, so that no member sees it missing.
   await curator.transaction().delete(node).delete("/mixed/ready").create(node, null, { mode: "ephemeral" }).commit();
   await left;
 });
 
-test("a member that enters or leaves out of turn is told", async () => {
+test("double barrier: entering twice, or leaving without entering, rejects", async () => {
   const zk = await server.client();
   const barrier = new DoubleBarrier(zk, "/turns", 1);
   await expect(barrier.leave()).rejects.toThrow("not inside /turns");

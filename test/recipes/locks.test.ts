@@ -5,7 +5,7 @@ import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("readers share, a writer is alone, and whoever comes after a writer waits for it", async () => {
+test("read-write lock: readers share, a writer is exclusive, and later contenders wait for a writer", async () => {
   const zk = await server.client();
   const lock = new ReadWriteLock(zk, "/shelf");
   const readers = await Promise.all([lock.read.acquire(), lock.read.acquire()]);
@@ -22,7 +22,7 @@ test("readers share, a writer is alone, and whoever comes after a writer waits f
   expect(order).toEqual(["write", "read"]);
 });
 
-test("a semaphore gives out as many permits as it has, and one that is returned to whoever waits longest", async () => {
+test("a semaphore grants at most its permits, and a released one goes to the longest waiter", async () => {
   const zk = await server.client();
   const semaphore = new Semaphore(zk, "/seats", 2);
   const [first] = await Promise.all([semaphore.acquire(), semaphore.acquire()]);
@@ -38,7 +38,7 @@ test("a semaphore gives out as many permits as it has, and one that is returned 
   expect(await zk.getChildren("/seats/leases")).toHaveLength(2);
 });
 
-test("a semaphore goes on after somebody has deleted the node of whoever was next", async () => {
+test("a semaphore continues after the next waiter's node is deleted", async () => {
   const zk = await server.client();
   const semaphore = new Semaphore(zk, "/gate", 1);
   const held = await semaphore.acquire();
@@ -48,13 +48,13 @@ test("a semaphore goes on after somebody has deleted the node of whoever was nex
   waiting.push(semaphore.acquire());
   await childrenCount(zk, "/gate/locks", 2);
   await zk.delete(`/gate/locks/${next}`);
-  // Who stood behind has the turn, and has made the third lease.
+  // The waiter behind it has taken over, and created the third lease.
   for await (const leases of zk.watchChildren("/gate/leases")) if (leases!.stat.cversion >= 3) break;
   await held.release();
   await Promise.all(waiting.map(async (permit) => (await permit).release()));
 });
 
-test("a semaphore goes on after somebody has deleted all of its leases", async () => {
+test("a semaphore continues after all its leases are deleted", async () => {
   const zk = await server.client();
   const semaphore = new Semaphore(zk, "/cleared", 1);
   const held = await semaphore.acquire();
@@ -65,12 +65,12 @@ test("a semaphore goes on after somebody has deleted all of its leases", async (
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
-test("a number of permits that is none is refused", async () => {
+test("an invalid number of permits is refused", async () => {
   const zk = await server.client();
   expect(() => new Semaphore(zk, "/none", 0)).toThrow("permits must be a positive integer, not 0");
 });
 
-test("whoever came first is first, also when sequence numbers have wrapped, and strangers do not count", () => {
+test("contenders are ordered by arrival across sequence overflow, and foreign nodes are ignored", () => {
   const names = [
     "b-lock--2147483648",
     "a-lock-2147483647",
@@ -82,7 +82,7 @@ test("whoever came first is first, also when sequence numbers have wrapped, and 
   expect(contendersOf(names, ["lock-"]).map(({ name }) => name[0])).toEqual(["d", "a", "b", "c"]);
 });
 
-test("where servers do not count on after 2147483647, whoever came first is first by age", async () => {
+test("contenders are ordered by czxid if the server's sequence stays at 2147483647", async () => {
   const zk = await server.client();
   await zk.create("/worn");
   const stand = (name: string): Promise<string> => zk.create(`/worn/${name}`, null, { mode: "ephemeral" });

@@ -15,7 +15,7 @@ import { TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("a time, or a signal alone, is refused where it would not end a wait", async () => {
+test("a bare timeout or signal in place of the options is refused", async () => {
   const zk = await server.client();
   await (await new Mutex(zk, "/misuse/mutex").acquire()).release();
   for (const wrong of [500, AbortSignal.timeout(500)] as object[]) {
@@ -31,7 +31,7 @@ test("a time, or a signal alone, is refused where it would not end a wait", asyn
   expect(await zk.getChildren("/misuse")).toEqual(["mutex"]);
 });
 
-test("what lives in one session says so to whoever gives it sessions", () => {
+test("a recipe that needs a client throws if it is given Sessions", () => {
   const sessions = new Sessions(() => server.client()) as unknown as ZooKeeper;
   for (const Recipe of [Mutex, Queue, Counter]) {
     expect(() => new Recipe(sessions, "/x")).toThrow("expected a client, like await connect(hosts)");
@@ -41,7 +41,7 @@ test("what lives in one session says so to whoever gives it sessions", () => {
   }
 });
 
-test("null is written as no bytes, where Curator fails at a node without data", async () => {
+test("null data is written as empty, because Curator fails on a node without data", async () => {
   const zk = await server.client();
   const sessions = new Sessions(() => Promise.resolve(zk));
   await new Queue(zk, "/null/queue").offer(null);
@@ -60,7 +60,7 @@ test("null is written as no bytes, where Curator fails at a node without data", 
   await Promise.all([member.close(), value.close()]);
 });
 
-test("a change that returns nothing is refused, and the value stays", async () => {
+test("an update function that returns undefined is refused, and the value stays", async () => {
   const zk = await server.client();
   const value = new SharedValue(new Sessions(() => Promise.resolve(zk)), "/forgotten", "precious");
   await value.ready();
@@ -70,7 +70,7 @@ test("a change that returns nothing is refused, and the value stays", async () =
   await value.close();
 });
 
-test("a service is not registered with a list as its payload, for then Curator finds none", () => {
+test("a service with an array as its payload is refused, because Curator could not read it", () => {
   const sessions = new Sessions(() => server.client());
   const registration = { name: "web", payload: ["a"] };
   expect(() => new RegisteredService(sessions, "/services", registration)).toThrow("a payload cannot be an array");

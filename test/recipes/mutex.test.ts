@@ -4,12 +4,12 @@ import type { Lock } from "../../recipes/index.ts";
 import { now } from "../../recipes/instants.ts";
 import { SessionLease } from "../../recipes/session-lease.ts";
 import { exclusive, simulate } from "../../testing/index.ts";
-import { withLonelyServer } from "./lonely-server.ts";
+import { withLonelyServer } from "./quorum-loss.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("one holds the lock, the next has it after the release, with a greater token", async () => {
+test("mutex: the next contender acquires it after the release, with a greater token", async () => {
   const [one, two] = [
     new Mutex(await server.client(), "/deep/down/lock"),
     new Mutex(await server.client(), "/deep/down/lock"),
@@ -29,7 +29,7 @@ test("one holds the lock, the next has it after the release, with a greater toke
   expect(second!.token).toBeGreaterThan(first.token);
 });
 
-test("many increments of one counter by read and write are all counted", async () => {
+test("mutex: no read-modify-write increment of a counter is lost", async () => {
   const clients = await Promise.all([1, 2, 3].map(() => server.client()));
   await clients[0]!.create("/count", "0");
   const add = (index: number): Promise<void> => {
@@ -44,7 +44,7 @@ test("many increments of one counter by read and write are all counted", async (
   expect(await clients[0]!.getChildren("/counting")).toEqual([]);
 });
 
-test("whoever gives up waiting leaves no node behind, and the next in line is not disturbed", async () => {
+test("mutex: an aborted waiter leaves no node, and does not disturb the next one", async () => {
   const zk = await server.client();
   const mutex = new Mutex(zk, "/patience");
   const lock = await mutex.acquire();
@@ -62,7 +62,7 @@ test("whoever gives up waiting leaves no node behind, and the next in line is no
   expect(await zk.getChildren("/patience")).toHaveLength(1);
 });
 
-test("a create whose answer is lost is found again, not repeated", async () => {
+test("mutex: a create whose reply is lost is found again, not repeated", async () => {
   const { zk, link } = await server.deafClient();
   const mutex = new Mutex(zk, "/orphans");
   await (await mutex.acquire()).release();
@@ -72,7 +72,7 @@ test("a create whose answer is lost is found again, not repeated", async () => {
   expect(await zk.getChildren("/orphans")).toEqual([lock.path.slice("/orphans/".length)]);
 });
 
-test("so is one that created the parent too", async () => {
+test("mutex: a create with its parent whose reply is lost is found again, not repeated", async () => {
   const { zk, link } = await server.deafClient();
   await zk.create("/family");
   const creating = new Mutex(zk, "/family/lock").acquire();
@@ -82,7 +82,7 @@ test("so is one that created the parent too", async () => {
   expect(lock.held).toBe(true);
 });
 
-test("a release whose answer is lost is a release", async () => {
+test("mutex: a release succeeds although its reply is lost", async () => {
   const { zk, link } = await server.deafClient();
   const lock = await new Mutex(zk, "/releases").acquire();
   link.loseAnswerTo(lock.path);
@@ -91,7 +91,7 @@ test("a release whose answer is lost is a release", async () => {
   expect(await zk.getChildren("/releases")).toEqual([]);
 });
 
-test("a holder hears that its session is over", async () => {
+test("mutex: the holder is notified when its session ends", async () => {
   const zk = await server.client();
   const lock = await new Mutex(zk, "/sessions").acquire();
   let begun = (): void => {};
@@ -109,7 +109,7 @@ test("a holder hears that its session is over", async () => {
   await lock.release();
 });
 
-test("a lock is lost when its client begins to close, before any server hears of that", async () => {
+test("mutex: the lock is lost as soon as its client starts to close", async () => {
   const zk = await server.client();
   const lock = await new Mutex(zk, "/closing").acquire();
   const closed = zk.close();
@@ -117,7 +117,7 @@ test("a lock is lost when its client begins to close, before any server hears of
   await closed;
 });
 
-test("nothing is held by a session whose client has been closed meanwhile", async () => {
+test("mutex: acquire does not succeed if its client is closed meanwhile", async () => {
   const zk = await server.client();
   await zk.create("/late", null, { mode: "ephemeral" });
   // So long ago that a quorum has to confirm the session first.
@@ -139,7 +139,7 @@ test("a create whose answer is lost leaves no orphan when the next server has no
     await world.until(() => world.tree("/lock").size === 1);
   }));
 
-test("a holder whose node somebody deletes is told", () =>
+test("mutex: the holder is notified when its node is deleted", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const zk = await world.connect();
     const lock = await new Mutex(zk, "/vandals").acquire();
@@ -150,19 +150,19 @@ test("a holder whose node somebody deletes is told", () =>
     expect((await new Mutex(zk, "/vandals").acquire()).held).toBe(true);
   }));
 
-test("whoever waits stands in line again after somebody has deleted the line", async () => {
-  const [zk, vandal] = [await server.client(), await server.client()];
+test("mutex: a waiter queues again after the queue's nodes are deleted", async () => {
+  const [zk, other] = [await server.client(), await server.client()];
   const mutex = new Mutex(zk, "/razed");
   const held = await mutex.acquire();
   const waiting = mutex.acquire();
-  const nodes = await childrenCount(vandal, "/razed", 2);
-  const razing = vandal.transaction();
-  for (const name of nodes) razing.delete(`/razed/${name}`);
-  await razing.delete("/razed").commit();
+  const nodes = await childrenCount(other, "/razed", 2);
+  const deleteAll = other.transaction();
+  for (const name of nodes) deleteAll.delete(`/razed/${name}`);
+  await deleteAll.delete("/razed").commit();
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
-test("locks whose nodes are deleted are lost in time, and no others, however many there are", () =>
+test("mutex: among many locks, exactly those whose nodes are deleted are lost, and in time", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const sessionTimeout = 3000;
     const zk = await world.connect({ sessionTimeout });
@@ -181,7 +181,7 @@ test("locks whose nodes are deleted are lost in time, and no others, however man
     expect([...lost].sort()).toEqual(deleted.sort());
   }));
 
-test("a lock that is lost keeps everybody out until it is released", () =>
+test("mutex: a lost lock blocks all contenders until it is released", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const [zk, other] = [await world.connect({ sessionTimeout: 3000 }), await world.connect({ sessionTimeout: 3000 })];
     const lock = await new Mutex(zk, "/late").acquire();
@@ -202,11 +202,11 @@ test("a transaction that checks the lock's node is refused once the lock is rele
   await expect(zk.transaction().check(lock.path).delete("/fenced").commit()).rejects.toMatchObject({ code: "NONODE" });
 });
 
-test("who stood still for almost as long as the session lasts does not take the lock just before it ends", () =>
+test("mutex: a client that paused for almost its session timeout does not acquire the lock just before expiry", () =>
   simulate({ runs: 20, faults: [] }, (world) => {
     const room = exclusive(world, "the lock", { grace: 5 });
     const lasts = 800 + 6 * world.seed;
-    // Her second write stands her in line; the first has found no line to stand in.
+    // Her second write joins the queue; the first fails because the parent is missing.
     world.arm({ client: "ann", nth: 2, write: "committed" }, { kind: "pause", host: "ann", lasts });
     for (const name of ["ann", "bob"]) {
       world.process(

@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
 import { Counter, Queue } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
-import { withLonelyServer } from "./lonely-server.ts";
+import { withLonelyServer } from "./quorum-loss.ts";
 import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
 const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 
-test("elements come out in the order in which they went in, to whoever waits too", async () => {
+test("queue: elements are taken in FIFO order, also by a waiting consumer", async () => {
   const [one, two] = [new Queue(await server.client(), "/q"), new Queue(await server.client(), "/q")];
   expect(await one.tryTake()).toBe(undefined);
   const waiting = one.take();
@@ -20,7 +20,7 @@ test("elements come out in the order in which they went in, to whoever waits too
   await expect(one.take({ signal: giveUp })).rejects.toThrow("enough");
 });
 
-test("many take what many offer, each element once", async () => {
+test("queue: with many producers and consumers each element is taken once", async () => {
   const queues = await Promise.all([1, 2, 3].map(async () => new Queue(await server.client(), "/many")));
   const numbers = Array.from({ length: 60 }, (_, index) => index);
   const taken = Promise.all(numbers.map((index) => queues[(index + 1) % 3]!.take()));
@@ -28,7 +28,7 @@ test("many take what many offer, each element once", async () => {
   expect((await taken).map((each) => Number(text(each))).sort((a, b) => a - b)).toEqual(numbers);
 });
 
-test("a queue is not listed anew for each element, and what others take meanwhile is passed over", async () => {
+test("queue: the listing is reused, and elements that others took are skipped", async () => {
   const zk = await server.client();
   const [one, two] = [new Queue(zk, "/long"), new Queue(await server.client(), "/long")];
   const elements = Array.from({ length: 30 }, (_, index) => `${index}`);
@@ -55,7 +55,7 @@ test("a lost answer neither doubles an element nor loses one", async () => {
   expect(await queue.tryTake()).toBe(undefined);
 });
 
-test("a queue whose session ends before the answer says that it does not know", async () => {
+test("queue: the outcome is reported as unknown if the session ends before the reply", async () => {
   const { zk, link } = await server.deafClient();
   const queue = new Queue(zk, "/unsure");
   await queue.offer("known");
@@ -69,7 +69,7 @@ test("a queue whose session ends before the answer says that it does not know", 
   await outcome;
 });
 
-test("whatever many add is counted once, and no two see the same sum", async () => {
+test("counter: each concurrent addition counts once, and returns a distinct sum", async () => {
   const counters = await Promise.all([1, 2, 3].map(async () => new Counter(await server.client(), "/count/er")));
   const sums = await Promise.all(Array.from({ length: 30 }, (_, index) => counters[index % 3]!.add()));
   expect(sums.sort((a, b) => a - b)).toEqual(Array.from({ length: 30 }, (_, index) => index + 1));
@@ -77,7 +77,7 @@ test("whatever many add is counted once, and no two see the same sum", async () 
   expect(await counters[1]!.get()).toBe(-7);
 });
 
-test("whoever makes a new counter for each addition leaves no more behind than with one", async () => {
+test("counter: a new instance for each addition leaves no more receipts than one instance", async () => {
   const zk = await server.client();
   for (let i = 0; i < 5; i++) await new Counter(zk, "/hits").add();
   expect(await zk.getChildren("/hits-receipts")).toHaveLength(1);
@@ -92,7 +92,7 @@ test("an addition whose answer is lost is neither lost nor doubled", async () =>
   expect([link.cuts, await counter.get()]).toEqual([1, 6]);
 });
 
-test("nor is one whose answer is lost together with the quorum", () =>
+test("counter: an addition counts once if its reply and the quorum are lost together", () =>
   withLonelyServer(async (_, zk, loseNext) => {
     const counter = new Counter(zk, "/sum");
     await counter.add();
@@ -110,7 +110,7 @@ test("a take ends when its signal aborts, also while there is no connection", ()
     expect(world.now - before).toBe(500);
   }));
 
-test("or while there is no quorum", () => {
+test("a take ends when its signal aborts, also while there is no quorum", () => {
   const config = { readOnlyModeEnabled: true, maxSessionTimeout: 20_000 };
   return simulate({ runs: 1, faults: [], faultPeriod: 10_000, config }, async (world) => {
     const zk = await world.connect({ readOnly: true, hosts: "server1:2181", sessionTimeout: 20_000 });
@@ -130,7 +130,7 @@ test("or while there is no quorum", () => {
   });
 });
 
-test("what is no counter, or would be none, is refused", async () => {
+test("counter: invalid stored data and an unsafe result are refused", async () => {
   const zk = await server.client();
   await zk.create("/text", "ten");
   const counter = new Counter(zk, "/text");

@@ -7,7 +7,7 @@ import { TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("a session leaves few receipts, however much it does at one time and one after another", async () => {
+test("a session keeps few receipt nodes, after many concurrent or sequential writes", async () => {
   const zk = await server.client();
   const queue = new Queue(zk, "/bulk");
   const numbers = Array.from({ length: 200 }, (_, index) => index);
@@ -22,7 +22,7 @@ test("a session leaves few receipts, however much it does at one time and one af
   expect((await zk.getEphemerals()).length).toBeLessThanOrEqual(512);
 });
 
-test("receipts that may not be deleted are used again", async () => {
+test("receipt nodes that cannot be deleted are reused", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.ALL & ~Perms.DELETE, scheme: "world", id: "anyone" }];
   const counters = Array.from({ length: 520 }, (_, index) => new Counter(zk, `/kept/${index}`, { acl }));
@@ -30,7 +30,7 @@ test("receipts that may not be deleted are used again", async () => {
   expect((await zk.getEphemerals()).length).toBeLessThan(560);
 });
 
-test("whoever gives up waiting for a receipt leaves the others their turn", async () => {
+test("an aborted wait for a receipt slot does not block other writers", async () => {
   const zk = await server.client();
   const receipts = new Receipts(zk, "/patient", undefined);
   const write = (index: number): WriteOperation => ({ type: "create", path: `/patient-${index}` });
@@ -45,14 +45,14 @@ test("whoever gives up waiting for a receipt leaves the others their turn", asyn
   expect((await zk.getChildren("/")).filter((name) => /^patient-\d/.test(name))).toHaveLength(65);
 });
 
-test("an ACL that is not valid is the affair of whoever gave it", async () => {
+test("an invalid receipt ACL fails only the recipe that passed it", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.ALL, scheme: "nonsense", id: "" }];
   await expect(new Counter(zk, "/other", { acl }).add()).rejects.toMatchObject({ code: "INVALIDACL" });
   expect(await new Counter(zk, "/other").add()).toBe(1);
 });
 
-test("whoever may write a node and create none beside it is told what is missing", async () => {
+test("NOAUTH on creating the receipts node is explained in the error", async () => {
   const zk = await server.client();
   await zk.create("/fixed");
   await zk.create("/fixed/node");
@@ -64,7 +64,7 @@ test("whoever may write a node and create none beside it is told what is missing
   await value.close();
 });
 
-test("so is whoever gives an ACL that does not let them write", async () => {
+test("NOAUTH from an ACL that denies writing the receipt is explained in the error", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.READ | Perms.CREATE, scheme: "world", id: "anyone" }];
   const queue = new Queue(zk, "/read-only", { acl });

@@ -41,7 +41,7 @@ export class TestServer {
     return { zk: await this.client({}, link.port), link };
   }
 
-  /** As if the session had expired: somebody else ends it. */
+  /** Ends the session from another client, as an expiry would. */
   async expire(zk: ZooKeeper): Promise<void> {
     const thief = await this.client({ session: zk.session });
     await thief.close();

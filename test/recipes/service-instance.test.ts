@@ -13,7 +13,7 @@ test.each([
   expect(encodeInstance(decodeInstance(bytes(json))!)).toBe(json);
 });
 
-test("what is no instance is none, and what later versions add does no harm", () => {
+test("a service instance: invalid data is skipped, and unknown fields are ignored", () => {
   for (const text of ["", "null", "{}", "[1]", '{"name":"web"}', "not JSON"]) {
     expect(decodeInstance(bytes(text))).toBe(undefined);
   }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Sessions, SharedValue, TreeCache } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 
-test("a cache is ready, and can be closed, although what it follows changes faster than a server answers", () =>
+test("a cache becomes ready and can be closed, although the tree changes faster than a server replies", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const nodes = Array.from({ length: 20 }, (_, index) => `/busy/${index}`);
     const zk = await world.connect();
@@ -27,7 +27,7 @@ test("a cache is ready, and can be closed, although what it follows changes fast
     expect(world.now).toBe(before);
   }));
 
-test("what has no answer from a server yet can be closed all the same", () =>
+test("a recipe can be closed before any server has replied", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const own = new Sessions((carried) => world.connect(carried));
     await own.current();

@@ -2,17 +2,17 @@ import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { Signal, unlessAborted } from "../../recipes/waiting.ts";
 
-test("a wait ends also when its signal aborts just as what it waits for has come", async () => {
+test("a wait ends also if its signal aborts at the moment that its result arrives", async () => {
   const abort = new AbortController();
   const late: string[] = [];
   const promise = Promise.resolve("it");
-  // Runs first of what waits for the promise.
+  // Runs before the other handlers of the promise.
   promise.then(() => abort.abort(new Error("enough"))).catch(() => {});
   await expect(unlessAborted(promise, abort.signal, (value) => late.push(value))).rejects.toThrow("enough");
   expect(late).toEqual(["it"]);
 });
 
-test("many wait for one signal, and whoever gives up leaves nothing behind", async () => {
+test("many waits share one signal listener, and an aborted wait is cleaned up", async () => {
   const abort = new AbortController();
   const wakeup = new Signal();
   const waits = Array.from({ length: 20 }, () => wakeup.wait(abort.signal));
@@ -24,7 +24,7 @@ test("many wait for one signal, and whoever gives up leaves nothing behind", asy
   expect(wakeup.awaited).toBe(false);
 });
 
-test("a signal that nobody waits for any more has no listener", async () => {
+test("a signal's listener is removed when its last wait ends", async () => {
   // Node keeps a signal that depends on others for as long as it has one.
   const signal = AbortSignal.any([new AbortController().signal]);
   const wakeup = new Signal();

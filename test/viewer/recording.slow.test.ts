@@ -10,12 +10,12 @@ import { windowed } from "../../viewer/recording.ts";
 const record = (...clients: Step[][]) =>
   recordScenario(scenario({ clients: clients.map((steps) => ({ steps })) }), new Set()).recording;
 
-test.each(SCENARIOS.map((story) => [story.scenario.name, story] as const))(
-  "%s is recorded without changing it",
-  (_, story) => {
-    const mutants = new Set(story.mutant && [story.mutant]);
-    const { hash, items, violation } = recordScenario(story.scenario, mutants).recording;
-    expect(hash).toBe(runScenario(story.scenario, { mutants }).hash.toString(16));
+test.each(SCENARIOS.map((entry) => [entry.scenario.name, entry] as const))(
+  "recording scenario %s does not change its run",
+  (_, entry) => {
+    const mutants = new Set(entry.mutant && [entry.mutant]);
+    const { hash, items, violation } = recordScenario(entry.scenario, mutants).recording;
+    expect(hash).toBe(runScenario(entry.scenario, { mutants }).hash.toString(16));
     expect(items.filter(({ at, end = at }) => !(at <= end && end < Infinity))).toEqual([]);
     expect(items.some(({ cause }) => cause === "step")).toBe(violation !== undefined);
   },

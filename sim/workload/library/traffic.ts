@@ -142,7 +142,8 @@ export class Traffic implements ClientPackets {
     const sent = (xid === Xids.auth ? this.#auths : this.#inFlight).shift();
     const due = sent !== undefined && "watches" in sent ? Xids.setWatches : sent?.xid;
     if (sent === undefined || due !== xid) return caller.report("C2", `got a reply to xid ${xid} instead of ${due}`);
-    if (zxid > 0 && zxid < caller.lastZxid) caller.report("C3", `was answered with ${zxid} after ${caller.lastZxid}`);
+    if (zxid > 0 && zxid < caller.lastZxid)
+      caller.report("C3", `got a reply with zxid ${zxid} after zxid ${caller.lastZxid}`);
     caller.lastZxid = Math.max(caller.lastZxid, zxid);
     if ("watches" in sent) {
       sent.keepAlive.answered = at;

@@ -1,15 +1,15 @@
-/** Histories in files: what is read, what is refused and where, and that what is written can be read again. */
+/** History files: parsing, error positions, and round trips. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { History, Operation } from "../../../check/index.ts";
 import { findOrder, FormatError, guessModel, MODELS, readHistory, writeEdn, writeJson } from "../../../check/index.ts";
 
-/** Everything but the lines. */
+/** A history without its line numbers. */
 function operationsIn(text: string): readonly Operation[] {
   return readHistory(text).operations;
 }
 
-test("Jepsen's histories: a map an event, in one vector or a line each, with and without tags", () => {
+test("reads Jepsen's EDN, as one vector or one map per line, with and without tags", () => {
   const events = [
     "{:type :invoke, :f :write, :value 3, :process 0, :time 3291485317, :index 0}",
     "{:process :nemesis, :type :info, :f :start, :value nil}",
@@ -32,7 +32,7 @@ test("Jepsen's histories: a map an event, in one vector or a line each, with and
   expect(operationsIn(events.map((event) => `#jepsen.history.Op${event}`).join("\n"))).toEqual(expected);
 });
 
-test("independent histories have a key and a value in one", () => {
+test("reads jepsen.independent histories, whose values are pairs of key and value", () => {
   const text = `
     {:process 0, :type :invoke, :f :write, :value ["x" 1]}
     {:process 0, :type :ok,     :f :write, :value ["x" 1]}
@@ -46,7 +46,7 @@ test("independent histories have a key and a value in one", () => {
   ]);
 });
 
-test("a set is the same in any order, and a character is read whatever it is", () => {
+test("EDN: sets are equal in any order, and any character literal is read", () => {
   const [write, read] = operationsIn(`
     {:process 0, :type :invoke, :f :write, :value [#{1 :a "b"} \\( \\, \\" \\;]}
     {:process 0, :type :ok,     :f :write, :value nil}
@@ -56,7 +56,7 @@ test("a set is the same in any order, and a character is read whatever it is", (
   expect(read!.output).toContain("(");
 });
 
-test("the tables that Jepsen prints, alone and in a log", () => {
+test("reads Jepsen's history tables, alone and inside a log", () => {
   const text = `
 0	:invoke	:write	2
 INFO  jepsen.util - 1	:invoke	:read	nil
@@ -70,7 +70,7 @@ INFO  jepsen.util - 1	:ok	:read	2
   ]);
 });
 
-test("JSON: a line each, behind one that says what it is about, or all in one array", () => {
+test("reads JSON as lines after a header, or as one array", () => {
   const lines = [
     `{"model": "register", "pipelined": true}`,
     `{"process": "ann", "called": 1, "returned": 4, "input": {"f": "write", "value": 7}, "order": 2}`,
@@ -88,7 +88,7 @@ test("JSON: a line each, behind one that says what it is about, or all in one ar
   expect(readHistory(`[\n${lines.join(",\n")}\n]\n`)).toEqual({ ...whole, lines: [3, 4] });
 });
 
-test("a file may begin with the mark that Windows gives it", () => {
+test("a file may begin with a byte order mark", () => {
   expect(operationsIn(`\uFEFF{"process": 1, "called": 0, "input": {"f": "read"}}`)).toHaveLength(1);
 });
 
@@ -134,12 +134,12 @@ test.each([
   [`{:process 0, :type :maybe, :f :read}`, "line 1: :maybe is no type of operation"],
   [`{:type :invoke, :f :read, :value "\\q"}`, "line 1, column 37: \\q means nothing in text"],
   [`{:a ${"[".repeat(300)}`, "line 1, column 204: this is nested too deeply to be a history"],
-])("refused: %j", (text, message) => {
+])("refuses the malformed history %j", (text, message) => {
   expect(() => readHistory(text)).toThrow(FormatError);
   expect(() => readHistory(text)).toThrow(message);
 });
 
-test("what a model cannot take is told in words", () => {
+test("an operation that a model does not accept gets an error message", () => {
   const complaint = (name: string, input: unknown, output?: unknown): string | undefined =>
     MODELS[name]!.model.complaint!(input, output);
   expect(complaint("register", { f: "txn" })).toBe('a register knows read, write and cas, not "txn"');
@@ -186,7 +186,7 @@ const nodeCall = fc.oneof(
   }),
 );
 
-/** Calls that follow each other, each by a process of its own, some without an answer. */
+/** Sequential calls, each by its own process, some without a reply. */
 function historiesOf(calls: fc.Arbitrary<{ input: unknown; output?: unknown }>): fc.Arbitrary<History> {
   const operation = fc.record({ call: calls, lasts: fc.option(fc.integer({ min: 0, max: 9 })) });
   return fc.array(operation, { minLength: 1 }).map((all) => ({
@@ -197,7 +197,7 @@ function historiesOf(calls: fc.Arbitrary<{ input: unknown; output?: unknown }>):
   }));
 }
 
-test("what is written as JSON is read as it was", () => {
+test("a history survives a round trip through JSON", () => {
   fc.assert(
     fc.property(fc.oneof(historiesOf(call), historiesOf(nodeCall)), (history) => {
       expect(readHistory(writeJson(history)).operations).toEqual(history.operations);
@@ -205,7 +205,7 @@ test("what is written as JSON is read as it was", () => {
   );
 });
 
-test("what is written as EDN asks and answers the same, and is as right or wrong as it was", () => {
+test("a history keeps its operations and its verdict in a round trip through EDN", () => {
   fc.assert(
     fc.property(fc.oneof(historiesOf(call), historiesOf(nodeCall)), (history) => {
       const read = readHistory(writeEdn(history)).operations;
@@ -218,7 +218,7 @@ test("what is written as EDN asks and answers the same, and is as right or wrong
   );
 });
 
-test("a process that does several things at once becomes several, as Jepsen wants it", () => {
+test("EDN output splits a process with concurrent calls into several, as Jepsen requires", () => {
   const operations = [0, 1].map((value) => ({
     process: "ann",
     called: value,

@@ -1,4 +1,4 @@
-/** The mutex and multi-register models, and what a file must not get past the models unchecked. */
+/** The mutex and multi-register models, and the validation of operations from files. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MutexInput, Operation } from "../../../check/index.ts";
@@ -6,7 +6,7 @@ import { findInvalidOperation, findOrder, guessModel, MODELS, mutex, readHistory
 import { writeEdn } from "../../../check/index.ts";
 import { findIgnored } from "../../../check/models/unchecked.ts";
 
-/** The model that is inferred, and its complaint or verdict. */
+/** The inferred model, and its error or verdict. */
 function check(text: string): string {
   const recorded = readHistory(text);
   const name = guessModel(recorded)!;
@@ -81,11 +81,11 @@ test.each([
   expect(check(text)).toContain(complaint);
 });
 
-test("a history in which every operation failed says so", () => {
+test("a history in which every operation failed is reported as such", () => {
   expect(() => readHistory(edn(["cas", "[1 2]", "fail"]))).toThrow("every operation failed");
 });
 
-test("each field that a model ignores is named once", () => {
+test("each field that a model ignores gets one warning", () => {
   const lines = [json({ f: "write", value: 1, Key: "a" }, "timeout"), json({ f: "write", value: 1, Key: "b" })];
   expect(findIgnored(readHistory([...lines, json({ f: "read", value: null }, 1)].join("\n")), "register")).toEqual([
     'line 1: the model register ignores "input.Key" of write',

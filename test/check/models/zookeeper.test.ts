@@ -1,4 +1,4 @@
-/** The model of ZooKeeper's nodes: what it promises, what can be judged apart, and that our own server keeps to it. */
+/** The ZooKeeper model: its rules, its partitioning of histories, and that Vivarium's server conforms to it. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -15,7 +15,7 @@ import { drawNodeOperation } from "../../campaigns/agreement/workloads.ts";
 type NodeOperation = Operation<ZooKeeperInput, ZooKeeperOutput>;
 type Step = readonly [ZooKeeperInput, ZooKeeperOutput];
 
-/** One after the other: whether each answer is right. */
+/** Applies the operations in order, and returns whether each result is valid. */
 function judge(...steps: readonly Step[]): string {
   const operations = steps.map(([input, output], i) => ({
     process: "ann",
@@ -43,7 +43,7 @@ test("creates, versions and deletes answer as ZooKeeper does", () => {
     [{ f: "setData", path: "/a", data: "y", version: 0 }, { version: 1 }],
     [{ f: "setData", path: "/a", data: "z", version: 0 }, { error: "BADVERSION" }],
     [create("/a/b"), { path: "/a/b" }],
-    // The version is looked at before the children are.
+    // The version is checked before the children.
     [{ f: "delete", path: "/a", version: 7 }, { error: "BADVERSION" }],
     [{ f: "delete", path: "/a" }, { error: "NOTEMPTY" }],
     [{ f: "delete", path: "/a/b" }, {}],
@@ -93,11 +93,11 @@ test("ephemeral nodes go with their session, and have no children", () => {
   expect(judge(...right.with(4, [right[4]![0], { path: "/late" }]))).toBe("step 4");
 });
 
-test("an error that the model knows nothing of is taken at its word", () => {
+test("an error code outside the model is accepted without a check", () => {
   expect(judge([create("/a"), { error: "NOAUTH" }], [create("/a"), { path: "/a" }])).toBe("linearizable");
 });
 
-test("nodes below a directory that was there before are judged apart; what ties them together is not cut", () => {
+test("children of a pre-existing parent are checked separately, unless an operation links them", () => {
   const partsOf = (...inputs: ZooKeeperInput[]): string[] => {
     const setup = { process: "setup", called: 0, returned: 1, input: create("/d"), output: { path: "/d" } };
     const rest = inputs.map((input, i): NodeOperation => ({ process: i, called: 2, returned: 9, input, output: {} }));
@@ -119,7 +119,7 @@ test("nodes below a directory that was there before are judged apart; what ties 
   expect(partsOf(create("/d/a", { session: "s" }), b!, { f: "closeSession", session: "s" })).toHaveLength(3);
 });
 
-test("a node between two that are judged together is judged with them", () => {
+test("a node on the path between two linked nodes is checked in their partition", () => {
   const steps: readonly Step[] = [
     [create("/d"), { path: "/d" }],
     [create("/d/n"), { path: "/d/n" }],
@@ -137,7 +137,7 @@ test("a node between two that are judged together is judged with them", () => {
   expect(judge(...steps)).toBe("linearizable");
 });
 
-test("what clients are told by our own server is linearizable, in the order of its zxids", async () => {
+test("the results of Vivarium's server are linearizable in zxid order", async () => {
   const directory = mkdtempSync(path.join(tmpdir(), "vivarium-check-"));
   const server = await startServer({ clientPort: 0, dataDir: directory, forceSync: "no" });
   const operations: NodeOperation[] = [];
@@ -149,7 +149,7 @@ test("what clients are told by our own server is linearizable, in the order of i
   expect(operations.length).toBe(1000);
   expect(findOrder({ operations }, zookeeper)).toMatchObject({ kind: "linearizable" });
   expect(verifyOrder({ operations }, zookeeper)).toMatchObject({ kind: "linearizable" });
-  // The history is no empty one: a lost write would show.
+  // The check is not vacuous: it detects a lost write.
   const writes = operations.filter(({ input, output }) => input.f === "setData" && output?.error === undefined);
   const lost = operations.toSpliced(operations.indexOf(writes[5]!), 1);
   expect(findOrder({ operations: lost }, zookeeper)).toMatchObject({ kind: "violation" });
@@ -158,7 +158,7 @@ test("what clients are told by our own server is linearizable, in the order of i
 async function useServer(zk: ZooKeeper, process: string, prng: Prng, into: NodeOperation[]): Promise<void> {
   for (let i = 0; i < 200; i++) {
     const drawn = ownedBy(process, drawNodeOperation(prng));
-    // Apache's server cannot take a check that stands alone, and the end of a session is the end of this one.
+    // Apache's server refuses a check outside a multi, and a closeSession would end this client's session.
     const input: ZooKeeperInput =
       drawn.f === "check" || drawn.f === "closeSession" ? { f: "multi", operations: [] } : drawn;
     const called = performance.now();

@@ -64,7 +64,7 @@ test("for a standalone server, the command names the one that applies", async ()
   expect(result).toEqual({ code: 2, output: expect.stringContaining('use "vivarium data repair"') });
 });
 
-test("a seeded member that restarts while it waits still sets its files aside, and does not call them damaged", async () => {
+test("a member seeded from a backup that restarts while waiting sets its files aside, and reports no damage", async () => {
   const source = await new Site().start();
   await (await source.connect()).create("/only-copy");
   await source.server.stop();

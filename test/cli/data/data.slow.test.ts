@@ -32,7 +32,7 @@ function data(args: string[], input = "") {
   return { status, text: stdout + stderr };
 }
 
-test("following a refused start's advice loses nothing without consent, and keeps a copy", async () => {
+test("the repair that a refused start suggests drops no txn without consent, and keeps a copy", async () => {
   const { dataDir, overwrite, contents, serve } = directory();
   overwrite("log.8", 220);
   const damaged = contents();
@@ -92,7 +92,7 @@ test("a member is marked for a repair from its leader, and cut only with --local
   expect(fs.readFileSync(path.join(dataDir, "version-2/currentEpoch"), "utf8")).toBe("1");
 });
 
-test("print goes on behind damage, and shows data only on request", () => {
+test("data print continues after damage, and shows node data only on request", () => {
   const { file, overwrite } = directory();
   overwrite("log.8", 120);
   const { status, text } = data(["print", file("log.8"), "--json"]);
@@ -140,15 +140,18 @@ test("an unwritten sector is cut off only if the machine went down under the ser
   expect(fs.existsSync(marker)).toBe(false);
 });
 
-test.each(["keep snapshot.7", "truncate 9"])("verify agrees with a start that finishes the note %s", async (note) => {
-  const { dataDir, file, overwrite, contents, serve } = directory();
-  overwrite("log.8", 220);
-  fs.writeFileSync(file("rewriting"), note);
-  const before = contents();
-  expect(data(["verify", dataDir])).toEqual({ status: 0, text: expect.stringContaining("discarded=") });
-  expect(contents()).toEqual(before);
-  expect((await (await serve()).stop()).code).toBe(0);
-});
+test.each(["data verify agrees with a start that completes the interrupted rewrite %s", "truncate 9"])(
+  "verify agrees with a start that finishes the note %s",
+  async (note) => {
+    const { dataDir, file, overwrite, contents, serve } = directory();
+    overwrite("log.8", 220);
+    fs.writeFileSync(file("rewriting"), note);
+    const before = contents();
+    expect(data(["verify", dataDir])).toEqual({ status: 0, text: expect.stringContaining("discarded=") });
+    expect(contents()).toEqual(before);
+    expect((await (await serve()).stop()).code).toBe(0);
+  },
+);
 
 test("verify fails where a member's epoch file would stop its start", () => {
   const { dataDir, file } = directory();

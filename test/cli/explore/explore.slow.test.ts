@@ -12,7 +12,7 @@ import { COMMAND } from "../../support/project.ts";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-explore-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-// Each test starts several processes that compute: a busy machine takes its time.
+// Each test starts several CPU-bound processes, which are slow on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
 
 interface Ended {
@@ -34,7 +34,7 @@ const hashOf = ({ out }: Ended): string | undefined => /^hash ([0-9a-f]{16})$/m.
 const reportIn = (name: string): CampaignReport =>
   JSON.parse(fs.readFileSync(path.join(root, name, "report.json"), "utf8")) as CampaignReport;
 
-test("threads come to what the main thread comes to", async () => {
+test("worker threads give the same result as the main thread", async () => {
   const [threads, main] = await Promise.all([
     explore("--seeds", "6", "--workers", "2"),
     explore("--seeds", "6", "--workers", "0"),
@@ -46,7 +46,7 @@ test("threads come to what the main thread comes to", async () => {
   expect(hashOf(main)).toBe(hashOf(threads));
 });
 
-test("a shard goes on where it stopped, and shards are joined", async () => {
+test("a shard resumes where it stopped, and shard reports can be merged", async () => {
   const [whole] = await Promise.all([
     explore("--seeds", "5", "--workers", "0"),
     explore("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
@@ -64,7 +64,7 @@ test("a shard goes on where it stopped, and shards are joined", async () => {
   expect(again.out).toContain("this campaign is already complete");
 });
 
-test("a failure is told, kept as a scenario, and replayed by the command that is printed", async () => {
+test("a failure is printed, saved as a scenario, and reproduced by the printed command", async () => {
   const found = await explore(
     "--mutant",
     "commit-without-quorum",
@@ -91,7 +91,7 @@ test("a failure is told, kept as a scenario, and replayed by the command that is
   expect(reportIn("found")).toMatchObject({ finished: false, failures: [{ invariant: "Q1", times: 1 }] });
 });
 
-test("with --keep-going the first of each kind is kept, and the others are counted", async () => {
+test("with --keep-going the first failure of each kind is saved, and the others are counted", async () => {
   const { code, out } = await explore(
     "--mutant",
     "commit-without-quorum",
@@ -109,7 +109,7 @@ test("with --keep-going the first of each kind is kept, and the others are count
   expect(fs.existsSync(path.join(root, "data/failures/commit-without-quorum-seed-1.json"))).toBe(true);
 });
 
-test("Ctrl-C lets the seeds under way end, and keeps what was done", async () => {
+test("Ctrl-C finishes the running seeds, and saves the results so far", async () => {
   const { child, ended } = start("explore", "--seeds", "1000000", "--out", "long");
   await until("a report", () => fs.existsSync(path.join(root, "long/report.json")));
   const clash = await explore("--seeds", "1000000", "--out", "long");
@@ -151,7 +151,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--from 9007199254740991 -n 4", "Write a whole number from 0 to 4503599627370496."],
   ["merge small small", "vivarium: small and small are not parts of one campaign: both have seed 1"],
 ];
-test("what cannot be done is one sentence, exit code 2, and nothing is lost", async () => {
+test("invalid input prints one sentence, exits with 2, and overwrites nothing", async () => {
   await explore("--seeds", "2", "--out", "small");
   fs.cpSync(path.join(root, "small"), path.join(root, "torn"), { recursive: true });
   fs.truncateSync(path.join(root, "torn/report.json"), 100);

@@ -1,4 +1,4 @@
-/** `vivarium replay --real` as it is built: a scenario lived through by server processes on loopback. */
+/** The built `vivarium replay --real`: runs a scenario with server processes on loopback. */
 import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -64,8 +64,8 @@ function isAlive(pid: number): boolean {
   return fs.existsSync(`/proc/${pid}`);
 }
 
-// Slower than it says: a busy machine must not make servers take each other for dead.
-test("real servers are killed, paused and parted, and every promise is kept", { timeout: 90_000 }, async () => {
+// Slowed down, so that servers on a busy machine do not time each other out.
+test("real servers are killed, paused and partitioned, and all invariants hold", { timeout: 90_000 }, async () => {
   const file = path.join(root, "scenario.json");
   fs.writeFileSync(file, writeScenario(KILLED_PAUSED_PARTED));
   const temporary = path.join(root, "played");
@@ -80,7 +80,7 @@ test("real servers are killed, paused and parted, and every promise is kept", { 
   expect(fs.readdirSync(temporary)).toEqual([]);
 });
 
-test("Ctrl-C ends every process and takes everything away", async () => {
+test("Ctrl-C ends every process and removes the temporary files", async () => {
   const temporary = path.join(root, "interrupted");
   const run = replay(temporary, "uncommitted-write-truncated", "--real");
   const pids = await until("three servers", () => {
@@ -95,7 +95,7 @@ test("Ctrl-C ends every process and takes everything away", async () => {
   expect(fs.readdirSync(temporary)).toEqual([]);
 });
 
-test("what real processes do not have is named, with the reason", () => {
+test("a scenario that cannot run with real processes is refused with the reason", () => {
   expect(differencesOf({ ...KILLED_PAUSED_PARTED, faults: [], weights: [2], quorumSasl: true })).toEqual([
     "left out: weights, quorumSasl (simulator only)",
   ]);
@@ -110,7 +110,7 @@ test("what real processes do not have is named, with the reason", () => {
 test.each([
   [["--transcript"], "--transcript is for the simulator; with --real there are --packets and --keep"],
   [["--mutant", "diff-when-absent"], "--mutant is for the simulator: real servers have no planted bugs"],
-])("%j does not go with --real", async (args, reason) => {
+])("%j cannot be combined with --real", async (args, reason) => {
   const run = replay(path.join(root, args[0]!), "1", "--real", ...args);
   expect(await run.ended).toBe(2);
   expect(run.err).toBe(`vivarium: ${reason}\n`);

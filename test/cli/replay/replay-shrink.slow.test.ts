@@ -1,4 +1,4 @@
-/** `vivarium shrink`: what it leaves behind, and what it says when there is nothing to do. */
+/** `vivarium shrink`: the files that it writes, and its errors. */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -38,7 +38,7 @@ function run(what: string, options: Partial<ShrinkCommandOptions> = {}) {
   return shrinkFailure(what, { mutant: [], seconds: 1, out: directory, ...options }, terminal);
 }
 
-test("a failure is told, and written as a scenario that fails again and as a test", async () => {
+test("shrink: prints the failure, and writes it as a failing scenario and as a test", async () => {
   const mutant = ["commit-without-quorum"];
   const found = path.join(directory, "not", "there", "yet");
   expect(await run("1", { mutant, out: found })).toBe(0);
@@ -52,7 +52,7 @@ test("a failure is told, and written as a scenario that fails again and as a tes
   expect(await replay(file, { mutant: false }, terminal)).toBe(0);
 });
 
-test("a scenario may be called anything, and what cannot be written is printed", async () => {
+test("shrink: any scenario name gives a valid file name, and an unwritable result is printed", async () => {
   const mutant = ["commit-without-quorum"];
   const file = path.join(directory, "named.json");
   const name = `my/two leaders, ${"again ".repeat(50)}`;
@@ -70,7 +70,7 @@ test("a scenario may be called anything, and what cannot be written is printed",
   expect(readdirSync(found)).toHaveLength(2);
 });
 
-test("an output that cannot be written is a sentence, and no broken promise", () => {
+test("an unwritable output is a one-line error, not a violation", () => {
   const unwritable = openSync(COMMAND, "r");
   const { status, stderr } = spawnSync(process.execPath, [COMMAND, "replay", "two-leaders"], {
     stdio: ["ignore", unwritable, "pipe"],
@@ -82,7 +82,7 @@ test("an output that cannot be written is a sentence, and no broken promise", ()
   ]);
 });
 
-test("Ctrl-C ends the search, and what it has found is told and kept", async () => {
+test("shrink: Ctrl-C ends the search, and prints and saves the best result so far", async () => {
   const found = path.join(directory, "stopped");
   const args = ["shrink", "1", "--mutant", "commit-without-quorum", "--seconds", "1000", "--out", found];
   const child = spawn(process.execPath, [COMMAND, ...args], { stdio: ["ignore", "pipe", "ignore"] });
@@ -98,7 +98,7 @@ test("Ctrl-C ends the search, and what it has found is told and kept", async () 
   expect(readdirSync(found)).toHaveLength(2);
 });
 
-test("--only takes kinds of fault that there are", () => {
+test("shrink: --only refuses unknown fault kinds", () => {
   const { status, stderr } = spawnSync(process.execPath, [COMMAND, "shrink", "1", "--only", "crash,parttion"]);
   expect([status, stderr.toString()]).toEqual([2, expect.stringContaining('kind "parttion"; there are crash, ')]);
 });
@@ -111,7 +111,7 @@ test.each([
     { mutant: ["commit-without-quorum"], out: "README.md/found" },
     "--out: README.md/found cannot be used (part of",
   ],
-])("%s %j cannot be shrunk, and it says why", async (what, options, reason) => {
+])("shrink: refuses %s %j, with the reason", async (what, options, reason) => {
   expect(await run(what, options)).toBe(2);
   expect(err).toContain(reason);
   expect(out).toBe("");

@@ -1,4 +1,4 @@
-/** `vivarium replay`: what it takes, what it prints, and with which exit code. */
+/** `vivarium replay`: its inputs, output and exit codes. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -31,24 +31,24 @@ function run(what: string, options: Partial<ReplayOptions> = {}): Promise<number
   return replay(what, { mutant: [], ...options }, terminal);
 }
 
-test("a story of the catalogue is told, and ends well", async () => {
+test("replay: prints the timeline of a catalogue scenario, which passes", async () => {
   expect(await run("uncommitted-write-truncated")).toBe(0);
   expect(out).toMatch(/^uncommitted-write-truncated: 3 servers, 2 clients, 1 fault\.\n/);
   expect(out).toContain("All invariants held");
 });
 
-test("a bug that is put back is found in it: exit code 1, and the verdict says what must hold", async () => {
+test("replay: a planted bug gives exit code 1, and the verdict states the invariant", async () => {
   expect(await run("uncommitted-write-truncated", { mutant: ["diff-when-absent"] })).toBe(1);
   expect(out).toMatch(/\nI6 \(total order\) is violated: .*\nInvariant: /);
 });
 
-test("a run of somebody's own test is lived through again by that test", async () => {
+test("replay: a failure of a user's test points to that test", async () => {
   writeFileSync(file, '{\n  "test": "one at a time",\n  "property": "ann fails",\n  "seed": 1,\n  "faults": []\n}\n');
   expect(await run(file)).toBe(2);
   expect(err).toContain(`set VIVARIUM_REPLAY=${file} and run that test`);
 });
 
-test("a seed is drawn as explore draws it, can be saved, and the file tells the same story", async () => {
+test("replay: a seed gives the same run as in explore, and so does its saved file", async () => {
   expect(await run("5", { servers: [3, 3], only: ["crash"], save: file })).toBe(0);
   const drawn = drawScenario(5, { servers: 3, only: ["crash"] });
   expect(readScenario(readFileSync(file, "utf8"))).toEqual(drawn);
@@ -58,7 +58,7 @@ test("a seed is drawn as explore draws it, can be saved, and the file tells the 
   expect(out).toBe(first);
 });
 
-test("every event and every packet can be had instead, for some hosts and some time", async () => {
+test("replay: prints every event or packet on request, filtered by host and time", async () => {
   await run("uncommitted-write-truncated", { packets: true, only: ["server2"], from: 0.4, until: 1 });
   expect(out).toContain("server2 -> server1  LEADERINFO epoch 2");
   expect(out).not.toMatch(/server3 -> server1 /);
@@ -67,7 +67,7 @@ test("every event and every packet can be had instead, for some hosts and some t
   expect(out).toMatch(/^ +0 +0\.000000 {2}client1/m);
 });
 
-test("what clients were told can be checked by itself, here or by Jepsen's tools", async () => {
+test("replay --history: writes the clients' history for vivarium check or Jepsen's tools", async () => {
   const history = path.join(directory, "history.json");
   await run("uncommitted-write-truncated", { history });
   const recorded = readHistory(readFileSync(history, "utf8"));
@@ -92,13 +92,13 @@ test.each<[string, Partial<ReplayOptions>, string]>([
   ["1", { keep: true }, "--keep is for --real"],
   ["1", { from: 9, until: 2 }, "--from 9 comes after --until 2"],
   ["1", { save: "/no/such/place.json" }, "cannot write /no/such/place.json"],
-])("%s %j cannot be replayed, and it says why", async (what, options, reason) => {
+])("replay: refuses %s %j, with the reason", async (what, options, reason) => {
   expect(await run(what, options)).toBe(2);
   expect(err).toContain(reason);
   expect(out).toBe("");
 });
 
-test("what is wrong with a scenario's file is said with the file's name", async () => {
+test("replay: an error in a scenario file names the file", async () => {
   writeFileSync(file, '{"faults": [{"when": {"at": 5}, "fault": {"kind": "crush"}}]');
   expect(await run(file)).toBe(2);
   expect(err).toContain(`${file}: this is not JSON`);
@@ -107,7 +107,7 @@ test("what is wrong with a scenario's file is said with the file's name", async 
   expect(err).toContain(`${file}: faults.0.fault.kind: expected a kind of fault: crash`);
 });
 
-test("step by step: enter shows the next line, a number so many, q ends; servers are shown when they change", async () => {
+test("replay --step: enter shows one line, a number that many, q quits; server states are shown when they change", async () => {
   const stops = ["one", "two", "three", "four", "five"].map((each, at) => ({ at, text: each }));
   const [input, output] = [new PassThrough(), new PassThrough()];
   input.end("\n2\nwhat\nq\n");

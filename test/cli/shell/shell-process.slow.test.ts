@@ -23,7 +23,7 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true });
 });
 
-test("a script is carried out to its end when nobody reads what it says any more", { timeout: 30_000 }, async () => {
+test("the shell runs a script to its end after its output is closed", { timeout: 30_000 }, async () => {
   const hosts = `127.0.0.1:${server.clientPort!}`;
   const shell = spawn(process.execPath, [COMMAND, "shell", "-server", hosts], { stdio: "pipe" });
   const ended = new Promise((resolve) => shell.on("close", resolve));

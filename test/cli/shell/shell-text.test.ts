@@ -18,7 +18,7 @@ test.each([
   expect(splitWords(line)).toEqual(words);
 });
 
-test("options stand anywhere, flags may be joined, and -- ends them", () => {
+test("shell options may be anywhere, flags may be combined, and -- ends them", () => {
   const kinds = { s: "flag", w: "flag", v: "value", file: "value" } as const;
   const call = parseArguments(["/a", "-sw", "-v", "-1", "--", "-s"], kinds);
   expect([call.words, [...call.flags], [...call.values]]).toEqual([["/a", "-s"], ["s", "w"], [["v", "-1"]]]);
@@ -29,7 +29,7 @@ test("options stand anywhere, flags may be joined, and -- ends them", () => {
   expect(() => parseArguments(["-constructor"], kinds)).toThrow(UsageError);
 });
 
-test("a node may have more children than a call takes arguments", async () => {
+test("the shell lists more children than a function call takes arguments", async () => {
   const names = Array.from({ length: 600_000 }, (_, i) => String(i));
   const zk = { getChildren: (path: string) => Promise.resolve(path === "/" ? names : []) } as ZooKeeper;
   const ls = NODE_COMMANDS.find(({ name }) => name === "ls")!;
@@ -38,7 +38,7 @@ test("a node may have more children than a call takes arguments", async () => {
   expect((json as { paths: string[] }).paths).toHaveLength(600_001);
 });
 
-test("an access list's first and last colons count, and an id may hold commas", () => {
+test("an ACL is split at its first and last colon, and an id may contain commas", () => {
   const warned: string[] = [];
   const acl = parseAcl("world:anyone:cdrwa,x509:CN=a,O=b:r,digest:u:h=:wz,oops", (message) => warned.push(message));
   expect(acl).toEqual([
@@ -50,7 +50,7 @@ test("an access list's first and last colons count, and an id may hold commas", 
   expect(formatPerms(31)).toBe("cdrwa");
 });
 
-test("a dump shows bytes and what is printable", () => {
+test("a hex dump shows the bytes and their printable characters", () => {
   expect(hexDump(Buffer.from("0123456789abcdef\n~")).split("\n").slice(3, 5)).toEqual([
     "|00000000| 30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66 |0123456789abcdef|",
     "|00000010| 0a 7e                                           |.~              |",
@@ -61,7 +61,7 @@ test("dates read as Java prints them", () => {
   expect(formatDate(0)).toMatch(/^(Thu Jan 01|Wed Dec 31) \d\d:\d\d:00 \S+ (1970|1969)$/);
 });
 
-test("the client's part of a configuration is its version and where to connect", () => {
+test("the client view of a configuration has its version and connect string", () => {
   const text =
     "server.1=h1:1:2:participant;0.0.0.0:2181\nserver.2=h2:1:2:observer;h2:2182\nserver.3=h3:1:2;2183\nversion=100000000";
   expect(clientConfig(text)).toBe("100000000 0.0.0.0:2181,h2:2182,0.0.0.0:2183");

@@ -136,7 +136,7 @@ test("ls -R lists the children of a node, then each child's own", async () => {
   expect((await told("ls -R /r")).join().split("\n")).toEqual(["/r", "/r/a", "/r/b", "/r/a/x", "/r/b/y"]);
 });
 
-test("access lists are shown and set; what is no entry is reported", async () => {
+test("the shell gets and sets ACLs, and reports an invalid entry", async () => {
   expect(
     await told(
       "create /a x world:anyone:rwa",
@@ -158,7 +158,7 @@ test("access lists are shown and set; what is no entry is reported", async () =>
   ]);
 });
 
-test("watches tell what they see, once for all commands that set them, and can be switched off", async () => {
+test("the shell prints a watch event once, however many commands set the watch, unless printing is off", async () => {
   await told("create /w", "get -w /w", "stat -w /w", "ls -w /w", "set /w 1", "create /w/c", "addWatch /p", "create /p");
   await told("removewatches /p", "printwatches off", "get -w /w", "set /w 2");
   expect(events).toEqual([
@@ -174,7 +174,7 @@ test("watches tell what they see, once for all commands that set them, and can b
   ]);
 });
 
-test("a watch may be asked for in the old way, and its mode in small letters", async () => {
+test("the shell accepts the legacy watch syntax, and lower-case watch modes", async () => {
   expect(await told("create /w x", "get /w true", "ls /w watch", "stat /w 1", "addWatch -m persistent /p")).toEqual([
     "! Created /w",
     "x",
@@ -192,7 +192,7 @@ test("a watch may be asked for in the old way, and its mode in small letters", a
   ]);
 });
 
-test("a quota is set, listed and taken away, one per branch", async () => {
+test("a quota is set, listed and deleted, with at most one per branch of the tree", async () => {
   await told("create /q", "create /q/a abc");
   expect(
     await told(
@@ -234,7 +234,7 @@ test("a quota is set, listed and taken away, one per branch", async () => {
   ]);
 });
 
-test("what is wrong with a command line is said, with the usage; an unknown command is 127", async () => {
+test("an invalid shell command prints the error and the usage; an unknown one exits with 127", async () => {
   expect(
     await told("get", "get -z /", "get / / /", "create -c -e /x", "delete -v x /a", "addWatch -m SOME /a"),
   ).toEqual([
@@ -258,7 +258,7 @@ test("what is wrong with a command line is said, with the usage; an unknown comm
   expect(await told("get nowhere")).toEqual(["! a path begins with /: nowhere", "exit 1"]);
 });
 
-test("the history is numbered and can be done again", async () => {
+test("the shell's history is numbered, and its commands can be repeated", async () => {
   expect(await told("create /h", "ls /", "", "# a comment", "history", "redo 1", "redo 99", "redo 4")).toEqual([
     "! Created /h",
     "[h, zookeeper]",
@@ -284,7 +284,7 @@ test("a closed shell says so, can connect again, and shows its state in the prom
   ]);
 });
 
-test("identities, configuration and versions are told", async () => {
+test("the shell prints identities, the configuration and versions", async () => {
   expect(await told("whoami", "addauth digest bob:pw", "whoami", "config", "config -c", "sync /", "version")).toEqual([
     "Auth scheme: User\nip: 127.0.0.1",
     expect.stringContaining("digest: bob"),
@@ -341,7 +341,7 @@ test("Tab offers commands, options and paths", async () => {
   expect(await complete(undefined, "ls /")).toEqual([[], "/"]);
 });
 
-test("a command without a server fails, and says why", async () => {
+test("a shell command without a server fails with the reason", async () => {
   await shell.close();
   shell = newShell(false, "127.0.0.1:1");
   shell.connect();

@@ -57,7 +57,7 @@ test("a backup taken under load restores, on every member, the tree as of its zx
   for (const write of included) expected[write.name] = `${write.value}@${write.zxid}`;
   await zk.close();
 
-  // Back in time through the leader and a follower, then into a new ensemble.
+  // Restores through the leader, through a follower, and into a new ensemble.
   for (const [ensemble, member] of [
     [sites, 0],
     [sites, 2],
@@ -132,7 +132,7 @@ test("unauthenticated, damaged and oversized restores change nothing", async () 
   expect(await zk.getChildren("/")).toContain("a");
 });
 
-test("an open root does not bypass a client port that demands authentication", async () => {
+test("an open ACL on / does not let the AdminServer bypass enforced client authentication", async () => {
   const site = await new Site(...ADMIN, SUPER, "enforce.auth.enabled=true", "enforce.auth.schemes=digest").start();
   expect((await site.http("snapshot", { headers: { authorization: "ip" } })).status).toBe(403);
   await backup(site);

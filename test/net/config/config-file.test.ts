@@ -6,7 +6,7 @@ import { StartError } from "../../../net/start-error.ts";
 
 const MINIMAL = "dataDir=/d\nclientPort=2181\n";
 
-/** What a configuration is refused with. */
+/** The error message for an invalid configuration. */
 function complaint(text: string): string {
   try {
     parseConfig(text, "zoo.cfg", undefined, { strict: true });
@@ -96,7 +96,7 @@ test("units become milliseconds and bytes", () => {
   expect(server).toMatchObject({ purgeInterval: 7_200_000, snapRetainCount: 3 });
 });
 
-test("-1 is no limit and never, as for Apache's server", () => {
+test("-1 means no limit or never, as for Apache's server", () => {
   const { server } = parseConfig(`${MINIMAL}maxClientCnxns=-1\nautopurge.purgeInterval=-1`, "zoo.cfg");
   expect(server.maxClientCnxns).toBeLessThanOrEqual(0);
   expect(server.purgeInterval).toBeLessThanOrEqual(0);
@@ -107,11 +107,11 @@ test("records on disk may be twice as large as requests, or larger if the file s
   expect(extra("")).toBe(1_048_575);
   expect(extra("jute.maxbuffer=8000000")).toBe(8_000_000);
   expect(extra("jute.maxbuffer=8000000\njute.maxbuffer.extrasize=9000000")).toBe(9_000_000);
-  // A txn that no follower reads, and that is in the log of its leader, would be the end of an ensemble.
+  // A txn in the leader's log that no follower can read would stop the ensemble for good.
   expect(extra("jute.maxbuffer=8000000\njute.maxbuffer.extrasize=2000")).toBe(8_000_000);
 });
 
-test("authentication keys gather", () => {
+test("the authentication keys are collected into one setting", () => {
   const text = `${MINIMAL}enforce.auth.enabled=true\nenforce.auth.schemes=digest, ip\nensembleAuthName=x,y`;
   const { auth } = parseConfig(text, "zoo.cfg").server;
   expect(auth.enforcedSchemes).toEqual(["digest", "ip"]);
@@ -119,7 +119,7 @@ test("authentication keys gather", () => {
   expect(parseConfig(`${MINIMAL}enforce.auth.schemes=nonsense`, "zoo.cfg").server.auth.enforcedSchemes).toEqual([]);
 });
 
-test("a super user's password in the place of its hash lets nobody in: the log says so, without the password", () => {
+test("a super user's password in place of its hash admits no client, and is warned of without being logged", () => {
   const key = "DigestAuthenticationProvider.superDigest";
   const warnings = (lines: string): readonly string[] => parseConfig(`${MINIMAL}${key}=${lines}`, "zoo.cfg").warnings;
   expect(warnings("root:secret")).toEqual([
@@ -165,7 +165,7 @@ test.each(["MD2", "SHA-512-256", "RIPEMD160"])("digestAlg=%s, which the JDK or N
   expect(() => digestAlgorithmOf(name)).toThrow(/is not one of SHA1, .*SHA3-256/);
 });
 
-test("schemes beside ip and digest are there for clients with TLS, and when a provider is named", () => {
+test("schemes other than ip and digest are enabled by TLS, or by naming a provider", () => {
   const schemes = (text: string): readonly string[] => parseConfig(MINIMAL + text, "zoo.cfg").server.auth.extraSchemes;
   expect(schemes("")).toEqual([]);
   expect(schemes("secureClientPort=2281\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/ca.pem")).toEqual([
@@ -195,7 +195,7 @@ test("an unknown key is refused in strict mode, with the nearest known one", () 
   expect(complaint("somethingElseAltogether=1")).toMatch(/unknown key$/);
 });
 
-test("keys of things that are not here are accepted when they ask for what is", () => {
+test("keys of unimplemented features are accepted if their value matches this server's behaviour", () => {
   const text = [
     // The Docker image of ZooKeeper writes this one.
     "admin.enableServer=true",
@@ -214,7 +214,7 @@ test("keys of things that are not here are accepted when they ask for what is", 
   ]);
 });
 
-test("what tunes Apache's own machinery may stay in the file", () => {
+test("keys that tune Apache's internals are accepted", () => {
   const keys = [
     "watcherCleanThreadsNum",
     "watcherCleanIntervalInSeconds",
@@ -240,7 +240,7 @@ test("strict mode refuses features that are not implemented", () => {
   expect(complaint(`${MINIMAL}authProvider.1=com.example.Mine`)).toMatch(/is Java code/);
 });
 
-test("keys that need one another", () => {
+test("keys that depend on each other are checked together", () => {
   expect(complaint("clientPort=2181")).toBe(
     "zoo.cfg: dataDir: is missing; it names the directory for this server's data",
   );
@@ -258,7 +258,7 @@ test("keys that need one another", () => {
   ).toMatch(/the same as clientPort/);
 });
 
-test("a program gives the same keys", () => {
+test("an object takes the same keys as a file", () => {
   const settings = { clientPort: 0, dataDir: "/d", tickTime: 100, forceSync: "no" };
   const { server, clientPort, forceSync } = configFromSettings(settings);
   expect([clientPort, forceSync]).toEqual([0, false]);
@@ -266,13 +266,13 @@ test("a program gives the same keys", () => {
   expect(() => configFromSettings({ clientPort: 0, dataDir: "/d", tickTime: 1.5 })).toThrow(/^tickTime: "1\.5" is not/);
 });
 
-test("a file that is not there is one line", () => {
+test("a missing configuration file is a one-line error", () => {
   expect(() => readConfigFile("/nowhere/zoo.cfg")).toThrow(
     /^\/nowhere\/zoo\.cfg: cannot be read: there is no such file$/,
   );
 });
 
-test("every row accepts its own example, and no key has two rows", () => {
+test("every configuration key accepts its documented example, and is defined once", () => {
   const keys = CONFIG_KEYS.map((row) => row.key);
   expect(new Set(keys).size).toBe(keys.length);
   for (const { key, example } of CONFIG_KEYS) {

@@ -1,4 +1,7 @@
-/** Configurations that Apache ZooKeeper serves start here and mean the same, and our advice is safe to follow. */
+/**
+ * Configurations that Apache ZooKeeper accepts start here with the same meaning, and the advice in errors is safe to
+ * follow.
+ */
 import { execSync } from "node:child_process";
 import dns from "node:dns/promises";
 import { once } from "node:events";
@@ -159,7 +162,7 @@ test("the parent of each new directory is synced", async () => {
   expect(synced.slice(0, 2)).toEqual([site.root, site.path("data")].map((each) => fs.statSync(each).ino));
 });
 
-test("large ids, several addresses and leaderServes=no", async () => {
+test("an ensemble works with large ids, several addresses per member and leaderServes=no", async () => {
   const sites = await threeSites(["multiAddress.enabled=true", "leaderServes=no"], {
     ids: [1001, 1023, 5_000_000_000],
     addresses: 2,

@@ -43,7 +43,7 @@ function complaint(lines: readonly string[], place?: Place): string {
   return "accepted";
 }
 
-test("server lines, a file myid and the two limits make a member of an ensemble", () => {
+test("server lines, myid, initLimit and syncLimit configure a member of an ensemble", () => {
   const { server, ensemble, clientPort, warnings, notes } = read(["clientPort=2181", ...LIMITS, ...THREE]);
   expect(server.serverId).toBe(2);
   expect(server.ensemble).toMatchObject({
@@ -65,7 +65,7 @@ test("server lines, a file myid and the two limits make a member of an ensemble"
   expect([clientPort, warnings, notes]).toEqual([2181, [], []]);
 });
 
-test("keys about ensembles go where they belong", () => {
+test("ensemble keys set the corresponding fields of the configuration", () => {
   const { server, ensemble } = read([
     ...LIMITS,
     ...THREE,
@@ -100,20 +100,20 @@ test("keys about ensembles go where they belong", () => {
   expect(ensemble).toMatchObject({ bindTries: 0, listenOnAllIPs: true, keepAlive: true });
 });
 
-test("however little may wait for a learner, there is room for the longest txns", () => {
+test("a learner's send queue always has room for the largest txn", () => {
   const room = (...lines: string[]): number => read([...LIMITS, ...THREE, ...lines]).server.ensemble!.learnerQueueBytes;
   expect(room()).toBe(64 * 1024 * 1024);
   expect(room("learnerQueueBytes=65536")).toBeGreaterThan(4 * 1024 * 1024);
   expect(room("learnerQueueBytes=65536", "jute.maxbuffer=50000000")).toBeGreaterThan(200_000_000);
 });
 
-test("groups and weights are told to the ensemble", () => {
+test("groups and weights reach the ensemble's configuration", () => {
   const { server } = read([...LIMITS, ...THREE, "group.1=1:2", "group.2=3", "weight.3=2"]);
   expect(server.ensemble!.members).toContain("group.1=1:2\n");
   expect(server.ensemble!.members).toMatch(/weight\.3=2/);
 });
 
-test("the list of members says where clients connect, and zoo.cfg may only repeat it", () => {
+test("the member line sets the client address, and zoo.cfg may only repeat it", () => {
   const members = ["server.2=b:2888:3888;127.0.0.1:2182", "server.3=c:2888:3888;2183"];
   expect(read([...LIMITS, ...members])).toMatchObject({ clientPort: 2182, clientPortAddress: "127.0.0.1" });
   const third = read([...LIMITS, ...members], { myid: "3" });
@@ -125,7 +125,7 @@ test("the list of members says where clients connect, and zoo.cfg may only repea
   );
 });
 
-test("what is missing is asked for", () => {
+test("a missing ensemble setting is named in the error", () => {
   expect(complaint(["syncLimit=5", ...THREE])).toBe("zoo.cfg: initLimit: is missing; write e.g. initLimit=10");
   expect(complaint(["initLimit=10", ...THREE])).toBe("zoo.cfg: syncLimit: is missing; write e.g. syncLimit=5");
   expect(complaint([...LIMITS, ...THREE], { myid: "" })).toBe(
@@ -141,7 +141,7 @@ test("what is missing is asked for", () => {
   expect(complaint(["standaloneEnabled=false"])).toMatch(/^zoo\.cfg:2: standaloneEnabled: false needs members; add/);
 });
 
-test("a wrong line is named", () => {
+test("an invalid server line is named in the error", () => {
   expect(complaint([...LIMITS, ...THREE, "server.4=d:2888"])).toMatch(/^zoo\.cfg:7: server\.4: .*election port/);
   expect(complaint([...LIMITS, ...THREE, "leader.maxConcurrentDiffSyncs=0"])).toMatch(
     /^zoo\.cfg:7: leader\.maxConcurrentDiffSyncs: "0" is not a whole number of learners of at least 1/,
@@ -153,7 +153,7 @@ test("a wrong line is named", () => {
   );
 });
 
-test("one participant is a single server, unless that is not wanted", () => {
+test("one participant runs standalone, unless standaloneEnabled is false", () => {
   const one = ["clientPort=2181", "server.2=b:2888:3888"];
   const single = read(one);
   expect([single.server.ensemble, single.ensemble, single.server.serverId]).toEqual([undefined, undefined, 2]);
@@ -167,7 +167,7 @@ test("one participant is a single server, unless that is not wanted", () => {
   expect(read([...one, ...LIMITS, "standaloneEnabled=false"]).server.ensemble!.standaloneEnabled).toBe(false);
 });
 
-test("numbers of servers that gain nothing are warned of", () => {
+test("an ensemble size that adds no fault tolerance gets a warning", () => {
   expect(read([...LIMITS, ...THREE.slice(1)]).warnings).toEqual([
     "zoo.cfg:4: server.2: an ensemble of 2 tolerates no failure; that takes three participants",
   ]);
@@ -176,7 +176,7 @@ test("numbers of servers that gain nothing are warned of", () => {
   ]);
 });
 
-test("the list decides who observes; a peerType that differs is warned of", () => {
+test("the member line decides whether a server observes; a different peerType gets a warning", () => {
   const members = [...THREE, "server.4=d:2888:3888:observer"];
   const observer = read([...LIMITS, ...members], { myid: "4" });
   expect([observer.server.ensemble!.peerType, observer.warnings]).toEqual(["observer", []]);
@@ -187,7 +187,7 @@ test("the list decides who observes; a peerType that differs is warned of", () =
   ]);
 });
 
-test("members may be in a file of their own, whose name ends in its version", () => {
+test("members may be in a dynamic configuration file, whose name ends in its version", () => {
   const files = { "zoo.cfg.dynamic.100000000": `${THREE.join("\n")}\n` };
   const lines = [...LIMITS, "reconfigEnabled=true"];
   const beside = read([...lines, "dynamicConfigFile=zoo.cfg.dynamic.100000000"], { files });
@@ -203,7 +203,7 @@ test("members may be in a file of their own, whose name ends in its version", ()
   );
 });
 
-test("such a file holds members and nothing else, and zoo.cfg then holds none", () => {
+test("a dynamic configuration file holds only members, and zoo.cfg then holds none", () => {
   const dynamic = "dynamicConfigFile=zoo.cfg.dynamic";
   const refused = (text: string, ...more: string[]): string =>
     complaint([...LIMITS, dynamic, ...more], { files: { "zoo.cfg.dynamic": text } });
@@ -217,7 +217,7 @@ test("such a file holds members and nothing else, and zoo.cfg then holds none", 
   expect(refused("server.1=x")).toMatch(/^zoo\.cfg:4: dynamicConfigFile: PLACE\/zoo\.cfg\.dynamic: server\.1: /);
 });
 
-test("a newer configuration that was proposed before counts, an older or torn one does not", () => {
+test("a proposed configuration on disk is used if it is newer, and ignored if older or torn", () => {
   const proposed = (next: string): string | undefined => {
     const files = { "zoo.cfg.dynamic.200000000": THREE.join("\n"), "zoo.cfg.dynamic.next": next };
     const lines = [...LIMITS, "reconfigEnabled=true", "dynamicConfigFile=zoo.cfg.dynamic.200000000"];

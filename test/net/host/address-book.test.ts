@@ -42,7 +42,7 @@ test("a name that was never dialled is known when DNS fails, and the failure is 
   expect(lines.at(-1)).toBe("info zk1 10.0.0.9");
 });
 
-test("names that appear, move or join later are learnt without a connection", async () => {
+test("names that resolve, move or join later are looked up without a connection", async () => {
   zone.set("zk2", "10.0.0.2").set("zk1", "10.0.0.9").set("zk4", "10.0.0.4");
   await vi.advanceTimersByTimeAsync(UNKNOWN_INTERVAL);
   zone.delete("zk2");
@@ -54,7 +54,7 @@ test("names that appear, move or join later are learnt without a connection", as
   expect([...book]).toContain("zk4");
 });
 
-test("a look-up that hangs is waited for once, is not repeated, and counts when it ends", async () => {
+test("a DNS look-up that hangs is waited for once, is not repeated, and its late result is used", async () => {
   let answer!: (found: LookupAddress[]) => void;
   zone.set("zk1", new Promise((resolve) => (answer = resolve)));
   const first = find("zk1");

@@ -10,7 +10,7 @@ test.each([
   [256, [176, 192, 224]],
   [1024, [800, 832, 960]],
   [65_536, [65_120, 65_152, 65_472]],
-])("of %i descriptors, clients leave some to HTTP, both to peers, and all to files", (max, ceilings) => {
+])("of %i descriptors, shares are reserved for HTTP, then for peers, then for files", (max, ceilings) => {
   expect((["client", "http", "peer"] as const).map((kind) => descriptorCeiling(max, kind))).toEqual(ceilings);
 });
 

@@ -1,14 +1,14 @@
 /**
- * The host contract (core/actor.ts, docs/internals/core.md): one body, two arms. What is proved of an actor in the simulator
- * holds on a real machine only as far as both hosts keep the same promises.
+ * Runs the same tests of the host contract (core/actor.ts, docs/internals/core.md) on the simulated and the real host.
+ * The simulator's results apply to a real machine only if both hosts behave alike.
  */
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Address, ConnId, Context, DirectoryName, DiskOp, DiskOutcome, FileName } from "../../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../../core/outbox.ts";
 import { quorumTls } from "../../../net/tls/quorum.ts";
-import { NetWorld, SimWorld } from "./arms.ts";
-import type { Running, World } from "./arms.ts";
+import { NetWorld, SimWorld } from "./both-hosts.ts";
+import type { Running, World } from "./both-hosts.ts";
 import type { Script } from "./probe.ts";
 
 const DIRECTORY = "log/version-2" as DirectoryName;
@@ -59,7 +59,7 @@ describe.each([
   }
 
   describe("events", () => {
-    test("onStarted is the first, and calls of the host's owner are events of their own", async () => {
+    test("onStarted is the first event, and each call by the host's owner is a separate event", async () => {
       const called: string[] = [];
       const one = await start();
       one.run((cx) => {
@@ -72,7 +72,7 @@ describe.each([
       expect(called).toEqual(["outer", "still outer at true", "inner"]);
     });
 
-    test("a deadline comes at or after its instant and never before", async () => {
+    test("onDeadline fires at or after the deadline, never before", async () => {
       const waited: number[] = [];
       const one = await start({
         onDeadline(cx) {
@@ -86,7 +86,7 @@ describe.each([
       expect(waited.every((late) => late >= 0)).toBe(true);
     });
 
-    test("a deadline that has passed comes after the event, not within it, and again as long as it stays", async () => {
+    test("a past deadline fires after the current event, and again until the actor moves it", async () => {
       const order: string[] = [];
       const one = await start({
         onDeadline() {
@@ -102,7 +102,7 @@ describe.each([
       expect(order.slice(0, 4)).toEqual(["call", "deadline", "deadline", "deadline"]);
     });
 
-    test("a deadline that another event moves forward comes then", async () => {
+    test("a deadline that another event moves earlier fires at the new time", async () => {
       let cameAt = 0;
       const one = await start({
         onDeadline(cx) {
@@ -118,7 +118,7 @@ describe.each([
       expect(cameAt).toBeLessThan(soon + 3_000_000);
     });
 
-    test("a stop is asked for once, and the actor decides", async () => {
+    test("onStopRequested is delivered once, and the actor decides when to halt", async () => {
       const one = await start({ onStopRequested: (cx) => cx.halt(0, "asked to") });
       one.requestStop();
       await world.until(() => one.exit() !== undefined);
@@ -157,19 +157,19 @@ describe.each([
       expect(client.probe.bytesOf(FIRST)).toEqual(sent);
     });
 
-    test("what is sent before the connection stands is sent then", async () => {
+    test("bytes sent before the connection is established are delivered afterwards", async () => {
       const server = await start();
       await start({ onStarted: (cx) => cx.send(cx.connect(server.address), bytes("early")) });
       await world.until(() => server.probe.text(FIRST) === "early");
     });
 
-    test("an attempt to reach nobody ends once, as refused", async () => {
-      const client = await dial(await world.nobody());
+    test("connecting to an address with no listener closes once, as refused", async () => {
+      const client = await dial(await world.unusedAddress());
       await world.until(() => client.probe.count("closed") > 0);
       expect(client.probe.log).toEqual(["started", "closed 1 refused"]);
     });
 
-    test("an attempt that is given up at once ends once, as local", async () => {
+    test("a connection that is closed while connecting closes once, as local", async () => {
       const server = await start();
       const client = await start({ onStarted: (cx) => cx.close(cx.connect(server.address)) });
       const other = await dial(server.address);
@@ -204,18 +204,18 @@ describe.each([
         onClosed: () => void (client.probe.wakeAt = Infinity),
       });
       await world.until(() => client.probe.count("closed") > 0 && server.probe.count("closed") > 0);
-      // The probe itself objects to bytes after the end; here they must also not have come between close and its event.
+      // The probe already rejects bytes after onClosed. Here none may arrive between close and onClosed either.
       expect(server.probe.count("closed")).toBe(1);
     });
 
-    test("a connection may be closed where it is accepted", async () => {
+    test("a connection may be closed within onAccepted", async () => {
       const server = await start({ onAccepted: (cx, conn) => cx.close(conn) });
       const client = await dial(server.address);
       await world.until(() => client.probe.count("closed") > 0 && server.probe.count("closed") > 0);
       expect(server.probe.log).toEqual(["started", "accepted 1", "closed 1 local"]);
     });
 
-    test("the death of one side is the end of the connection on the other", async () => {
+    test("killing one side closes the connection on the other", async () => {
       const server = await start();
       const client = await dial(server.address);
       await world.until(() => client.probe.count("connected") > 0 && server.probe.count("accepted") > 0);
@@ -224,7 +224,7 @@ describe.each([
       expect(client.probe.log.at(-1)).toMatch(/^closed 1 (peer|reset)$/);
     });
 
-    test("names of connections are not reused, whoever made them", async () => {
+    test("connection ids are not reused, for incoming or outgoing connections", async () => {
       const server = await start();
       const names: ConnId[] = [];
       const one = await start({
@@ -241,7 +241,7 @@ describe.each([
       expect(new Set(names).size).toBe(names.length);
     });
 
-    test("effects on a connection that is over are ignored", async () => {
+    test("effects on a closed connection are ignored", async () => {
       const server = await start({ onAccepted: (cx, conn) => cx.close(conn) });
       let after = false;
       const client = await dial(server.address, {
@@ -293,7 +293,7 @@ describe.each([
       await world.until(() => server.probe.text(FIRST) === "one two");
     });
 
-    test("pause within onReceived holds what comes next; resume in the same event takes it back", async () => {
+    test("pause within onReceived holds back later bytes, unless the same event resumes", async () => {
       const server = await start({
         onReceived(cx, conn, chunk) {
           cx.pause(conn);
@@ -327,7 +327,7 @@ describe.each([
       expect(server.probe.text(FIRST)).toBe("last words");
     });
 
-    test("a sender past the high-water mark is told once when all of it is with the network", async () => {
+    test("a sender above the high-water mark gets one onDrained when its queue is empty", async () => {
       const chunk = new Uint8Array(QUEUED_HIGH_WATER);
       const chunks = 64;
       let received = 0;
@@ -347,7 +347,7 @@ describe.each([
       await world.until(() => queuedAtOnce > 0 && server.probe.count("accepted") > 0);
       expect(queuedAtOnce).toBe(chunks * QUEUED_HIGH_WATER);
       expect(whenDrained).toBe(-1);
-      // Nobody reads, so the rest stays queued.
+      // The peer does not read, so the rest stays queued.
       let held = 0;
       client.run((cx) => void (held = cx.queued(FIRST)));
       await world.until(() => held > 0);
@@ -449,7 +449,7 @@ describe.each([
       expect(done).toEqual(done.toSorted((a, b) => a - b));
     });
 
-    test("what is not there is missing, in every operation that needs it", async () => {
+    test("every operation on a nonexistent file fails as missing", async () => {
       const one = await start();
       const outcomes = await disk(one, (cx) => [
         cx.readAt(A, 0, 1),
@@ -461,7 +461,7 @@ describe.each([
       expect(outcomes.map((one) => one.kind === "failed" && one.error)).toEqual(Array(5).fill("missing"));
     });
 
-    test("a list has what was appended before, sorted by code unit; of a missing directory it is empty", async () => {
+    test("list includes files appended before it, sorted by code unit; a missing directory is empty", async () => {
       const one = await start();
       const names = ["log.a", "log.10", "log.9", "snapshot.1", "Log.z", "log.A"];
       const [listed, nothing] = await disk(one, (cx) => {
@@ -484,7 +484,7 @@ describe.each([
       expect(nothing).toEqual({ kind: "listed", files: [] });
     });
 
-    test("reserve adds zeros and does not move the place where appends go", async () => {
+    test("reserve adds zeros and does not move the append position", async () => {
       const one = await start();
       const [read, listed] = await disk(one, (cx) => {
         cx.append(A, bytes("ab"));
@@ -497,7 +497,7 @@ describe.each([
       expect(listed).toEqual({ kind: "listed", files: [{ name: "a", size: 6 }] });
     });
 
-    test("after truncate appends go to the new end, and what lay behind is gone", async () => {
+    test("truncate drops the tail, and appends continue at the new end", async () => {
       const one = await start();
       const [, read] = await disk(one, (cx) => {
         cx.append(A, bytes("abcdef"));
@@ -510,7 +510,7 @@ describe.each([
       expect(textOf(read)).toBe("abX\0\0\0");
     });
 
-    test("rename replaces what had the name, and appends follow the file to its new name", async () => {
+    test("rename replaces the target, and appends follow the file to its new name", async () => {
       const one = await start();
       const [, , read, listed] = await disk(one, (cx) => {
         cx.append(B, bytes("old"));
@@ -569,7 +569,7 @@ describe.each([
       expect(textOf(read)).toBe("one two");
     });
 
-    test("names of operations are not reused", async () => {
+    test("disk operation ids are not reused", async () => {
       const one = await start();
       const ops: DiskOp[] = [];
       for (let i = 0; i < 3; i++) {
@@ -583,7 +583,7 @@ describe.each([
     });
   });
 
-  describe("the end", () => {
+  describe("halting", () => {
     test("halt with code 0 delivers what was sent before it, and no event follows", async () => {
       const server = await start({
         onReceived(cx, conn) {

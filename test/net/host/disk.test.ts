@@ -85,11 +85,11 @@ test("operations on one file complete in order, and reads see the appends before
   expect(bench.text(A)).toBe("onetwothree");
 });
 
-test("a new file is never seen empty: it has its first bytes when it is made", async () => {
+test("a new file is created with its first bytes, so it is never seen empty", async () => {
   const bench = start();
   const sizes = new Set<number>();
   const { open, fstat } = fs;
-  // Whoever goes through the thread pool gives the process a chance to die.
+  // A trip through the thread pool would leave a window for a kill.
   const look = (): void => void sizes.add(fs.statSync(path.join(bench.directory, "version-2/a")).size);
   vi.spyOn(fs, "open").mockImplementation(
     ((...args: Parameters<typeof open>) => (look(), open(...args))) as typeof open,
@@ -104,7 +104,7 @@ test("a new file is never seen empty: it has its first bytes when it is made", a
   expect(sizes.has(0)).toBe(false);
 });
 
-test("a reserve makes the file longer and does not move the place of appends", async () => {
+test("reserve extends the file and does not move the append position", async () => {
   const bench = start();
   bench.append(A, "x");
   bench.disk.reserve(A, 8);
@@ -166,7 +166,7 @@ test.each([
   expect(bench.text(A) === (outcome === "synced" ? first + second : first).padEnd(100_000, "\0")).toBe(true);
 });
 
-test("a truncated file goes on where it was cut", async () => {
+test("appends continue at the end of a truncated file", async () => {
   const bench = start();
   bench.append(A, "0123456789");
   bench.disk.truncate(bench.op(), A, 4);
@@ -194,7 +194,7 @@ test("names are made durable after the files they name exist", async () => {
   expect(fs.existsSync(path.join(bench.directory, "version-2/a"))).toBe(true);
 });
 
-test("a renamed file takes its place of appends along, and its old name begins anew", async () => {
+test("a renamed file keeps its append position, and its old name starts empty", async () => {
   const bench = start();
   bench.append(A, "old");
   bench.disk.reserve(A, 5);
@@ -208,7 +208,7 @@ test("a renamed file takes its place of appends along, and its old name begins a
   expect([bench.text(A), bench.text(B)]).toEqual(["new", "older"]);
 });
 
-test("a removed file begins anew", async () => {
+test("a removed file starts empty on the next append", async () => {
   const bench = start();
   bench.append(A, "old");
   bench.disk.remove(bench.op(), A);
@@ -218,7 +218,7 @@ test("a removed file begins anew", async () => {
   expect(bench.text(A)).toBe("new");
 });
 
-test("what is not there is missing", async () => {
+test("operations on a nonexistent file fail as missing", async () => {
   const bench = start();
   bench.disk.readAt(bench.op(), A, 0, 1);
   bench.disk.remove(bench.op(), A);
@@ -243,7 +243,7 @@ test("an append that failed surfaces at the next sync of its file, once", async 
   expect(bench.text(A)).toBe("z");
 });
 
-test("a sync that cannot succeed any more is told after what was asked for before it", async () => {
+test("a sync that must fail is reported after the operations requested before it", async () => {
   const bench = start();
   fs.mkdirSync(path.join(bench.directory, "version-2/a"));
   bench.append(A, "x");
@@ -252,7 +252,7 @@ test("a sync that cannot succeed any more is told after what was asked for befor
   expect(await bench.settle()).toEqual(["1 failed io", "2 failed io"]);
 });
 
-test("what this process may only read is read and synced; a change fails and leaves it as it was", async () => {
+test("a read-only file can be read and synced; a write fails and leaves it unchanged", async () => {
   const bench = start();
   fs.writeFileSync(path.join(bench.directory, "version-2/a"), "text");
   const { open } = fs;
@@ -279,7 +279,7 @@ test("what this process may only read is read and synced; a change fails and lea
   expect(bench.text(A)).toBe("text!");
 });
 
-test("a file that cannot be closed ends nothing", async () => {
+test("an error on closing a file is ignored", async () => {
   const bench = start();
   bench.append(A, "text");
   const { close } = fs;
@@ -292,7 +292,7 @@ test("a file that cannot be closed ends nothing", async () => {
   failing.mockRestore();
 });
 
-test("it is closed once, also in the middle of a rename", async () => {
+test("closing the disk during a rename calls back exactly once", async () => {
   const bench = start();
   bench.append(A, "text");
   bench.disk.rename(bench.op(), A, B);
@@ -315,7 +315,7 @@ test("many files may be used although few are kept open", async () => {
   for (let i = 0; i < 30; i++) expect(bench.text(`data/version-2/f${i}` as FileName)).toBe("01");
 });
 
-test("with forceSync off a log counts as synced once the system has its bytes, and other files as ever", async () => {
+test("with forceSync off a log counts as synced once the OS has its bytes, and other files are still synced", async () => {
   const open = vi.spyOn(fs, "open");
   const sync = vi.spyOn(fs, "fdatasync");
   const forced = (): number =>
@@ -350,7 +350,7 @@ test("a large append arrives whole", async () => {
   expect(bench.text(A).endsWith("xy")).toBe(true);
 });
 
-test("what was asked to be appended before a failure was known is dropped, and no sync claims to cover it", async () => {
+test("appends queued behind a failed one are dropped, and no sync claims to cover them", async () => {
   const bench = start();
   const inTheWay = path.join(bench.directory, "version-2/a");
   fs.mkdirSync(inTheWay);
@@ -369,7 +369,7 @@ test("what was asked to be appended before a failure was known is dropped, and n
   expect(bench.text(A)).toBe("third");
 });
 
-test("the volume of the configuration file is that file's own directory", async () => {
+test("the conf volume is the configuration file's directory", async () => {
   const bench = start();
   const next = "conf/zoo.cfg.dynamic.next" as FileName;
   bench.append(next, "server.1=a:2888:3888");

@@ -71,7 +71,7 @@ test("a byte is echoed when it is durable, and is there after a restart", async 
   expect(fs.readFileSync(path.join(volumes.log, "version-2/journal"), "utf8")).toBe("abcd");
 });
 
-test("a stop sends what was owed and then closes every connection", async () => {
+test("a stop flushes queued bytes and then closes every connection", async () => {
   const host = await start({
     ...idle,
     onStopRequested(cx) {
@@ -120,7 +120,7 @@ test("a peer that has finished writing still gets the answer to what it wrote", 
 test.each([
   ["its peer has finished", true],
   ["it was closed", false],
-])("a connection whose peer does not read is not over when %s, but when it costs nothing any more", async (_, ends) => {
+])("a connection whose peer does not read gets no onClosed when %s, until its send queue is empty", async (_, ends) => {
   let conn: ConnId | undefined;
   const causes: string[] = [];
   const host = await start({
@@ -184,7 +184,7 @@ test("a paused connection delivers nothing until it is resumed", async () => {
   await peer.until((text) => text === "done");
 });
 
-test("a slow reader raises the queue, and draining it is told once", async () => {
+test("a slow reader grows the send queue, and onDrained fires once", async () => {
   let drained = 0;
   let queued = 0;
   const host = await start({
@@ -211,7 +211,7 @@ test("a slow reader raises the queue, and draining it is told once", async () =>
   expect(drained).toBe(1);
 });
 
-test("a deadline in the past comes once the turn's bytes have been delivered, never nested", async () => {
+test("a past deadline fires after the turn's bytes are delivered, never within an event", async () => {
   const order: string[] = [];
   let wanted = Infinity;
   let depth = 0;
@@ -254,7 +254,7 @@ test("a deadline in the future comes at or after its instant", async () => {
   expect(seen[0]).toBeGreaterThanOrEqual(0);
 });
 
-test("dialling nobody is refused, a name that is none is unreachable, a listener connects", async () => {
+test("connecting: no listener is refused, an unknown name is unreachable, a listener accepts", async () => {
   const server = await start(idle);
   const got = new Map<ConnId, string>();
   const conns: ConnId[] = [];
@@ -276,7 +276,7 @@ test("dialling nobody is refused, a name that is none is unreachable, a listener
   await host.kill();
 });
 
-test("calls of the host's owner keep their order, and none waits for something else to happen", async () => {
+test("calls by the host's owner run in order, without waiting for another event", async () => {
   const order: string[] = [];
   let wanted = Infinity;
   const host: NetHost = await start({
@@ -298,13 +298,13 @@ test("calls of the host's owner keep their order, and none waits for something e
   expect(order).toEqual(["during an event", "after it", "during a call during a deadline"]);
 });
 
-test("a stop may be asked for during an event, as by whoever listens to facts", async () => {
+test("a stop may be requested during an event, such as by a fact listener", async () => {
   const host: NetHost = await start({ ...idle, onReceived: () => host.requestStop() });
   new Peer(host).socket.write("x");
   expect(await host.halted).toEqual({ code: 0, reason: "asked to" });
 });
 
-test("an actor that is killed during an event leaves nothing of that event behind", async () => {
+test("an actor that is killed during an event leaves none of that event's effects", async () => {
   let accepted = 0;
   const server = await start({ ...idle, onAccepted: () => void accepted++ });
   const host: NetHost = await start({
@@ -316,7 +316,7 @@ test("an actor that is killed during an event leaves nothing of that event behin
   });
   new Peer(host).socket.write("x");
   await host.halted;
-  // Whoever comes now comes later.
+  // A connection from the killed actor would be accepted before this one.
   new Peer(server);
   while (accepted === 0) await turns(1);
   await turns(5);

@@ -1,4 +1,4 @@
-/** An actor for contract tests: does what a test tells it to, and holds its host to what is true of every event. */
+/** An actor for contract tests. It runs the test's handlers, and checks the rules that hold for every event. */
 import type {
   Actor,
   Address,
@@ -29,7 +29,7 @@ export class Probe implements Actor {
   readonly log: string[] = [];
   readonly received: Map<ConnId, number[]> = new Map();
   readonly outcomes: Map<DiskOp, DiskOutcome> = new Map();
-  /** What must not happen and did. */
+  /** The contract violations seen. */
   readonly violations: string[] = [];
   wakeAt: Millis = Infinity;
   /** Set by the host's side of a test when no further event may come. */

@@ -14,7 +14,7 @@ import { crossOriginCheck } from "../../../net/http/cross-origin.ts";
 import { ADMIN, certificate, eventually, Site, threeSites } from "../site.ts";
 
 type Headers = Record<string, string>;
-const NOBODY = { authorization: "ip" };
+const ANONYMOUS = { authorization: "ip" };
 const BOB = { authorization: "digest bob:hunter2" };
 const SUPER = { authorization: "digest root:hunter3" };
 const AS_SUPER = { auth: [{ scheme: "digest", auth: "root:hunter3" }] };
@@ -53,22 +53,22 @@ async function backup(site: Site) {
   return body;
 }
 
-describe("with an open root", () => {
+describe("with an open ACL on /", () => {
   const address = (id: string): Acl => ({ perms: Perms.ALL, scheme: "ip", id });
   test.each<[string, readonly Acl[], Headers, number, number]>([
-    ["an open node", OPEN_ACL_UNSAFE, NOBODY, 200, 200],
-    ["another user's node", [bob(Perms.ALL)], NOBODY, 403, 403],
+    ["an open node", OPEN_ACL_UNSAFE, ANONYMOUS, 200, 200],
+    ["another user's node", [bob(Perms.ALL)], ANONYMOUS, 403, 403],
     ["a wrong password", [bob(Perms.ALL)], { authorization: "digest bob:guess" }, 403, 403],
     ["the caller's own node", [bob(Perms.ALL)], BOB, 200, 200],
     ["the super user", [bob(Perms.READ)], SUPER, 200, 200],
-    ["a node with the ACL of /zookeeper/config", READ_ACL_UNSAFE, NOBODY, 200, 403],
-    ["a node that denies READ", [world(Perms.ALL & ~Perms.READ)], NOBODY, 403, 403],
-    ["a node that denies DELETE", [world(Perms.ALL & ~Perms.DELETE)], NOBODY, 200, 403],
-    ["a hash that getACL hides", [world(NO_ADMIN), bob(Perms.ALL)], NOBODY, 403, 403],
-    ["a hash that getACL shows", [world(Perms.ALL), bob(Perms.ALL)], NOBODY, 200, 200],
+    ["a node with the ACL of /zookeeper/config", READ_ACL_UNSAFE, ANONYMOUS, 200, 403],
+    ["a node that denies READ", [world(Perms.ALL & ~Perms.READ)], ANONYMOUS, 403, 403],
+    ["a node that denies DELETE", [world(Perms.ALL & ~Perms.DELETE)], ANONYMOUS, 200, 403],
+    ["a hash that getACL hides", [world(NO_ADMIN), bob(Perms.ALL)], ANONYMOUS, 403, 403],
+    ["a hash that getACL shows", [world(Perms.ALL), bob(Perms.ALL)], ANONYMOUS, 200, 200],
     ["the caller's own hash", [bob(Perms.READ)], BOB, 200, 403],
     ["a node for the caller's address", [address("127.0.0.1")], BOB, 200, 200],
-    ["a node for another address", [address("192.0.2.1")], NOBODY, 403, 403],
+    ["a node for another address", [address("192.0.2.1")], ANONYMOUS, 403, 403],
   ])("%s", async (_, acl, headers, snapshot, restore) => {
     const site = await newSite().start();
     const empty = await backup(site);
@@ -87,12 +87,12 @@ describe("with an open root", () => {
     expect(await statusOf(site, "restore", SUPER, bytes)).toBe(200);
     await site.server.stop();
     await site.start();
-    expect(await statusOf(site, "restore", NOBODY, bytes)).toBe(403);
+    expect(await statusOf(site, "restore", ANONYMOUS, bytes)).toBe(403);
     await (await site.connect()).delete("/a");
-    expect(await statusOf(site, "restore", NOBODY, bytes)).toBe(200);
+    expect(await statusOf(site, "restore", ANONYMOUS, bytes)).toBe(200);
   });
 
-  test("one closed ACL among thousands is found", async () => {
+  test("one restrictive ACL among thousands is found", async () => {
     const site = await newSite().start();
     const [zk, empty] = [await site.connect(), await backup(site)];
     await Promise.all(
@@ -100,9 +100,9 @@ describe("with an open root", () => {
         zk.create(`/${i}`, "", { acl: [world(Perms.ALL), { ...bob(Perms.ALL), id: `user${i}:hash` }] }),
       ),
     );
-    expect(await statusOf(site, "snapshot", NOBODY)).toBe(200);
+    expect(await statusOf(site, "snapshot", ANONYMOUS)).toBe(200);
     await zk.create("/vault", "", { acl: [bob(Perms.ALL)] });
-    expect([await statusOf(site, "snapshot", NOBODY), await statusOf(site, "restore", NOBODY, empty)]).toEqual([
+    expect([await statusOf(site, "snapshot", ANONYMOUS), await statusOf(site, "restore", ANONYMOUS, empty)]).toEqual([
       403, 403,
     ]);
   });
@@ -113,7 +113,7 @@ describe("with an open root", () => {
     await Promise.all(Array.from({ length: 30 }, (_, i) => zk.create(`/${i}`, new Uint8Array(500_000))));
     // Repeated until the create falls between the first check and the end of the copy.
     while (!site.log.includes("snapshot failed")) {
-      const { request, reply } = open(site, "snapshot", NOBODY);
+      const { request, reply } = open(site, "snapshot", ANONYMOUS);
       await once(request.end(), "finish");
       await zk.create("/vault", "protected value", { acl: [bob(Perms.ALL)] });
       expect((await reply).body.includes("protected value")).toBe(false);
@@ -126,7 +126,7 @@ describe("with an open root", () => {
     const site = await newSite().start();
     const [zk, empty] = [await site.connect(AS_SUPER), await backup(site)];
     await zk.create("/a", "");
-    const { request, reply } = open(site, "restore", { ...NOBODY, expect: "100-continue" }, "POST");
+    const { request, reply } = open(site, "restore", { ...ANONYMOUS, expect: "100-continue" }, "POST");
     await once(request, "continue");
     await zk.setACL(path, [bob(Perms.ALL)]);
     request.end(empty);
@@ -140,22 +140,22 @@ describe("with an open root", () => {
     if (part === "ACL") await zk.setACL("/zookeeper/config", OPEN_ACL_UNSAFE);
     else await zk.create("/zookeeper/config/a", "");
     const bytes = await backup(source);
-    const { status, body } = await send(site, "restore", NOBODY, bytes);
+    const { status, body } = await send(site, "restore", ANONYMOUS, bytes);
     expect([status, String(body)]).toEqual([403, expect.stringContaining("/zookeeper/config")]);
-    expect(await statusOf(source, "restore", NOBODY, bytes)).toBe(part === "ACL" ? 200 : 403);
+    expect(await statusOf(source, "restore", ANONYMOUS, bytes)).toBe(part === "ACL" ? 200 : 403);
     expect(await statusOf(site, "restore", SUPER, bytes)).toBe(200);
   });
 
   test("streaming=false sends no node, so it needs only /", async () => {
     const site = await newSite().start();
     await (await site.connect()).create("/vault", "", { acl: [bob(Perms.ALL)] });
-    expect(await statusOf(site, "snapshot?streaming=false", NOBODY)).toBe(200);
+    expect(await statusOf(site, "snapshot?streaming=false", ANONYMOUS)).toBe(200);
   });
 });
 
 test.each([
   ["a restricted root", "skipACL=no", [world(NO_ADMIN), bob(Perms.ADMIN)], BOB],
-  ["skipACL", "skipACL=yes", OPEN_ACL_UNSAFE, NOBODY],
+  ["skipACL", "skipACL=yes", OPEN_ACL_UNSAFE, ANONYMOUS],
 ])("with %s, the ACLs of other nodes do not count", async (_, line, acl, headers) => {
   const site = await newSite(line).start();
   const zk = await site.connect();
@@ -166,7 +166,7 @@ test.each([
   expect(await statusOf(site, "restore", headers, body)).toBe(200);
 });
 
-describe("the warning about an open root", () => {
+describe("the warning about an open ACL on /", () => {
   const WARNING = /any client can set the ACL of \/.*/g;
   const inLog = (site: Site) => site.log.match(WARNING) ?? [];
   const inDoctor = async (site: Site) =>
@@ -279,7 +279,7 @@ test("snapshot and restore are audited with the user and without the password", 
   await send(site, "snapshot", { authorization: "bob:hunter2" });
   await send(site, "snapshot", { authorization: "digest a\tresult=success:hunter2" });
   await send(site, "snapshot", { ...BOB, host: "page.example" });
-  await send(site, "restore", NOBODY, bytes);
+  await send(site, "restore", ANONYMOUS, bytes);
   await send(site, "restore", BOB, bytes.subarray(0, 100));
   await send(site, "rest", SUPER, bytes);
   const text = fs.readFileSync(site.path("logs/zookeeper_audit.log"), "utf8");
@@ -300,7 +300,7 @@ test("snapshot and restore are audited with the user and without the password", 
   expect(text + site.log).not.toContain("hunter");
 });
 
-describe("an admin setting that is not met", () => {
+describe("an admin setting that has no effect", () => {
   const STORES = [
     `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
     `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
@@ -319,7 +319,7 @@ describe("an admin setting that is not met", () => {
     expect((await diagnose(site.file, {})).findings.map((each) => each.message).join("\n")).toContain(message);
   });
 
-  test("is not reported when it is met", () => {
+  test("is not reported when it takes effect", () => {
     const site = newSite(...STORES, "admin.needClientAuth=true", "admin.forceHttps=true", "admin.httpVersion=11");
     expect(readConfigFile(site.file).warnings).toEqual([]);
   });

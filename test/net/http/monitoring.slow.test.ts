@@ -37,7 +37,7 @@ test("every command answers, and no secret appears in a reply, a metric or the l
   expect(await site.word("cons")).toContain("lzxid=0xffffffffffffffff");
 });
 
-test("a long reply is whole, also for a caller that closes its end after the request", async () => {
+test("a long reply is complete, also if the caller half-closes after the request", async () => {
   const site = await new Site(...ADMIN).start();
   const zk = await site.connect();
   const paths = Array.from({ length: 3000 }, (_, i) => `/${i}`.padEnd(200, "x"));

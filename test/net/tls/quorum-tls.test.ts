@@ -19,9 +19,9 @@ const where = (key: string): string => `zoo.cfg: ${key}`;
 const TRUST = { trustStore: file("trust.p12"), trustStorePassword: "secret" };
 /** Its certificate names localhost and 127.0.0.1. */
 const SERVER: TlsSettings = { ...TRUST, keyStore: file("server.pem") };
-/** As trusted, but it names another host. */
+/** Also trusted, but its certificate names another host. */
 const ELSEWHERE: TlsSettings = { ...TRUST, keyStore: file("elsewhere.pem") };
-/** Trusted by nobody. */
+/** Not in any trust store. */
 const STRANGER: TlsSettings = { ...TRUST, keyStore: file("stranger.pem") };
 
 const cleanups: (() => unknown)[] = [];
@@ -54,7 +54,7 @@ async function accepting(given: QuorumTls, facts: Facts = NO_FACTS): Promise<num
   return host.portOf("quorum")!;
 }
 
-/** What another server that dials there hears: its own words, or why it is closed. */
+/** What a connecting server gets: the echo of its bytes, or the reason for the close. */
 function dial(
   given: QuorumTls | undefined,
   to: string,
@@ -116,7 +116,7 @@ test("what was sent before a close arrives", async () => {
   expect(got).toBe(length);
 });
 
-test("nobody talks plainly to a port that is TLS only, nor is a plain port dialled with TLS", async () => {
+test("a TLS-only port refuses plaintext, and a plaintext port refuses TLS", async () => {
   const port = await accepting(between(SERVER));
   expect(await dial(undefined, `127.0.0.1:${port}`, "words that are no handshake")).toMatch(/^(peer|reset)$/);
   const plain = net.createServer((socket) => socket.on("error", () => {}).end("no handshake"));
@@ -125,13 +125,13 @@ test("nobody talks plainly to a port that is TLS only, nor is a plain port diall
   expect(await dial(between(SERVER), `127.0.0.1:${(plain.address() as net.AddressInfo).port}`)).toBe("unreachable");
 });
 
-test("a port for both takes either", async () => {
+test("a unified port accepts both TLS and plaintext", async () => {
   const port = await accepting(between(SERVER, true));
   expect(await dial(undefined, `127.0.0.1:${port}`)).toBe("echo");
   expect(await dial(between(SERVER), `127.0.0.1:${port}`)).toBe("echo");
 });
 
-test("a certificate that names another host is refused by whoever dials it", async () => {
+test("a connecting server refuses a certificate that names another host", async () => {
   const port = await accepting(between(ELSEWHERE, false, ["elsewhere.example", "localhost"]));
   expect(await dial(between(SERVER), `127.0.0.1:${port}`)).toBe("unreachable");
   expect(await dial(between({ ...SERVER, hostnameVerification: false }), `127.0.0.1:${port}`)).toBe("echo");
@@ -140,7 +140,7 @@ test("a certificate that names another host is refused by whoever dials it", asy
 // Some machines have a name of their own for this address.
 const LOCAL = (await lookupService("127.0.0.1", 0)).hostname;
 test.runIf(/^localhost(\.localdomain)?$/.test(LOCAL))(
-  "a caller that is no member may have a name in /etc/hosts",
+  "a caller that is not a member may be verified by its name in /etc/hosts",
   async () => {
     const byName = between({ keyStore: file("by-name.pem"), trustStore: file("by-name.pem") });
     expect(await dial(byName, `localhost:${await accepting(byName)}`)).toBe("echo");
@@ -153,7 +153,7 @@ test("a certificate may name an address as its subject, if it has no other names
   expect(await dial(byAddress, `127.0.0.1:${port}`)).toBe("echo");
 });
 
-test("whoever refuses a certificate says why, where people look; that nobody is there may pass", async () => {
+test("a refused certificate is logged as a warning with the reason, and an absent peer is not", async () => {
   const warnings: unknown[] = [];
   const facts: Facts = {
     ...NO_FACTS,
@@ -175,7 +175,7 @@ test("a caller's certificate must name its address or the host of a member", asy
   expect(await dial(dialler, `127.0.0.1:${lax}`)).toBe("echo");
 });
 
-test("a stranger is refused, whichever side it is on", async () => {
+test("an untrusted certificate is refused on either side", async () => {
   const lax = { hostnameVerification: false };
   let log: Facts["log"];
   const warned = new Promise((resolve) => {
@@ -192,7 +192,7 @@ test("a stranger is refused, whichever side it is on", async () => {
   expect(await dial(between({ ...SERVER, ...lax }), `127.0.0.1:${stranger}`)).toBe("unreachable");
 });
 
-test("a connection that does not come about in time counts as unreachable", async () => {
+test("a TLS connection that is not established in time counts as unreachable", async () => {
   const mute = net.createServer(() => {});
   await new Promise<void>((resolve) => mute.listen(0, "127.0.0.1", resolve));
   cleanups.push(() => mute.close());
@@ -209,20 +209,20 @@ test("a connection that does not come about in time counts as unreachable", asyn
   expect(await closed).toBe("unreachable");
 });
 
-test("a trust store of Java's is read, by clients' ports too", () => {
+test("a Java trust store is read, for client ports too", () => {
   const read = readPkcs12Certificates(fs.readFileSync(file("trust.p12")), "secret");
   expect(read).toMatchObject({ kind: "certificates", certificates: [expect.any(Buffer), expect.any(Buffer)] });
   expect(() => tlsListener(SERVER, false, where)).not.toThrow();
   expect(readPkcs12Certificates(Buffer.from("no such file at all"), "").kind).toBe("malformed");
   const bytes = fs.readFileSync(file("trust.p12"));
-  // The second one decrypts it to something that is padded as it should be.
+  // The second password decrypts it to bytes that happen to have valid padding.
   for (const wrong of ["wrong", "wrong108"]) expect(readPkcs12Certificates(bytes, wrong).kind).toBe("password");
   for (let length = 0; length < bytes.length; length += 7) {
     expect(readPkcs12Certificates(bytes.subarray(0, length), "secret").kind).not.toBe("certificates");
   }
 });
 
-test("complaints name the keys of servers", () => {
+test("errors about quorum TLS name the ssl.quorum keys", () => {
   expect(() => between({ keyStore: "/k/server.jks" })).toThrow(
     /^zoo\.cfg: ssl\.quorum\.keyStore\.location: \/k\/server\.jks: cannot be read/,
   );

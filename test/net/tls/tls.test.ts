@@ -25,7 +25,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Says who connected, then echoes. */
+/** Sends the peer's identity, then echoes. */
 async function start(settings: TlsSettings, plainToo = false, facts: Facts = NO_FACTS): Promise<NetHost> {
   const actor: Actor = {
     onStarted() {},
@@ -48,7 +48,7 @@ async function start(settings: TlsSettings, plainToo = false, facts: Facts = NO_
   return host;
 }
 
-/** What the server says to `bytes`, or the error. */
+/** The server's reply to `bytes`, or the error. */
 function talk(host: NetHost, options: tls.ConnectionOptions | undefined, bytes: string): Promise<string> {
   const port = host.portOf("secureClient")!;
   const socket =
@@ -76,14 +76,14 @@ test("a client with a trusted certificate is known by its subject", async () => 
   expect(await talk(host, client, "x".repeat(100_000))).toBe(`secureClient ${CLIENT_SUBJECT}\n${"x".repeat(100_000)}`);
 });
 
-test("clientAuth=need turns away clients without a certificate or with a stranger's", async () => {
+test("clientAuth=need refuses clients without a certificate or with an untrusted one", async () => {
   const host = await start(SERVER);
   expect(await talk(host, {}, "x")).toMatch(/^(error|closed)/);
   const stranger = { cert: read("stranger.pem"), key: read("stranger.pem") };
   expect(await talk(host, stranger, "x")).toMatch(/^(error|closed)/);
 });
 
-test("who is refused for its certificate is warned of with address and reason, and a look at the port is not", async () => {
+test("a refused certificate is logged with address and reason, and a bare TCP probe is not", async () => {
   const lines: string[] = [];
   let said = (): void => {};
   const log: Facts["log"] = (level, _message, fields) => {
@@ -123,7 +123,7 @@ test("one port takes TLS and plain connections when asked to", async () => {
   expect(await talk(host, undefined, "ruok")).toBe("secureClient nobody\nruok");
 });
 
-test("on such a port a connection must say something in time", async () => {
+test("on a unified port a connection must send its first byte in time", async () => {
   const host = await start({ ...SERVER, clientAuth: "none", handshakeTimeout: 20 }, true);
   const socket = net.connect(host.portOf("secureClient")!, "127.0.0.1");
   await new Promise((resolve) => socket.on("close", resolve).resume());
@@ -175,7 +175,7 @@ test("a key store that is encrypted as Windows and cert-manager still do it is r
   expect(() => tlsListener({ ...settings, keyStorePassword: "wrong" }, false, where)).toThrow(/cannot be decrypted/);
 });
 
-test("whom to trust is the trust store's to say, not the key store's, whose authority may have signed many", async () => {
+test("only the trust store decides trust, not the CA in the key store's chain", async () => {
   const host = await start({ ...SERVER, keyStore: file("company.p12"), keyStorePassword: "secret" });
   const as = (name: string): tls.ConnectionOptions => {
     return { rejectUnauthorized: false, cert: read(name), key: read(name) };
@@ -184,7 +184,7 @@ test("whom to trust is the trust store's to say, not the key store's, whose auth
   expect(await talk(host, as("client.pem"), "x")).toBe(`secureClient ${CLIENT_SUBJECT}\nx`);
 });
 
-test("what cannot be used is one line with the remedy", () => {
+test("an unusable TLS setting is a one-line error with the remedy", () => {
   const complaint = (settings: TlsSettings): string => {
     try {
       tlsListener(settings, false, where);
@@ -212,7 +212,7 @@ test("what cannot be used is one line with the remedy", () => {
 test("a subject is written as Java writes it", () => {
   expect(subjectName(new X509Certificate(read("client.pem")).raw)).toBe(CLIENT_SUBJECT);
   expect(subjectName(new X509Certificate(read("server.pem")).raw)).toBe("CN=localhost,O=Vivarium tests");
-  // Java takes all text for UTF-8, and ids of it are in access lists.
+  // Java decodes all text as UTF-8, and ACLs contain the resulting ids.
   expect(subjectName(new X509Certificate(read("old-text.pem")).raw)).toBe(
     "O=\u0001A\\00\uFFFD\\00d\u0001z,CN=M\uFFFDller",
   );

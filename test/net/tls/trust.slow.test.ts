@@ -1,4 +1,4 @@
-/** Whom a server trusts. test/interop/trust.interop.ts compares that with Java. */
+/** Which certificates a server trusts. test/interop/trust.interop.ts compares that with Java. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";

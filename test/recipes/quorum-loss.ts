@@ -1,11 +1,11 @@
-/** A client that is left with a server without a quorum just when the answer to a write is lost. */
+/** A client whose server loses its quorum just as the reply to a write is lost. */
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 
 const SESSION_TIMEOUT = 20_000;
 
-/** `loseNext`: the next write is carried out, and the client is not told; there is a quorum again five seconds later. */
+/** `loseNext`: the next write takes effect but its reply is lost. The quorum returns five seconds later. */
 export function withLonelyServer(body: (world: World, zk: ZooKeeper, loseNext: () => void) => unknown): Promise<void> {
   const config = { readOnlyModeEnabled: true, maxSessionTimeout: SESSION_TIMEOUT };
   return simulate({ runs: 1, faults: [], faultPeriod: 10_000, config }, async (world) => {

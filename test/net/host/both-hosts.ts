@@ -1,4 +1,4 @@
-/** Two worlds for one body of tests: the simulated host and the real one. Neither ever sleeps. */
+/** One test interface for both hosts, the simulated and the real one. Neither uses sleeps. */
 import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
@@ -18,7 +18,7 @@ export interface Running {
   readonly address: Address;
   run(call: (cx: Context) => void): void;
   requestStop(): void;
-  /** The exit code, once there is one; -1 stands for a throw, where the host knows the difference. */
+  /** The exit code, once there is one; -1 for a throw, if the host can distinguish that. */
   readonly exit: () => number | undefined;
   /** As `kill -9`. */
   kill(): Promise<void>;
@@ -28,10 +28,10 @@ export interface World {
   readonly name: string;
   /** `disk`: actors given the same name, one after the other, have the same files. */
   start(script: Script, disk?: string): Promise<Running>;
-  /** Lets things happen until `condition` holds. Fails when it does not in reasonable time. */
+  /** Runs until `condition` holds, and fails after a timeout. */
   until(condition: () => boolean): Promise<void>;
-  /** Where nobody listens. */
-  nobody(): Promise<Address>;
+  /** An address with no listener. */
+  unusedAddress(): Promise<Address>;
   end(): Promise<void>;
 }
 
@@ -78,7 +78,7 @@ export class SimWorld implements World {
     return end === "when" ? Promise.resolve() : Promise.reject(new Error(`the world went ${end} instead`));
   }
 
-  nobody(): Promise<Address> {
+  unusedAddress(): Promise<Address> {
     return Promise.resolve("nobody:2181" as Address);
   }
   end(): Promise<void> {
@@ -135,7 +135,7 @@ export class NetWorld implements World {
     });
   }
 
-  async nobody(): Promise<Address> {
+  async unusedAddress(): Promise<Address> {
     const server = net.createServer();
     const port = await new Promise<number>((resolve) => {
       server.listen(0, "127.0.0.1", () => resolve((server.address() as net.AddressInfo).port));

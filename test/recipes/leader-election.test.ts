@@ -27,7 +27,7 @@ test("one latch leads; when it is closed, the next one does, with a greater toke
   await other.close();
 });
 
-test("a leader whose session has expired is told, stands again in a new session, and leads with a new token", async () => {
+test("a leader whose session expires is notified, rejoins in a new session, and leads with a new token", async () => {
   const mine = sessions();
   const terms: Lock[] = [];
   const result = await new LeaderElection(mine, "/again").run(async (term) => {
@@ -41,14 +41,14 @@ test("a leader whose session has expired is told, stands again in a new session,
   expect(terms[1]!.token).toBeGreaterThan(terms[0]!.token);
 });
 
-test("what a leader throws ends the election for it, and it resigns", async () => {
+test("an error thrown by the leader's task ends its election, and it resigns", async () => {
   const mine = sessions();
   const election = new LeaderElection(mine, "/clumsy", { id: "clumsy" });
   await expect(election.run(() => Promise.reject(new Error("oops")))).rejects.toThrow("oops");
   expect(await election.candidates()).toEqual([]);
 });
 
-test("a leader that releases its term itself has done its work, whatever comes of it", async () => {
+test("a leader that releases its own term is not run again, and its task's outcome counts", async () => {
   const election = new LeaderElection(sessions(), "/resigned");
   const resign = async (term: Lock): Promise<string> => {
     await term.release();
@@ -62,7 +62,7 @@ test("a leader that releases its term itself has done its work, whatever comes o
   await expect(election.run(fail)).rejects.toThrow("oops");
 });
 
-test("a latch whose term is released stands again, behind the others", async () => {
+test("a latch whose term is released rejoins behind the other candidates", async () => {
   const [one, two] = [sessions(), sessions()].map((each) => new LeaderLatch(each, "/released"));
   const first = await Promise.race([one!.elected(), two!.elected()]);
   const [leader, other] = one!.leads ? [one!, two!] : [two!, one!];
@@ -75,7 +75,7 @@ test("a latch whose term is released stands again, behind the others", async () 
   await Promise.all([one!.close(), two!.close()]);
 });
 
-test("a latch that cannot stand any more tells whoever waits, or else ends its process", () =>
+test("a latch with a permanent error rejects its waiters, or else causes an unhandled rejection", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const told: string[] = [];
     const main: Parameters<typeof world.process>[1] = async ({ connect, sleep, run }) => {
@@ -95,7 +95,7 @@ test("a latch that cannot stand any more tells whoever waits, or else ends its p
     expect(told).toEqual(["INVALIDACL"]);
   }));
 
-test("while somebody closes its client, a session is not asked again and again", async () => {
+test("Sessions does not busy-loop while its client is being closed", async () => {
   const mine = sessions();
   const closed = (await mine.current()).close();
   let asked = 0;
@@ -107,7 +107,7 @@ test("while somebody closes its client, a session is not asked again and again",
   await closed;
 });
 
-test("sessions of one client that there is anyway are closed with it, and do not outlive it", async () => {
+test("Sessions over one existing client close with that client", async () => {
   const [closed, expired] = [await server.client(), await server.client()];
   const [one, other] = [closed, expired].map((zk) => new Sessions(() => Promise.resolve(zk)));
   expect([await one!.current(), await other!.current()]).toEqual([closed, expired]);
@@ -119,12 +119,12 @@ test("sessions of one client that there is anyway are closed with it, and do not
   await expect(other!.current()).rejects.toThrow("the session ended (expired), and `open` returned the same client");
 });
 
-test("sessions of one client that never found a server do not ask for it for ever", async () => {
+test("Sessions over one client that never connected do not retry forever", async () => {
   const zk = Promise.reject<ZooKeeper>(new ZooKeeperError(Code.CONNECTIONLOSS));
   await expect(new Sessions(() => zk).current()).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
-test("whoever waits for a session is told when the sessions are closed, and one that comes too late is closed", async () => {
+test("closing Sessions rejects its waiters, and closes a client that arrives afterwards", async () => {
   let give: (zk: ZooKeeper) => void = () => {};
   const mine = new Sessions(() => new Promise((resolve) => (give = resolve)));
   const told = [mine.current(), new LeaderElection(mine, "/never").run(() => {})].map((waiting) =>
@@ -146,7 +146,7 @@ test("sessions that are closed give out no more clients", async () => {
   await expect(mine.current()).rejects.toThrow("the sessions are closed");
 });
 
-test("whoever looks at a latch between two steps has time to hear that others will lead", async () => {
+test("a latch waits after losing its term, so that code that polls it notices before another leads", async () => {
   const faults = ["server1", "server2"].map((from): ScheduledFault => {
     return { when: { at: 100 }, fault: { kind: "slow", from, to: "server3", by: 400, lasts: 1500 } };
   });

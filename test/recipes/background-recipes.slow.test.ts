@@ -20,14 +20,14 @@ const sessions = (): Sessions => new Sessions((carried) => server.client(carried
 const text = (data: Uint8Array | null | undefined): string | undefined =>
   (data && new TextDecoder().decode(data)) || undefined;
 
-/** Resolves when `holds` does, which is looked at whenever `changed` is called. */
+/** Resolves when `holds` is true. It is evaluated at each call of `changed`. */
 function condition(holds: () => boolean): { readonly changed: () => void; readonly met: Promise<void> } {
   let meet = (): void => {};
   const met = new Promise<void>((resolve) => (meet = resolve));
   return { met, changed: () => holds() && meet() };
 }
 
-test("a persistent node comes back after its session, after vandals, and goes when it is closed", async () => {
+test("a persistent node is recreated after a session expiry or a deletion, and removed on close", async () => {
   const own = sessions();
   const witness = await server.client();
   const node = new PersistentNode(own, "/here/i/am", "one");
@@ -51,7 +51,7 @@ test("a persistent node comes back after its session, after vandals, and goes wh
   await expect(node.setData("three")).rejects.toThrow("/here/i/am is closed");
 });
 
-test("a persistent node is not removed again by whoever has removed it before", async () => {
+test("closing a persistent node twice deletes it only once", async () => {
   const own = sessions();
   const first = new PersistentNode(own, "/twice", "first");
   await first.ready();
@@ -65,7 +65,7 @@ test("a persistent node is not removed again by whoever has removed it before", 
   await second.close();
 });
 
-test("a persistent node that could not be kept any more is gone when it is closed", async () => {
+test("a persistent node that stopped after an error is still removed on close", async () => {
   const own = sessions();
   const node = new PersistentNode(own, "/large", "small");
   await node.ready();
@@ -75,7 +75,7 @@ test("a persistent node that could not be kept any more is gone when it is close
   expect(await (await own.current()).exists("/large")).toBe(null);
 });
 
-test("a node that is not ephemeral is nobody's, also when a client has never found a server", async () => {
+test("a persistent node does not take a non-ephemeral node for its own, also if the client never connected", async () => {
   const witness = await server.client();
   await witness.create("/precious", "theirs");
   const found = condition(() => true);
@@ -92,7 +92,7 @@ test("a node that is not ephemeral is nobody's, also when a client has never fou
   expect(text((await witness.getData("/precious")).data)).toBe("theirs");
 });
 
-test("a persistent node that is closed while somebody else has its name leaves no watch behind", async () => {
+test("a persistent node that is closed while another session owns its name leaves no watch behind", async () => {
   const zk = await server.client();
   await zk.create("/occupied", "theirs", { mode: "ephemeral" });
   const watched = condition(() => true);
@@ -146,7 +146,7 @@ test("a persistent node is gone when it is closed, although its client began wit
     expect(world.tree("/ann").size).toBe(0);
   }));
 
-test("when a node cannot be kept and nobody listens for errors, whoever waits for it is told", () =>
+test("a persistent node's error rejects its waiters if there is no error handler", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const told: string[] = [];
     const ann = world.process(
@@ -166,7 +166,7 @@ test("when a node cannot be kept and nobody listens for errors, whoever waits fo
     expect(told).toEqual(["NOAUTH"]);
   }));
 
-test("what is kept of the caller's data is a copy", async () => {
+test("a persistent node copies the caller's data", async () => {
   const own = sessions();
   const buffer = new TextEncoder().encode("mine");
   const [node, value] = [new PersistentNode(own, "/copy", buffer), new SharedValue(own, "/copy-too", buffer)];
@@ -176,7 +176,7 @@ test("what is kept of the caller's data is a copy", async () => {
   expect(text(await value.ready())).toBe("mine");
 });
 
-test("a persistent node that waits for its name does not look for it each time that its data is set", () =>
+test("a persistent node that waits for its name does not reread it on every setData", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const other = await world.connect();
     await other.create("/taken", "theirs", { mode: "ephemeral" });
@@ -199,7 +199,7 @@ test("a persistent node that waits for its name does not look for it each time t
     expect(text((await zk.getData("/taken")).data)).toBe("20");
   }));
 
-test("a persistent node waits until the session of whoever has its name is over", async () => {
+test("a persistent node waits until the session that owns its name has ended", async () => {
   const other = await server.client();
   await other.create("/taken", "theirs", { mode: "ephemeral" });
   const node = new PersistentNode(sessions(), "/taken", "mine");
@@ -237,7 +237,7 @@ test("a cache follows what is created, changed, deleted and created again", asyn
   await expect(cache.ready()).resolves.toBe(undefined);
 });
 
-test("what is below a node that one may not read is not in a cache, whether it changes or not", async () => {
+test("a cache omits the descendants of an unreadable node, even when they change", async () => {
   const zk = await server.client();
   await zk.create("/partly");
   await zk.create("/partly/hidden");
@@ -256,7 +256,7 @@ test("what is below a node that one may not read is not in a cache, whether it c
   await cache.close();
 });
 
-test("a cache of many nodes is read anew before the next session is over as well", async () => {
+test("a cache of many nodes finishes reloading within one session", async () => {
   const zk = await server.client();
   await zk.create("/large");
   for (let first = 0; first < 30_000; first += 1000) {
@@ -275,7 +275,7 @@ test("a cache of many nodes is read anew before the next session is over as well
   await cache.close();
 });
 
-test("what a listener of a cache throws is told, and holds nothing up", () =>
+test("an error thrown by a cache listener is reported, and does not stop the cache", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const zk = await world.connect();
     await zk.create("/a");
@@ -318,7 +318,7 @@ test("members of a group see each other come and go", async () => {
   await two.close();
 });
 
-test("services are found by name, with what they say of themselves", async () => {
+test("services are found by name, with their registered fields", async () => {
   const own = sessions();
   const web = new RegisteredService(own, "/services", {
     name: "web",
@@ -342,7 +342,7 @@ test("services are found by name, with what they say of themselves", async () =>
   await services.close();
 });
 
-test("a shared value is seen by everybody, and updates of many are all made", async () => {
+test("a shared value reaches every client, and no concurrent update is lost", async () => {
   const seen: string[] = [];
   const six = condition(() => seen.at(-1) === "6");
   const values = [1, 2, 3].map(() => new SharedValue(sessions(), "/config/value", "0"));
@@ -361,7 +361,7 @@ test("a shared value is seen by everybody, and updates of many are all made", as
   await Promise.all([watcher, ...values].map((value) => value.close()));
 });
 
-test("no value is older than one that was seen, whatever a server without a quorum says", () =>
+test("a shared value never goes back to an older one, even at a read-only server", () =>
   simulate({ runs: 1, faults: [], faultPeriod: 30_000, config: { readOnlyModeEnabled: true } }, async (world) => {
     const seen: (string | undefined)[] = [];
     const options = { readOnly: true, connectTimeout: 2000, sessionTimeout: 1000 };
@@ -380,7 +380,7 @@ test("no value is older than one that was seen, whatever a server without a quor
     expect(seen).toEqual(["1", "2", "3"]);
   }));
 
-test("when the sessions are closed, what goes on in them ends, and whoever waits for it is told", async () => {
+test("closing Sessions stops the recipes that use it, and rejects their waiters", async () => {
   const rival = new LeaderLatch(sessions(), "/ends/latch");
   await rival.elected();
   const other = await server.client();
@@ -397,7 +397,7 @@ test("when the sessions are closed, what goes on in them ends, and whoever waits
   await Promise.all([latch.close(), node.close(), rival.close()]);
 });
 
-test("what goes on from session to session says so to whoever gives it one client", async () => {
+test("a recipe that needs Sessions throws if it is given a client", async () => {
   const zk = (await server.client()) as unknown as Sessions;
   expect(() => new LeaderLatch(zk, "/latch")).toThrow("new Sessions(() => connect(hosts))");
   expect(() => new PersistentNode(zk, "/node", "")).toThrow("new Sessions(() => connect(hosts))");
