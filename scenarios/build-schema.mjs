@@ -1,7 +1,7 @@
 // Writes the JSON Schema of scenario files from their validator. Runs after tsc, as part of `npm run build`.
 import { writeFileSync } from "node:fs";
 import { toJsonSchema } from "@valibot/to-json-schema";
-import { SCENARIO_FILE } from "../dist/sim/scenario/scenario.js";
+import { SCENARIO_FILE } from "../dist/sim/scenario/file.js";
 
 /** Checks that JSON Schema cannot express are left to the validator. */
 function convert(schema) {

@@ -30,8 +30,8 @@ test("writes are linearizable", { timeout: 120_000 }, () => {
   fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 25 });
 });
 
-test.each<MutantName>(["the linearizability check fails with the planted bug %s", "sequence-reused"])(
-  "but not with the planted bug %s",
+test.each<MutantName>(["version-not-checked", "sequence-reused"])(
+  "the linearizability check fails with the planted bug %s",
   (bug) => {
     const { errorInstance } = fc.check(writesAreLinearizable(bug), { seed: 1, numRuns: 200, endOnFailure: true });
     expect(errorInstance).toMatchObject({ actual: "violation", expected: "linearizable" });

@@ -17,12 +17,11 @@ const plan = scenario({
   phases: [],
 });
 
-test.each([
+test.each(["nothing", "everything", "prefix"] as const)(
   "a follower rejoins after a power loss at any event of its synchronization (disk keeps %s)",
-  "everything",
-  "prefix",
-] as const)("it rejoins when its disk keeps %s", (power) => {
-  const faults = (): Fault[] => [{ ...crash("server1", 20), power }];
-  const reports = atEveryEvent(plan, { host: "server1", from: 699, to: 730 }, faults, { budget: { givesUp: [] } });
-  expect(reports.length).toBeGreaterThan(40);
-});
+  (power) => {
+    const faults = (): Fault[] => [{ ...crash("server1", 20), power }];
+    const reports = atEveryEvent(plan, { host: "server1", from: 699, to: 730 }, faults, { budget: { givesUp: [] } });
+    expect(reports.length).toBeGreaterThan(40);
+  },
+);

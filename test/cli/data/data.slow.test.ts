@@ -140,8 +140,8 @@ test("an unwritten sector is cut off only if the machine went down under the ser
   expect(fs.existsSync(marker)).toBe(false);
 });
 
-test.each(["data verify agrees with a start that completes the interrupted rewrite %s", "truncate 9"])(
-  "verify agrees with a start that finishes the note %s",
+test.each(["keep snapshot.7", "truncate 9"])(
+  "data verify agrees with a start that completes the interrupted rewrite %s",
   async (note) => {
     const { dataDir, file, overwrite, contents, serve } = directory();
     overwrite("log.8", 220);

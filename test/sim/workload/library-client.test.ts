@@ -9,7 +9,7 @@ import { SessionTimes } from "../../../core/client/session-times.ts";
 import { Watching } from "../../../core/client/watching.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import { READS } from "../../../scenarios/reads.ts";
-import { withOwnClient } from "../../../sim/explore/draw-library-clients.ts";
+import { withLibraryClients } from "../../../sim/explore/draw-library-clients.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
@@ -163,9 +163,9 @@ test("a file is refused if a library client accepts read-only servers", () => {
   expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
 });
 
-test("withOwnClient keeps only the steps that the library supports, and its result can be saved", () => {
+test("withLibraryClients keeps only the steps that the library supports, and its result can be saved", () => {
   const steps = INEXPRESSIBLE.flatMap(([act]) => at(0, act));
-  const converted = withOwnClient(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
+  const converted = withLibraryClients(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
   expect(converted.clients).toMatchObject([{ steps }, { library: true }]);
   expect(converted.clients[1]!.steps).toEqual(at(0, { op: "multi", ops: [{ op: "create", path }] }));
   expect(readScenario(writeScenario(converted))).toEqual(converted);

@@ -63,20 +63,17 @@ test("H3: fails if the source loses its leader without a fault", () => {
   expect(found[0]).toBe("server3 leaves its role while a clone runs");
 });
 
-test.each(["H4: fails if the writes that keeps=%s requires are not served", "best"] as const)(
-  "H4: fails if writes that %s copies had are not served",
-  (keeps) => {
-    const [old, others] = [ALL.slice(0, 1), ALL.slice(1)];
-    const lossy = after(
-      { op: "stop", servers: old },
-      ...emptied(others),
-      { op: "awaitLeader", servers: others },
-      { op: "start", servers: old },
-      { op: "awaitLeader", servers: ALL, keeps },
-    );
-    expect(runScenario(lossy).violation).toMatchObject({ invariant: "H4", what: expect.stringContaining("/n1") });
-  },
-);
+test.each(["all", "best"] as const)("H4: fails if the writes that keeps=%s requires are not served", (keeps) => {
+  const [old, others] = [ALL.slice(0, 1), ALL.slice(1)];
+  const lossy = after(
+    { op: "stop", servers: old },
+    ...emptied(others),
+    { op: "awaitLeader", servers: others },
+    { op: "start", servers: old },
+    { op: "awaitLeader", servers: ALL, keeps },
+  );
+  expect(runScenario(lossy).violation).toMatchObject({ invariant: "H4", what: expect.stringContaining("/n1") });
+});
 
 test("H5: fails if a quorum has lost data and the operator does not run accept-loss", () => {
   const lost = [...emptied(["server2"]), { op: "awaitLeader", servers: ALL } as const];
