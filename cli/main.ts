@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 /**
- * The `vivarium` command. Each subcommand is a file of its own, read only when it is the one that was asked for: none
- * pays for what another needs. To add one, export a {@link Register} named `register` from cli/<name>.ts and add a row.
+ * The `vivarium` command. Each subcommand is a module that is loaded only when it runs, which keeps the start fast.
+ * To add one, export a {@link Register} named `register` from cli/<name>.ts and add a row.
  */
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
+import { addAliases } from "./options/aliases.ts";
 
 /** Gives a subcommand its arguments, options and action. */
 export type Register = (command: Command) => void;
@@ -75,7 +76,7 @@ const program = new Command("vivarium")
   .enablePositionalOptions()
   .showHelpAfterError("(vivarium --help lists the commands)")
   .exitOverride((error) => {
-    // A wrong command line is ZooKeeper's "invalid invocation", where commander would say 1.
+    // ZooKeeper's exit code for an invalid invocation is 2; commander's is 1.
     process.exit(error.exitCode === 0 ? 0 : 2);
   });
 const [, , wanted, topic] = process.argv;
@@ -83,7 +84,9 @@ for (const { name, summary, load } of SUBCOMMANDS) {
   const command = program.command(name).description(summary);
   command.copyInheritedSettings(program);
   command.showHelpAfterError(`(vivarium ${name} --help lists the options)`);
-  if (wanted === name || (wanted === "help" && topic === name)) (await load()).register(command);
+  if (wanted !== name && (wanted !== "help" || topic !== name)) continue;
+  (await load()).register(command);
+  addAliases(command);
 }
 await program.parseAsync();
 

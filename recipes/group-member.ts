@@ -1,4 +1,4 @@
-import { operations } from "../core/client/index.ts";
+import * as operations from "../core/client/operations.ts";
 import type { Data } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
 import { childPath } from "./paths.ts";

@@ -1,5 +1,5 @@
 /** Argument checks for callers without a type checker. */
-import { requireOptions } from "../core/client/index.ts";
+import { requireOptions } from "../core/client/errors.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
 

@@ -1,5 +1,6 @@
 /** Abortable waits. */
-import { Aborts, isZooKeeperError } from "../core/client/index.ts";
+import { Aborts } from "../core/client/aborting.ts";
+import { isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
 

@@ -139,7 +139,7 @@ test("no module imports itself through others at run time", () => {
 
 test("recipes import nothing of core but the client", () => {
   const targets = SOURCES.filter((name) => name.startsWith("recipes/")).flatMap((file) => resolvedImports(file));
-  expect(targets.filter((name) => !name.startsWith("recipes/") && name !== "core/client/index.ts")).toEqual([]);
+  expect(targets.filter((name) => !name.startsWith("recipes/") && !name.startsWith("core/client/"))).toEqual([]);
 });
 
 test("core, recipes, sim and check import nothing of Node, and only pure packages", () => {

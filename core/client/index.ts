@@ -8,14 +8,9 @@
  * await zk.create("/greeting", "hello");
  * ```
  */
-export { Aborts } from "./aborting.ts";
 export type { AbortSignalLike } from "./aborting.ts";
-export { Client } from "./client.ts";
-export type { ClientSink } from "./client.ts";
-export type { Completion } from "./calls.ts";
-export { DEFAULT_CLIENT_CONFIG } from "./config.ts";
-export type { ClientConfig, Credentials, SessionKey } from "./config.ts";
-export { isZooKeeperError, requireOptions, TransactionError, ZooKeeperError } from "./errors.ts";
+export type { Credentials, SessionKey } from "./config.ts";
+export { isZooKeeperError, TransactionError, ZooKeeperError } from "./errors.ts";
 export type { CodeName, FailedOperation } from "./errors.ts";
 export { isFinal } from "./events.ts";
 export type {
@@ -27,9 +22,6 @@ export type {
   WatchKind,
   WatchListener,
 } from "./events.ts";
-export { parseConnectString } from "./hosts.ts";
-export type { ConnectString } from "./hosts.ts";
-export * as operations from "./operations.ts";
 export type {
   ClientInfo,
   Created,
@@ -39,22 +31,46 @@ export type {
   NodeAcl,
   NodeChildren,
   NodeData,
-  Operation,
   ReconfigOptions,
 } from "./operations.ts";
-export { configOf } from "./options.ts";
 export type { CallOptions, ClientOptions, VersionOption, WatchOption } from "./options.ts";
-export { multi, multiRead } from "./transactions.ts";
 export type { ReadOperation, ReadResult, WriteOperation, WriteResult } from "./transactions.ts";
 export { Transaction, ZooKeeper } from "./zookeeper.ts";
 export type { ClientHost, StateListener } from "./zookeeper.ts";
-export type { SetWatchesBatch } from "./watches.ts";
-export type { Chroot } from "./paths.ts";
-export type * from "../actor.ts";
+export type { Actor, Address, CloseCause, ConnId, Context, Facts, Millis, Port, RoleName, SyncMode } from "../actor.ts";
 export type { SessionId } from "../base/ids.ts";
 export type { Zxid } from "../base/zxid.ts";
-export type { Reader } from "../jute/reader.ts";
-export type { Writer } from "../jute/writer.ts";
 export { Code } from "../protocol/codes.ts";
 export { CREATOR_ALL_ACL, OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from "../protocol/data.ts";
 export type { Acl, Id, Stat } from "../protocol/data.ts";
+
+// Internals that earlier releases exported. They keep working, and the API reference leaves them out.
+export { /** @deprecated Internal. */ Aborts } from "./aborting.ts";
+export { /** @deprecated Internal. */ Client } from "./client.ts";
+export type { /** @deprecated Internal. */ ClientSink } from "./client.ts";
+export type { /** @deprecated Internal. */ Completion } from "./calls.ts";
+export { /** @deprecated Internal. */ DEFAULT_CLIENT_CONFIG } from "./config.ts";
+export type { /** @deprecated Internal. */ ClientConfig } from "./config.ts";
+export { /** @deprecated Internal. */ requireOptions } from "./errors.ts";
+export { /** @deprecated Internal. */ parseConnectString } from "./hosts.ts";
+export type { /** @deprecated Internal. */ ConnectString } from "./hosts.ts";
+export type { /** @deprecated Internal. */ Operation } from "./operations.ts";
+export { /** @deprecated Internal. */ configOf } from "./options.ts";
+export { /** @deprecated Internal. */ multi } from "./transactions.ts";
+export { /** @deprecated Internal. */ multiRead } from "./transactions.ts";
+export type { /** @deprecated Internal. */ SetWatchesBatch } from "./watches.ts";
+export type { /** @deprecated Internal. */ Chroot } from "./paths.ts";
+export type { /** @deprecated Internal. */ Reader } from "../jute/reader.ts";
+export type { /** @deprecated Internal. */ Writer } from "../jute/writer.ts";
+export type {
+  /** @deprecated Internal. */ Brand,
+  /** @deprecated Import it from `vivarium/core`. */ DirectoryName,
+  /** @deprecated Import it from `vivarium/core`. */ DiskError,
+  /** @deprecated Import it from `vivarium/core`. */ DiskOp,
+  /** @deprecated Import it from `vivarium/core`. */ DiskOutcome,
+  /** @deprecated Import it from `vivarium/core`. */ FileEntry,
+  /** @deprecated Import it from `vivarium/core`. */ FileName,
+  /** @deprecated Import it from `vivarium/core`. */ NO_FACTS,
+} from "../actor.ts";
+/** @deprecated Internal. */
+export * as operations from "./operations.ts";

@@ -1,7 +1,3 @@
-/**
- * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
- * set, a long one keeps only its milestones, the operations that the violation names, and its end.
- */
 import { EventLog } from "../timeline/event-log.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -10,6 +6,11 @@ import { buildTimeline, missedOf } from "../timeline/timeline.ts";
 import { runScenario } from "./run-scenario.ts";
 import { seconds } from "../base/text.ts";
 import { formatIneffective } from "../timeline/ineffective.ts";
+
+/**
+ * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
+ * set, a long one keeps only its milestones, the operations that the violation names, and its end.
+ */
 export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
   const log = new EventLog();
   const report = runScenario(scenario, {

@@ -1,4 +1,3 @@
-/** Problems that the schema cannot find, because they involve several fields. */
 import { allowsProbes, clientsOf, DONE_WITHIN, serversOf } from "./scenario.ts";
 import { problemsOfSteps, PROCEDURE_FAULTS } from "./procedure.ts";
 import type { Procedure } from "./procedure.ts";
@@ -7,6 +6,8 @@ import type { Scenario } from "./scenario.ts";
 import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
+
+/** Problems that the schema cannot find, because they involve several fields. */
 export function* problemsOf(scenario: Scenario): Iterable<string> {
   const { clients, faults, calmAt } = scenario;
   const servers = serversOf(scenario);

@@ -4,6 +4,8 @@ import { showScenarios } from "../../cli/scenarios.ts";
 import { scenarioFrom } from "../../cli/options/scenario-source.ts";
 import { findScenario, SCENARIOS, storyNamed } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";
+import { FAULT_KINDS, readScenario, runScenario, writeScenario } from "../../sim/index.ts";
+import { EARLIER_TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 
@@ -30,4 +32,19 @@ test("a scenario's former name finds it, in the catalogue and on the command lin
 test("world.blame reports a violation", async () => {
   const run = simulate({ runs: 1, faults: [] }, ({ blame }) => blame("mine", "it broke"));
   await expect(run).rejects.toMatchObject({ violation: { property: "mine", what: "it broke" } });
+});
+
+test.each(Object.entries(EARLIER_TROUBLE_NAMES))("the earlier trouble name %s runs as %s", (earlier, name) => {
+  const [one, other] = [earlier, name].map((trouble) =>
+    readScenario(JSON.stringify({ calmAt: 100, phases: ["service"], trouble })),
+  );
+  expect(JSON.parse(writeScenario(one!)).trouble).toBe(earlier);
+  expect(runScenario(one!).hash).toBe(runScenario(other!).hash);
+});
+
+test("the rows of FAULT_KINDS keep tell, strike and costs", () => {
+  const row = FAULT_KINDS.find(({ kind }) => kind === "diskFull")!;
+  expect(row.tell(row.example)).toBe("server1's disk has room for 2000 more bytes for 500 ms");
+  expect(row.costs!(row.example, [])).toEqual(["uptime"]);
+  expect(row.strike).toBe(row.inject);
 });

@@ -1,4 +1,3 @@
-/** Runs a scenario and records it. */
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Mutants } from "../../core/mutants.ts";
 import type { PageData } from "../recording.ts";
@@ -8,6 +7,8 @@ import { clientsOf, serversOf } from "../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../sim/scenario/file.ts";
 import { recordRun } from "./run.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
+
+/** Runs a scenario and records it. */
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;
