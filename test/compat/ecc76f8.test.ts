@@ -117,8 +117,8 @@ describe("ecc76f8: the data directories of an ensemble", () => {
   });
 });
 
-test.each(["ecc76f8: data verify passes the directory %s", "member-1", "member-after-snap", "reconfigured-1"])(
-  "data verify passes %s",
+test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])(
+  "ecc76f8: data verify passes %s",
   (name) => {
     const { status, stdout } = vivarium("data", "verify", fixture(`${name}/data`), "--log-dir", fixture(`${name}/log`));
     expect(stdout).toContain("Recovery succeeds");

@@ -47,8 +47,8 @@ test("two members' directories form an ensemble with every node", async () => {
   for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
 });
 
-test.each(["ed0b5ce: a server with the repair note %s finishes the repair", "repair-receiving"])(
-  "the note %s leads to a finished repair",
+test.each(["repair-requested", "repair-receiving"])(
+  "ed0b5ce: the repair note %s leads to a finished repair",
   async (note) => {
     const sites = await threeMembers();
     sites[2]!.write("data/version-2/rewriting", read(note));
