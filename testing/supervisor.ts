@@ -229,7 +229,7 @@ export class Supervisor {
       return this.#exit(actor, this.downAfterStop);
     }
     const { restartAfter } = process.options;
-    // With no restart and no fault to blame, the process has failed at its only start.
+    // With no restart, and no fault that could explain it, the process has failed at its only start.
     const neverWorked = (restartAfter === Infinity || this.#isFinishedJob) && !world.coverage.hasFaults;
     if (restartAfter !== undefined && !isBug(error) && !neverWorked) {
       this.failures++;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";
 import type { AnyModel, Operation, RegisterInput, RegisterOutput } from "../../check/index.ts";
 import { findOrder, register, verifyOrder } from "../../check/index.ts";
-import { judge } from "../campaigns/agreement/agreement.ts";
+import { compareCheckers } from "../campaigns/agreement/agreement.ts";
 import { busyRegisters } from "../campaigns/agreement/speed.ts";
 import { FAULTS, run } from "../campaigns/agreement/system.ts";
 import { WORKLOADS } from "../campaigns/agreement/workloads.ts";
@@ -11,7 +11,7 @@ import { WORKLOADS } from "../campaigns/agreement/workloads.ts";
 const HISTORIES = 3000;
 
 test("findOrder and verifyOrder agree on random histories, valid and invalid", () => {
-  const outcomes = Array.from({ length: HISTORIES }, (_, seed) => ({ seed, ...judge(seed) }));
+  const outcomes = Array.from({ length: HISTORIES }, (_, seed) => ({ seed, ...compareCheckers(seed) }));
   expect(outcomes.filter(({ disagreement }) => disagreement !== undefined)).toEqual([]);
   // A system without a bug passes, and each bug is detected.
   expect(outcomes.filter(({ fault, linearizable }) => fault === "none" && !linearizable)).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Strangers, impostors and broken disks at an ensemble of real processes: whoever serves goes on serving, and whoever
- * cannot says what to do.
+ * Unknown peers, duplicate ids and damaged epoch files in an ensemble of real processes. Healthy servers keep serving,
+ * and a server that cannot serve logs what to do.
  */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -43,8 +43,8 @@ async function verify(): Promise<void> {
   expect(ensemble!.alarms()).toEqual([]);
 }
 
-/** Says `bytes` and, if it is not hung up on, stays on the line. */
-function say(port: number, bytes: Uint8Array, lines: (() => void)[]): Promise<void> {
+/** Sends `bytes`, and keeps the connection open unless the server closes it. */
+function send(port: number, bytes: Uint8Array, lines: (() => void)[]): Promise<void> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: "127.0.0.1" });
     lines.push(() => socket.destroy());
@@ -66,49 +66,53 @@ function int(value: number): Buffer {
   return bytes;
 }
 
-test("garbage on the ports between servers disturbs nobody", { timeout: 120_000 }, async () => {
-  const { members } = await start();
-  const leader = await ensemble!.awaitLeader(TIMEOUT);
-  const began = members.map((member) => member.log().match(/"looking for a leader"/g)?.length);
-  const prng = new Prng(1);
-  const greeting = Buffer.concat([long(-65_536), long(2), int(0x7fff_ffff)]);
-  const impostor = Buffer.concat([long(-65_536), long(2), int(14), Buffer.from("127.0.0.1:3890")]);
-  const texts = [
-    Buffer.from("GET / HTTP/1.1\r\nHost: here\r\n\r\n"),
-    Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
-    greeting,
-    Buffer.concat([impostor, int(-1)]),
-    Buffer.concat([impostor, int(40), Buffer.alloc(40, 0xff)]),
-    // FOLLOWERINFO of somebody nobody knows, and with an endless buffer. (That of a member is no garbage: whoever says it
-    // takes that member's place, as after a restart.)
-    Buffer.concat([int(11), long(0), int(20), long(77), int(0x10000), long(0), int(-1)]),
-    Buffer.concat([int(11), long(0), int(0x7fff_fff0)]),
-    Buffer.concat([int(3), long(1), int(-1), int(-1)]),
-    Buffer.alloc(0),
-  ];
-  const lines: (() => void)[] = [];
-  for (let i = 0; i < 20; i++) {
-    for (const { quorumPort, electionPort } of members) {
-      for (const port of [quorumPort, electionPort]) {
-        await say(port, prng.chance(1, 3) ? prng.bytes(prng.below(400)) : texts[prng.below(texts.length)]!, lines);
+test(
+  "garbage on the quorum and election ports causes no election and no failed write",
+  { timeout: 120_000 },
+  async () => {
+    const { members } = await start();
+    const leader = await ensemble!.awaitLeader(TIMEOUT);
+    const began = members.map((member) => member.log().match(/"looking for a leader"/g)?.length);
+    const prng = new Prng(1);
+    const greeting = Buffer.concat([long(-65_536), long(2), int(0x7fff_ffff)]);
+    const impostor = Buffer.concat([long(-65_536), long(2), int(14), Buffer.from("127.0.0.1:3890")]);
+    const texts = [
+      Buffer.from("GET / HTTP/1.1\r\nHost: here\r\n\r\n"),
+      Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
+      greeting,
+      Buffer.concat([impostor, int(-1)]),
+      Buffer.concat([impostor, int(40), Buffer.alloc(40, 0xff)]),
+      // FOLLOWERINFO from an unknown id, and one with a huge buffer length. (A member's id would be valid: its sender
+      // replaces that member, as after a restart.)
+      Buffer.concat([int(11), long(0), int(20), long(77), int(0x10000), long(0), int(-1)]),
+      Buffer.concat([int(11), long(0), int(0x7fff_fff0)]),
+      Buffer.concat([int(3), long(1), int(-1), int(-1)]),
+      Buffer.alloc(0),
+    ];
+    const lines: (() => void)[] = [];
+    for (let i = 0; i < 20; i++) {
+      for (const { quorumPort, electionPort } of members) {
+        for (const port of [quorumPort, electionPort]) {
+          await send(port, prng.chance(1, 3) ? prng.bytes(prng.below(400)) : texts[prng.below(texts.length)]!, lines);
+        }
       }
     }
-  }
-  await verify();
-  expect((await ensemble!.leader())?.id).toBe(leader.id);
-  expect(members.map((member) => member.log().match(/"looking for a leader"/g)?.length)).toEqual(began);
-  // While strangers hold their connections a member that restarts gets in all the same.
-  for (const member of members) {
-    await member.kill();
-    await load!.awaitProgress(TIMEOUT);
-    await ensemble!.restart(member);
-  }
-  for (const close of lines) close();
-  await verify();
-  await load!.stop();
-});
+    await verify();
+    expect((await ensemble!.leader())?.id).toBe(leader.id);
+    expect(members.map((member) => member.log().match(/"looking for a leader"/g)?.length)).toEqual(began);
+    // A member can restart and rejoin while those connections are still open.
+    for (const member of members) {
+      await member.kill();
+      await load!.awaitProgress(TIMEOUT);
+      await ensemble!.restart(member);
+    }
+    for (const close of lines) close();
+    await verify();
+    await load!.stop();
+  },
+);
 
-/** Another process of ours with a data directory of its own; `lines` of its configuration beside the ports. */
+/** Starts an extra server with its own data directory. `lines` are added to its zoo.cfg. */
 async function startStranger(id: number, lines: readonly string[]): Promise<Process> {
   const directory = temporaryDirectory("stranger");
   const clientPort = await freePort();
@@ -129,7 +133,7 @@ async function startStranger(id: number, lines: readonly string[]): Promise<Proc
 
 test.each([
   { what: "a second server with the id of one that runs", id: 1 },
-  { what: "a server that nobody else knows", id: 9 },
+  { what: "a server that is not in the others' configuration", id: 9 },
 ])("$what does no harm", { timeout: 120_000 }, async ({ id }) => {
   const { members } = await start();
   const lines = members
@@ -149,7 +153,7 @@ test.each([
   await load!.stop();
 });
 
-test("a member whose configuration has other addresses for the others", { timeout: 120_000 }, async () => {
+test("a member with wrong addresses for its peers does not disturb the ensemble", { timeout: 120_000 }, async () => {
   const { members } = await start();
   const odd = members[0]!;
   await odd.kill();
@@ -171,7 +175,7 @@ test("a member whose configuration has other addresses for the others", { timeou
 
 const EPOCHS = [
   { what: "acceptedEpoch is torn", file: "acceptedEpoch", content: "", serves: false },
-  // What else is there leaves no doubt of what they held.
+  // The other files determine the epoch that these held.
   { what: "currentEpoch is torn", file: "currentEpoch", content: "", serves: true },
   { what: "acceptedEpoch is missing", file: "acceptedEpoch", content: undefined, serves: true },
   { what: "currentEpoch is missing", file: "currentEpoch", content: undefined, serves: true },
@@ -202,7 +206,7 @@ test.each(EPOCHS)("a member whose $what", { timeout: 120_000 }, async ({ file, c
   await load!.stop();
 });
 
-test("a data directory that was copied from another member", { timeout: 120_000 }, async () => {
+test("a member whose data directory was copied from another member rejoins", { timeout: 120_000 }, async () => {
   const { members } = await start();
   const [one, two] = members as [Member, Member];
   await one.kill();
@@ -216,10 +220,10 @@ test("a data directory that was copied from another member", { timeout: 120_000 
 });
 
 test(
-  "a follower that stops reading is dropped, costs the leader little, and catches up",
+  "a follower that stops reading is dropped before it uses much of the leader's memory, and then catches up",
   { timeout: 180_000 },
   async () => {
-    // It may be silent for a minute: only what waits for it can get it dropped.
+    // syncLimit is a minute, so only the size of its queue can get it dropped.
     const { members } = await start({ config: { syncLimit: 120, learnerQueueBytes: 8 * 1024 * 1024 } });
     const leader = await ensemble!.awaitLeader(TIMEOUT);
     const follower = members.find((member) => member !== leader)!;
@@ -247,20 +251,24 @@ function residentMiB(member: Member): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1]) / 1024;
 }
 
-test("a quorum that is lost and comes back: nobody serves alone, sessions live on", { timeout: 120_000 }, async () => {
-  const { members } = await start();
-  const leader = await ensemble!.awaitLeader(TIMEOUT);
-  const others = members.filter((member) => member !== leader);
-  await Promise.all(others.map((member) => member.kill()));
-  await until("the leader steps down", async () => (await leader.mode()) === undefined, TIMEOUT);
-  const { acknowledged } = load!.ledger;
-  await expect(RawClient.connect(leader.clientPort)).rejects.toThrow(/closed/);
-  // Far longer than anything a server waits for.
-  const end = Date.now() + 6000;
-  await until("time passes", () => Date.now() > end, TIMEOUT);
-  expect(load!.ledger.acknowledged).toBe(acknowledged);
-  expect(await leader.mode()).toBeUndefined();
-  for (const member of others) member.launch();
-  await verify();
-  await load!.stop();
-});
+test(
+  "without a quorum no server serves, and sessions survive until the quorum returns",
+  { timeout: 120_000 },
+  async () => {
+    const { members } = await start();
+    const leader = await ensemble!.awaitLeader(TIMEOUT);
+    const others = members.filter((member) => member !== leader);
+    await Promise.all(others.map((member) => member.kill()));
+    await until("the leader steps down", async () => (await leader.mode()) === undefined, TIMEOUT);
+    const { acknowledged } = load!.ledger;
+    await expect(RawClient.connect(leader.clientPort)).rejects.toThrow(/closed/);
+    // Much longer than any timeout of the servers.
+    const end = Date.now() + 6000;
+    await until("time passes", () => Date.now() > end, TIMEOUT);
+    expect(load!.ledger.acknowledged).toBe(acknowledged);
+    expect(await leader.mode()).toBeUndefined();
+    for (const member of others) member.launch();
+    await verify();
+    await load!.stop();
+  },
+);

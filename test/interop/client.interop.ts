@@ -21,7 +21,7 @@ afterAll(async () => {
 const text = (state: { readonly data: Uint8Array | null } | null | undefined): string | null =>
   state?.data ? new TextDecoder().decode(state.data) : null;
 
-test("a node and its children are followed, and no watch stays behind", async () => {
+test("watch iterators follow a node and its children, and leave no watch on the server", async () => {
   const zk = await connect(server.address);
   const [data, children] = [zk.watchData("/followed"), zk.watchChildren("/followed")];
   expect([(await data.next()).value, (await children.next()).value]).toEqual([null, null]);
@@ -43,7 +43,7 @@ test("a node and its children are followed, and no watch stays behind", async ()
   await zk.close();
 });
 
-test("calls that lose their connection are made again, and changes only if they were not carried out", async () => {
+test("calls are retried after a connection loss, and writes only if they were not applied", async () => {
   const link = await LossyProxy.to(server.port);
   const zk = await connect(`127.0.0.1:${link.port}`, { retry: true });
   await zk.create("/again", "0");
@@ -65,7 +65,7 @@ test("calls that lose their connection are made again, and changes only if they 
   link.close();
 });
 
-test("a request at the limit is taken, and a longer one is not sent", async () => {
+test("a request at the size limit is accepted, and a longer one is not sent", async () => {
   const zk = await connect(server.address);
   const overhead = "/limit".length + 4 + 8 + 4 + 4;
   await zk.create("/limit");
@@ -78,14 +78,14 @@ test("a request at the limit is taken, and a longer one is not sent", async () =
   await zk.close();
 });
 
-test("persistent watches and one-shot ones of one client on one path hear of every change", async () => {
+test("persistent and one-shot watches of one client on one path all fire for every change", async () => {
   const zk = await connect(server.address);
   await other.create("/shared");
   const heard: string[] = [];
   const listener =
     (name: string) =>
     ({ type, path }: WatchEvent): void => {
-      // That something else has changed meanwhile is told too.
+      // A `none` event only signals that other nodes may have changed.
       if (type !== "none") heard.push(`${name}: ${type} ${path}`);
     };
   const hears = async (change: () => Promise<unknown>, ...events: readonly string[]): Promise<void> => {

@@ -1,6 +1,6 @@
 /**
- * A Java process with Curator's recipes and this process with ours contend for the same nodes, while servers are killed.
- * ROUNDS=1000 makes a long night of it.
+ * A Java process with Curator's recipes and this process with ours contend for the same nodes, while servers are
+ * killed. Set ROUNDS=1000 for a long run.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { connect } from "../../net/client.ts";
@@ -43,8 +43,8 @@ afterAll(async () => {
 });
 
 /**
- * Calls `round` again and again. Now and then a server dies in the midst of it, or shortly before, and comes back. Before:
- * for recipes of which Curator does not promise to survive a lost answer.
+ * Calls `round` repeatedly, and sometimes crashes and restarts a server during a round or just before it. `before` is
+ * for recipes that Curator does not guarantee against a lost reply.
  */
 async function rounds(round: (count: number) => Promise<void>, when: "amid" | "before" = "amid"): Promise<void> {
   for (let count = 0; count < ROUNDS; count++) {
@@ -54,7 +54,7 @@ async function rounds(round: (count: number) => Promise<void>, when: "amid" | "b
     if (dies) kills++;
     if (dies && when === "before") {
       await killed;
-      await insist(() => curator.ask("count", "/awake", 1));
+      await retry(() => curator.ask("count", "/awake", 1));
     }
     try {
       await round(count);
@@ -67,8 +67,8 @@ async function rounds(round: (count: number) => Promise<void>, when: "amid" | "b
 
 const LOST = /ConnectionLoss|SessionExpired/;
 
-/** Curator gives up after a while without a connection; its nodes go all the same. */
-async function insist(ask: () => Promise<string>): Promise<string> {
+/** Retries, since Curator gives up after a while without a connection. It still deletes its nodes. */
+async function retry(ask: () => Promise<string>): Promise<string> {
   for (;;) {
     try {
       return await ask();
@@ -78,7 +78,7 @@ async function insist(ask: () => Promise<string>): Promise<string> {
   }
 }
 
-/** Both want in at once, and whoever is in finds nobody there. */
+/** Both sides acquire at once, and each checks that the other is not inside. */
 async function exclusive(theirs: () => Promise<string>, ours: () => Promise<() => Promise<void>>, path: string) {
   const inside: string[] = [];
   const alone = (who: string): void => {
@@ -86,11 +86,11 @@ async function exclusive(theirs: () => Promise<string>, ours: () => Promise<() =
     expect(inside).toEqual([who]);
   };
   const java = async (): Promise<void> => {
-    await insist(theirs);
+    await retry(theirs);
     alone("Curator");
     await zk.exists("/");
     inside.pop();
-    // Without a connection Curator says so, and releases all the same.
+    // Without a connection Curator throws, but still completes the release.
     await curator.ask("release", path).catch((error: unknown) => {
       if (!LOST.test(String(error))) throw error;
     });
@@ -105,7 +105,7 @@ async function exclusive(theirs: () => Promise<string>, ours: () => Promise<() =
   await Promise.all([java(), node()]);
 }
 
-test("one mutex", { timeout: TIMEOUT }, () =>
+test("our Mutex and Curator's exclude each other", { timeout: TIMEOUT }, () =>
   rounds(() =>
     exclusive(
       () => curator.ask("lock", "/mutex"),
@@ -118,7 +118,7 @@ test("one mutex", { timeout: TIMEOUT }, () =>
   ),
 );
 
-test("one read-write lock and one semaphore", { timeout: TIMEOUT }, () =>
+test("our read-write lock and semaphore exclude Curator's", { timeout: TIMEOUT }, () =>
   rounds(async (count) => {
     const reads = new ReadWriteLock(zk, "/shelf").read;
     const seats = new Semaphore(zk, "/seats", 1);
@@ -132,7 +132,7 @@ test("one read-write lock and one semaphore", { timeout: TIMEOUT }, () =>
   }),
 );
 
-test("one latch", { timeout: TIMEOUT }, async () => {
+test("our LeaderLatch and Curator's never lead at once", { timeout: TIMEOUT }, async () => {
   const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
   await rounds(() =>
     exclusive(
@@ -148,14 +148,14 @@ test("one latch", { timeout: TIMEOUT }, async () => {
   await sessions.close();
 });
 
-test("one queue", { timeout: TIMEOUT }, async () => {
+test("our queue and Curator's share their elements", { timeout: TIMEOUT }, async () => {
   const queue = new Queue(zk, "/queue");
   const offered: string[] = [];
   const taken: string[] = [];
   await rounds(async (count) => {
     offered.push(`java-${count}`, `node-${count}`);
-    const offers = [insist(() => curator.ask("offer", "/queue", `java-${count}`)), queue.offer(`node-${count}`)];
-    const theirs = insist(() => curator.ask("take", "/queue"));
+    const offers = [retry(() => curator.ask("offer", "/queue", `java-${count}`)), queue.offer(`node-${count}`)];
+    const theirs = retry(() => curator.ask("take", "/queue"));
     const ours = queue.take().then((data) => new TextDecoder().decode(data));
     await Promise.all(offers);
     taken.push(...(await Promise.all([theirs, ours])));
@@ -164,7 +164,7 @@ test("one queue", { timeout: TIMEOUT }, async () => {
   expect(taken).toHaveLength(offered.length);
 });
 
-test("one double barrier", { timeout: TIMEOUT }, async () => {
+test("our members and Curator's pass one double barrier together", { timeout: TIMEOUT }, async () => {
   const barrier = new DoubleBarrier(zk, "/barrier", 2);
   await rounds(async () => {
     let [theyAskedFor, weAskedFor] = ["nothing", "nothing"];
@@ -188,23 +188,23 @@ test("one double barrier", { timeout: TIMEOUT }, async () => {
   }, "before");
 });
 
-test("one counter", { timeout: TIMEOUT }, async () => {
+test("our counter and Curator's add to the same value", { timeout: TIMEOUT }, async () => {
   const counter = new Counter(zk, "/counter");
   const sums: number[] = [];
   await rounds(async () => {
-    const theirs = insist(() => curator.ask("add", "/counter", 1));
+    const theirs = retry(() => curator.ask("add", "/counter", 1));
     sums.push(...(await Promise.all([theirs.then(Number), counter.add()])));
   }, "before");
   expect(new Set(sums).size).toBe(2 * ROUNDS);
   expect(await counter.get()).toBe(2 * ROUNDS);
 });
 
-test("one group, and one shared number", { timeout: TIMEOUT }, async () => {
+test("our group members and shared value see Curator's", { timeout: TIMEOUT }, async () => {
   const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
   const number = new SharedValue(sessions, "/number", new Uint8Array(4));
   await rounds(async (count) => {
     const member = new GroupMember(sessions, "/group", "node", "here");
-    await Promise.all([member.ready(), insist(() => curator.ask("join", "/group", "java"))]);
+    await Promise.all([member.ready(), retry(() => curator.ask("join", "/group", "java"))]);
     const theirs = (): Promise<string> => curator.ask("members", "/group");
     await until(
       "both see both",
@@ -216,7 +216,7 @@ test("one group, and one shared number", { timeout: TIMEOUT }, async () => {
     await member.close();
     await until("Curator is alone", async () => (await theirs()) === "{java=java}", 20_000);
     await curator.ask("release", "/group");
-    await insist(() => curator.ask("count", "/number", count));
+    await retry(() => curator.ask("count", "/number", count));
     const seen = (): number => new DataView((number.value ?? new Uint8Array(4)).buffer).getInt32(0);
     await until("we see Curator's number", () => seen() === count, 20_000);
   }, "before");

@@ -1,6 +1,6 @@
 /**
- * Data directories change hands: what Apache ZooKeeper 3.9 wrote opens here with everything equal, what was written
- * here opens there, and Apache's tools print it. "Equal" is every Stat, ACL, child list and data of every node.
+ * Data directories are interchangeable with Apache ZooKeeper 3.9: each server opens the other's, with every Stat, ACL,
+ * child list and value equal, and Apache's tools print ours.
  */
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ const COMPRESSIONS = ["none", "gz", "snappy"] as const;
 const WORLD = { scheme: "world", id: "anyone" } as const;
 const OPEN = [{ perms: 31, ...WORLD }];
 const BOB = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
-/** Long enough to outlive a change of servers. */
+/** Long enough to survive the switch between servers. */
 const SESSION_TIMEOUT = 60_000;
 
 const started: RunningServer[] = [];
@@ -58,7 +58,7 @@ function create(path: string, data: Data = "", flags = 0, acl: readonly RawAcl[]
   return { type: 1, path, data, acl, flags };
 }
 
-/** Writes one of everything; the sessions that stay are given back. */
+/** Writes every kind of txn, and returns the sessions that stay open. */
 async function populate(port: number): Promise<Session[]> {
   const zk = await RawClient.connect(port, SESSION_TIMEOUT);
   const other = await RawClient.connect(port, SESSION_TIMEOUT);
@@ -121,7 +121,7 @@ async function populate(port: number): Promise<Session[]> {
       { type: 19, path: "/multi/container", data: null, acl: OPEN, flags: 4 },
     ],
   });
-  // Failures are logged too: a single request, and a multi that had begun well.
+  // Failed requests are logged too: a single one, and a multi that fails after its first operation.
   expect((await zk.send({ type: 2, path: "/plain", version: -1 }))?.err).toBe(-111);
   await zk.ask({
     type: 14,
@@ -140,14 +140,14 @@ async function populate(port: number): Promise<Session[]> {
     },
     20_000,
   );
-  // Once more, so that the last thing is in the log only.
+  // A last write, which is in the log but in no snapshot.
   await zk.ask(create("/last", "last"));
   zk.drop();
   other.drop();
   return [zk.session, other.session];
 }
 
-/** More writes of every kind on a directory that another server began, and the end of one of its sessions. */
+/** Continues on a directory that the other server wrote: more writes of every kind, and closes one of its sessions. */
 async function goOn(port: number, sessions: readonly Session[]): Promise<void> {
   const zk = await RawClient.connect(port, SESSION_TIMEOUT, sessions[0]);
   const other = await RawClient.connect(port, SESSION_TIMEOUT, sessions[1]);
@@ -162,8 +162,8 @@ async function goOn(port: number, sessions: readonly Session[]): Promise<void> {
 }
 
 /**
- * Each open must end in the same tree; `by` opens a copy. Apache's server now and then finds other digests than it has
- * written down itself, so a complaint counts where `snapshots` are ours, or who reads them is.
+ * Opens a copy with the server `by`, and expects the same tree. Apache sometimes reports a digest mismatch for its own
+ * snapshots, so that only counts if the snapshots or the reader are ours.
  */
 async function expectEqual(
   expected: Map<string, string>,
@@ -227,12 +227,12 @@ test.each(COMPRESSIONS)("Apache's tools print what we wrote, with snapshot compr
   const classPath = classPathWith();
   const directory = join(server.dataDir, "version-2");
   const files = readdirSync(directory);
-  // One that the server was writing when it was stopped stays behind until it starts again.
+  // A snapshot that was being written at the stop stays incomplete until the next start.
   const snapshots = files.filter((name) => name.startsWith("snapshot.") && !name.endsWith(".tmp"));
   const logs = files.filter((name) => name.startsWith("log."));
   expect(snapshots.length).toBeGreaterThan(1);
   expect(logs.length).toBeGreaterThan(1);
-  // In small letters, `error` is the name of a failed transaction's type.
+  // In lower case, `error` is the type of a failed txn, so it does not count.
   const complaint = /exception|Exception|warn|WARN|CRC|corrupt|fail|Fail|ERROR/;
   for (const name of snapshots) {
     const formatter = "org.apache.zookeeper.server.SnapshotFormatter";

@@ -18,8 +18,8 @@ test.each([3, 5])("kazoo, Java's client and Curator on %i servers", { timeout: 3
   const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds });
   const lines: string[] = [];
   try {
-    const tell = (line: string): void => void lines.push(line);
-    await runRounds(ensemble, { rounds: FAULTS.length, seed: servers, faults: FAULTS, realClients: true, tell });
+    const print = (line: string): void => void lines.push(line);
+    await runRounds(ensemble, { rounds: FAULTS.length, seed: servers, faults: FAULTS, realClients: true, print });
     console.log(lines.join("\n"));
     expect(lines.filter((line) => line.endsWith("none lost"))).toHaveLength(3);
   } finally {

@@ -1,6 +1,6 @@
 /**
- * A member meets a leader of another history, or of its own, and Apache's server opens the files that result. With
- * INTEROP_SERVER=apache the member is Apache's, and the tests assert what that does instead.
+ * A member joins a leader whose history differs from its own, or is the same. Apache's server must open the resulting
+ * files. With INTEROP_SERVER=apache the member is Apache's, and the tests assert Apache's behaviour instead.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -43,7 +43,10 @@ async function servedByApache(dataDir: string, dataLogDir = dataDir): Promise<Co
   }
 }
 
-/** The member has set these nodes aside, has said so, and the page's command serves them. */
+/**
+ * Expects that the member has set these nodes aside and logged it, and that the command in docs/procedures.md serves
+ * them.
+ */
 async function expectSetAside(site: Deployment, member: Member, counts: Counts): Promise<void> {
   const name = onlyDirectory(member, "set-aside");
   const lines = member
@@ -115,7 +118,7 @@ async function expectOfApache(site: Deployment, { apacheServes, standalone }: Me
   expect(stored(old)).toEqual({ "version-2": standalone ? { old: 40 } : (apacheServes ?? { old: 40 }) });
 }
 
-test("the log names a section of the page", () => {
+test("the log message about data that was set aside names a section of docs/procedures.md", () => {
   expect(PAGE).toContain(`\n## ${/"(.*)"/.exec(HISTORY_SET_ASIDE)![1]}\n`);
 });
 
@@ -138,7 +141,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await expectSetAside(site, old, { old: 40 });
   });
 
-  test("an ordinary SNAP sets nothing aside", async () => {
+  test("a SNAP sync within the same history sets no data aside", async () => {
     const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
     const [member, two, three] = site.members;
     await site.serve(two, three);
@@ -154,7 +157,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 } });
   });
 
-  test("an ordinary TRUNC sets nothing aside", async () => {
+  test("a TRUNC sync within the same history sets no data aside", async () => {
     const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
     const [one, two, member] = site.members;
     await site.start(member);

@@ -1,6 +1,6 @@
 /**
- * The real process is killed with SIGKILL under pipelined writes, again and again: whatever a client was told had
- * happened is there after the restart, and what was there stays.
+ * Repeatedly kills a real server with SIGKILL under pipelined writes. After each restart, every acknowledged write must
+ * be there.
  */
 import { expect, test } from "vitest";
 import { Prng } from "../../core/base/prng.ts";

@@ -1,6 +1,6 @@
 /**
- * Ensembles of Apache ZooKeeper 3.9 and this server together, in every arrangement: who leads, who follows, who observes,
- * and what each takes over from the other when a leader dies.
+ * Mixed ensembles of Apache ZooKeeper 3.9 and this server, with each as leader, follower and observer, and through
+ * leader failures.
  */
 import { afterEach, expect, test } from "vitest";
 import { Load, treeOf } from "../campaigns/chaos/load.ts";
@@ -33,7 +33,7 @@ async function start(kinds: readonly ServerKind[], options: Partial<EnsembleOpti
   return ensemble;
 }
 
-/** Everything serves, accepts writes, and holds the same tree; nobody has complained. */
+/** Expects that all members serve, accept writes, have the same tree, and have logged no alarm. */
 async function verify(members: readonly Member[] = ensemble!.members): Promise<void> {
   await ensemble!.awaitServing(TIMEOUT, members);
   await load!.awaitProgress(TIMEOUT);
@@ -65,7 +65,7 @@ async function sameTrees(members: readonly Member[] = ensemble!.members): Promis
   expect(ensemble!.alarms()).toEqual([]);
 }
 
-/** How `leader`, one of ours, brought the last learner up to date. */
+/** The kind of sync (diff, snap, …) that `leader`, one of ours, last gave a learner. */
 function lastSync(leader: Member): string | undefined {
   return [...leader.log().matchAll(/"how":"([a-z+ ]+)"/g)].at(-1)?.[1];
 }
@@ -94,76 +94,88 @@ test.each([
   expect(members.every(({ running }) => running)).toBe(true);
 });
 
-test("ours joins a leader of Java's that is far ahead, a little ahead, and behind", { timeout: 180_000 }, async () => {
-  const { members } = await start([V, A, A], { absent: [1] });
-  const [ours, follower] = members as [Member, Member, Member];
-  await fill(follower, "/before", 700);
-  // Nothing at all: the whole tree.
-  ours.launch();
-  await ensemble!.awaitServing(TIMEOUT);
-  await sameTrees();
-  // A little: the leader's committed log.
-  await ours.kill();
-  await fill(follower, "/little", 50);
-  await ensemble!.restart(ours);
-  await sameTrees();
-  // More than it keeps in memory: its log on disk, or the tree.
-  await ours.kill();
-  await fill(follower, "/much", 900);
-  await ensemble!.restart(ours);
-  await fill(ours, "/through-ours", 20);
-  await sameTrees();
-});
+test(
+  "our server syncs from an Apache leader that is far ahead, a little ahead, or behind",
+  { timeout: 180_000 },
+  async () => {
+    const { members } = await start([V, A, A], { absent: [1] });
+    const [ours, follower] = members as [Member, Member, Member];
+    await fill(follower, "/before", 700);
+    // With no data, it gets a snapshot.
+    ours.launch();
+    await ensemble!.awaitServing(TIMEOUT);
+    await sameTrees();
+    // A little behind, it gets the leader's committed log.
+    await ours.kill();
+    await fill(follower, "/little", 50);
+    await ensemble!.restart(ours);
+    await sameTrees();
+    // Behind the leader's in-memory log, it gets the log on disk or a snapshot.
+    await ours.kill();
+    await fill(follower, "/much", 900);
+    await ensemble!.restart(ours);
+    await fill(ours, "/through-ours", 20);
+    await sameTrees();
+  },
+);
 
-test("Java joins a leader of ours that is far ahead, a little ahead, and behind", { timeout: 180_000 }, async () => {
-  const { members } = await start([A, V, V], { absent: [1] });
-  const [java, , leader] = members as [Member, Member, Member];
-  await fill(leader, "/before", 700);
-  java.launch();
-  await ensemble!.awaitServing(TIMEOUT);
-  await sameTrees();
-  await java.kill();
-  await fill(leader, "/little", 50);
-  await ensemble!.restart(java);
-  expect(lastSync(leader)).toBe("diff");
-  await sameTrees();
-  await java.kill();
-  await fill(leader, "/much", 900);
-  await ensemble!.restart(java);
-  await fill(java, "/through-java", 20);
-  await sameTrees();
-});
+test(
+  "an Apache server syncs from our leader that is far ahead, a little ahead, or behind",
+  { timeout: 180_000 },
+  async () => {
+    const { members } = await start([A, V, V], { absent: [1] });
+    const [java, , leader] = members as [Member, Member, Member];
+    await fill(leader, "/before", 700);
+    java.launch();
+    await ensemble!.awaitServing(TIMEOUT);
+    await sameTrees();
+    await java.kill();
+    await fill(leader, "/little", 50);
+    await ensemble!.restart(java);
+    expect(lastSync(leader)).toBe("diff");
+    await sameTrees();
+    await java.kill();
+    await fill(leader, "/much", 900);
+    await ensemble!.restart(java);
+    await fill(java, "/through-java", 20);
+    await sameTrees();
+  },
+);
 
 test.each([
   { lonely: V, others: A },
   { lonely: A, others: V },
-])("what $lonely logged alone as leader is gone when it rejoins $others", { timeout: 120_000 }, async (kinds) => {
-  const { members, proxy } = await start([kinds.others, kinds.others, kinds.lonely], { first: 3 });
-  const [one, two, lonely] = members as [Member, Member, Member];
-  await fill(one, "/before", 20);
-  expect((await ensemble!.awaitLeader(TIMEOUT)).id).toBe(3);
-  const client = await RawClient.connect(lonely.clientPort);
-  for (const other of [one, two]) proxy!.block(lonely.name, other.name);
-  const answer = client.send(create("/alone"));
-  await until(
-    "the others elect another leader",
-    async () => (await Promise.all([one.mode(), two.mode()])).includes("leader"),
-    TIMEOUT,
-  );
-  await lonely.kill();
-  expect(await answer).toBeUndefined();
-  client.drop();
-  await fill(one, "/after", 20);
-  proxy!.heal();
-  await ensemble!.restart(lonely);
-  await sameTrees();
-  expect((await treeOf(lonely)).has("/alone")).toBe(false);
-});
+])(
+  "txns that only the leader ($lonely) logged are truncated when it rejoins $others",
+  { timeout: 120_000 },
+  async (kinds) => {
+    const { members, proxy } = await start([kinds.others, kinds.others, kinds.lonely], { first: 3 });
+    const [one, two, lonely] = members as [Member, Member, Member];
+    await fill(one, "/before", 20);
+    expect((await ensemble!.awaitLeader(TIMEOUT)).id).toBe(3);
+    const client = await RawClient.connect(lonely.clientPort);
+    for (const other of [one, two]) proxy!.block(lonely.name, other.name);
+    const answer = client.send(create("/alone"));
+    await until(
+      "the others elect another leader",
+      async () => (await Promise.all([one.mode(), two.mode()])).includes("leader"),
+      TIMEOUT,
+    );
+    await lonely.kill();
+    expect(await answer).toBeUndefined();
+    client.drop();
+    await fill(one, "/after", 20);
+    proxy!.heal();
+    await ensemble!.restart(lonely);
+    await sameTrees();
+    expect((await treeOf(lonely)).has("/alone")).toBe(false);
+  },
+);
 
 test.each([
   { kinds: [A, A, V] as const, leads: V },
   { kinds: [V, V, A] as const, leads: A },
-])("the others restart again and again during load when $leads leads", { timeout: 180_000 }, async ({ kinds }) => {
+])("followers restart repeatedly under load while $leads leads", { timeout: 180_000 }, async ({ kinds }) => {
   const { members } = await start(kinds, { first: 3 });
   load = await Load.start(ensemble!, { seed: 2 });
   const leader = await ensemble!.awaitLeader(TIMEOUT);
@@ -176,7 +188,7 @@ test.each([
   }
   expect(await leader.mode()).toBe("leader");
   await verify();
-  // What a leader of ours must never make Java's do (ZOOKEEPER-4394).
+  // Our leader must never trigger ZOOKEEPER-4394 in an Apache follower.
   if (leader.kind === V) expect(members.map((member) => member.log()).join("")).not.toMatch(/"pif" is null/);
   await load.stop();
 });
@@ -184,7 +196,7 @@ test.each([
 test.each([
   { kinds: [A, A, A, V] as const, observer: V },
   { kinds: [V, V, V, A] as const, observer: A },
-])("an observer, $observer, under the other's leader", { timeout: 180_000 }, async ({ kinds }) => {
+])("an observer ($observer) follows a leader of the other implementation", { timeout: 180_000 }, async ({ kinds }) => {
   const { members } = await start(kinds, { observers: [4], first: 3 });
   const observer = members[3]!;
   expect(await observer.mode()).toBe("observer");
@@ -217,7 +229,7 @@ test.each([
   const after = await RawClient.connect(next.clientPort, 20_000, before.session);
   expect(after.session.id).toBe(before.session.id);
   await after.ask({ type: 5, path: "/mine", data: "moved", version: -1 });
-  // A server may also hang up on the one who was left behind.
+  // The old server may also close the connection instead.
   const refused = await before.send({ type: 5, path: "/mine", data: "stale", version: -1 });
   if (refused !== undefined) expect(refused.err).toBe(SESSION_MOVED);
   before.drop();
@@ -230,40 +242,44 @@ test.each([
 test.each([
   { kinds: [V, A, A] as const, at: 1 },
   { kinds: [A, V, V] as const, at: 1 },
-])("a session at member $at of $kinds expires, and its node goes everywhere", { timeout: 60_000 }, async (world) => {
-  const { members } = await start(world.kinds);
-  const client = await RawClient.connect(members[world.at - 1]!.clientPort, 2000);
-  await client.ask(create("/short", "", 1));
-  const watcher = await RawClient.connect(members[1]!.clientPort);
-  await watcher.ask({ type: 9, path: "/" });
-  const began = Date.now();
-  // Kept alive by nothing but its pings for twice its timeout.
-  await until(
-    "pings keep it",
-    async () => {
-      const { err } = (await watcher.send({ type: 3, path: "/short", watch: false }))!;
-      expect(err).toBe(0);
-      return Date.now() - began > 4000;
-    },
-    10_000,
-  );
-  client.drop();
-  for (const member of members) {
-    const reader = await RawClient.connect(member.clientPort);
+])(
+  "a session at member $at of $kinds expires, and its node is deleted on every server",
+  { timeout: 60_000 },
+  async (world) => {
+    const { members } = await start(world.kinds);
+    const client = await RawClient.connect(members[world.at - 1]!.clientPort, 2000);
+    await client.ask(create("/short", "", 1));
+    const watcher = await RawClient.connect(members[1]!.clientPort);
+    await watcher.ask({ type: 9, path: "/" });
+    const began = Date.now();
+    // Kept alive by nothing but its pings for twice its timeout.
     await until(
-      `gone at member ${member.id}`,
+      "pings keep it",
       async () => {
-        return (await reader.send({ type: 3, path: "/short", watch: false }))?.err === NO_NODE;
+        const { err } = (await watcher.send({ type: 3, path: "/short", watch: false }))!;
+        expect(err).toBe(0);
+        return Date.now() - began > 4000;
       },
       10_000,
     );
-    await reader.closeSession();
-  }
-  await watcher.closeSession();
-  await sameTrees();
-});
+    client.drop();
+    for (const member of members) {
+      const reader = await RawClient.connect(member.clientPort);
+      await until(
+        `gone at member ${member.id}`,
+        async () => {
+          return (await reader.send({ type: 3, path: "/short", watch: false }))?.err === NO_NODE;
+        },
+        10_000,
+      );
+      await reader.closeSession();
+    }
+    await watcher.closeSession();
+    await sameTrees();
+  },
+);
 
-test("an ensemble of 3.8 becomes ours and 3.8 again, and no session notices", { timeout: 240_000 }, async () => {
+test("a rolling switch from Apache 3.8 to our server and back keeps every session", { timeout: 240_000 }, async () => {
   const { members } = await start([A, A, A], { apache38: true });
   load = await Load.start(ensemble!, { seed: 4 });
   for (const kind of [V, A] as const) {

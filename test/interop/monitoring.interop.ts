@@ -97,7 +97,7 @@ test("Apache starts on our backup, and our commands have all the fields of its A
   ]) {
     const present = shape(await (await ours.http(name)).json());
     const wanted = shape(await (await fetch(`http://127.0.0.1:${adminPort}/commands/${name}`)).json());
-    // We send no ICMP probes. A member of Apache's has no initial configuration.
+    // We send no ICMP probes, and an Apache member has no initial configuration.
     const excepted = /reachable|initial_configuration: null/;
     expect
       .soft(

@@ -36,7 +36,7 @@ beforeAll(async () => {
 });
 afterAll(() => zk.close());
 
-test("nodes are made, read, changed and removed", async () => {
+test("node-zookeeper-client creates, reads, updates and deletes nodes", async () => {
   const [path] = await call<[string]>((done) => zk.create("/n", Buffer.from("one"), OPEN, PERSISTENT!, done as never));
   expect(path).toBe("/n");
   await expect(call((done) => zk.create("/n", null, OPEN, PERSISTENT!, done as never))).rejects.toThrow(/NODE_EXISTS/);
@@ -60,7 +60,7 @@ test("nodes are made, read, changed and removed", async () => {
   expect(gone).toBeNull();
 });
 
-test("watches fire", async () => {
+test("node-zookeeper-client's watches fire", async () => {
   const events: NodeEvent[] = [];
   const see = (event: NodeEvent): void => void events.push(event);
   const arrived = (count: number): Promise<unknown> => until(`${count} events`, () => events.length === count, 10_000);
@@ -84,7 +84,7 @@ test("watches fire", async () => {
   ]);
 });
 
-test("a transaction happens wholly or not at all", async () => {
+test("node-zookeeper-client's transactions are atomic", async () => {
   const make = zk.transaction().create("/t", Buffer.from("x")).setData("/t", Buffer.from("y")).check("/t", 1);
   await call((done) => make.commit(done as never));
   const fail = zk.transaction().setData("/t", Buffer.from("z")).remove("/t/none");
@@ -93,7 +93,7 @@ test("a transaction happens wholly or not at all", async () => {
   expect(data.toString()).toBe("y");
 });
 
-test("access is checked", async () => {
+test("ACLs are enforced for node-zookeeper-client", async () => {
   const bob = await connect();
   bob.addAuthInfo("digest", Buffer.from("bob:pw"));
   await call((done) => bob.create("/acl", null, zookeeper.ACL["CREATOR_ALL_ACL"], PERSISTENT!, done as never));
@@ -105,7 +105,7 @@ test("access is checked", async () => {
   bob.close();
 });
 
-test("ephemerals belong to their session and go when it closes", async () => {
+test("node-zookeeper-client's ephemeral nodes are deleted when its session closes", async () => {
   const other = await connect();
   await call((done) => other.create("/e", null, OPEN, EPHEMERAL!, done as never));
   const [stat] = await call<[NodeStat]>((done) => zk.exists("/e", null, done as never));

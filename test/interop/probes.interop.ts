@@ -1,4 +1,7 @@
-/** What the simulator's probes expect of our server is what Apache's does: they run against it, over real sockets. */
+/**
+ * Runs the simulator's conformance probes against Apache ZooKeeper over real sockets, to check that they expect
+ * Apache's behaviour.
+ */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
@@ -79,7 +82,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([thread.terminate(), server.kill()]));
 
 test.each<[ProbeName, number[]]>([
-  // First, for it counts the nodes.
+  // This one runs first, because it counts the nodes.
   ["requests", [1]],
   ["identities", [1]],
   ["sasl", [1]],

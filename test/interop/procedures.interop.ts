@@ -117,7 +117,7 @@ async function reconfig(
   await site.serve(...after);
 }
 
-test("every block of the page is a step that these tests run", () => {
+test("these tests run every command block of docs/procedures.md", () => {
   expect(blocksOf(PAGE).map(({ text }) => text)).toEqual(STEPS.map(scriptOf));
 });
 
@@ -198,7 +198,7 @@ describe("seed", () => {
     await site.expectServed(site.members, { kept: 20, later: 5 });
   });
 
-  test("a whole directory on one member, beside empty ones, is a lost quorum", async () => {
+  test("a full data directory on one member, with the others empty, counts as a lost quorum", async () => {
     const site = await running();
     const [one, two, three] = site.members;
     const backup = await BACKUPS.directory(site, one);
@@ -231,7 +231,7 @@ describe("clone", () => {
       const [one, two, three] = clone.members;
       if (from === "snapshot") await clone.seed(backup, clone.members, []);
       else {
-        // The page copies less. Whole directories are what a copy of a volume gives.
+        // The documented procedure copies fewer files, but a volume copy has whole directories.
         copyFiles(backup, filesOf(one));
         await clone.start(one);
         await clone.serve(one, two);
@@ -300,7 +300,7 @@ describe("replace", () => {
       await site.serve(...current);
       await site.expectServed(current, { kept: 20 });
     }
-    // Two of the current three are a quorum, which they are not of either old list.
+    // Two members are a quorum of the current configuration, but of neither old one.
     await one.stop();
     await site.serve(two, four);
     await until(
@@ -439,7 +439,7 @@ describe("lost quorum", () => {
     await site.expectServed(site.members, IS_OURS ? {} : { kept: 20 });
   });
 
-  test("a reconfig that its new voter never acknowledged is a wait that ends", async () => {
+  test("the ensemble recovers from a reconfig that its new voter never acknowledged", async () => {
     const site = await prepare(2, { ...RECONFIG, syncLimit: 100 });
     const [one, two] = site.members;
     site.configure(one, [one]);

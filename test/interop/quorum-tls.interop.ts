@@ -1,4 +1,4 @@
-/** TLS between the servers of an ensemble, ours and Apache ZooKeeper 3.9's together, and the way there without a stop. */
+/** TLS between the servers of a mixed ensemble with Apache ZooKeeper 3.9, and enabling it without downtime. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { Load } from "../campaigns/chaos/load.ts";
@@ -38,7 +38,7 @@ async function verify(): Promise<void> {
 }
 
 test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
-  "$kinds speak TLS, whoever leads",
+  "$kinds form an ensemble over TLS under each leader",
   { timeout: 120_000 },
   async ({ kinds }) => {
     ensemble = await Ensemble.start({ kinds, proxied: false, config: { ...QUICK, ...TLS, sslQuorum: true } });
@@ -55,7 +55,7 @@ test.each([{ kinds: [A, A, V] as const }, { kinds: [V, V, A] as const }])(
   },
 );
 
-test("from plain to TLS one server after the other", async () => {
+test("a rolling restart switches the quorum from plain text to TLS", async () => {
   ensemble = await Ensemble.start({ kinds: [A, V, V], proxied: false, config: { ...QUICK, ...TLS } });
   load = await Load.start(ensemble, { seed: 1 });
   for (const lines of [{ portUnification: true }, { portUnification: true, sslQuorum: true }, { sslQuorum: true }]) {

@@ -1,4 +1,6 @@
-/** Members come and go while an ensemble serves, with Apache ZooKeeper 3.9 as leader, as follower and as the one who joins. */
+/**
+ * Adds and removes members while an ensemble serves, with Apache ZooKeeper 3.9 as leader, follower and joining member.
+ */
 import { afterEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";
@@ -24,7 +26,7 @@ afterEach(async () => {
 
 const auth = [{ scheme: "digest", auth: "super:adm" }];
 
-/** What `member` itself takes for the configuration. */
+/** The configuration as `member` reports it. */
 async function configAt(member: Member): Promise<string> {
   const zk = await connect(`127.0.0.1:${member.clientPort}`, { auth });
   try {
@@ -36,7 +38,7 @@ async function configAt(member: Member): Promise<string> {
   }
 }
 
-/** All `members` serve under one configuration, which names just them. */
+/** Expects that all `members` serve under one configuration, which lists exactly them. */
 async function verify(members: readonly Member[]): Promise<void> {
   await ensemble!.awaitServing(TIMEOUT, members);
   await load!.awaitProgress(TIMEOUT);
@@ -56,7 +58,7 @@ test.each([
   { kinds: [V, V, A, A] as const, leads: V, what: "Java's joins ours" },
   { kinds: [V, V, V, V] as const, leads: V, what: "ours joins ours" },
 ])(
-  "$what, survives a leader's end, becomes an observer, and leaves",
+  "$what, survives a leader crash, becomes an observer, and leaves",
   { timeout: 180_000 },
   async ({ kinds, leads }) => {
     const config = { ...QUICK, reconfigEnabled: true, standaloneEnabled: false };
@@ -88,7 +90,7 @@ test.each([
     await four.kill();
     await verify([one, two, three]);
 
-    // The one that leads, of whichever kind.
+    // The current leader, of either kind.
     const last = await ensemble.awaitLeader(TIMEOUT);
     await again(() => admin!.reconfig({ leaving: [last.id] }));
     await last.kill();
@@ -97,7 +99,7 @@ test.each([
   },
 );
 
-/** The leader may change under it; what a lost answer hid was done, and is done again. */
+/** Retries a reconfig, since the leader may change meanwhile. Repeating one whose reply was lost is harmless. */
 async function again(reconfig: () => Promise<unknown>): Promise<void> {
   await until(
     "reconfig succeeds",

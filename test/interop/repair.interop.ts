@@ -25,7 +25,7 @@ const DAMAGE: ((files: ReturnType<typeof filesOf>, prng: Prng) => void)[] = [
     fs.writeFileSync(log, bytes);
   },
   function zeroSector({ log, bytes, used }, prng) {
-    // Not the last ones: zeros at the very end cannot be told from a log that ends there.
+    // Not the last sectors: zeros at the very end look like the end of the log.
     const at = 512 * prng.below(Math.floor(used / 512) - 4);
     fs.writeFileSync(log, bytes.fill(0, at, at + 512));
   },

@@ -1,13 +1,13 @@
-/** Stories of the catalogue, lived through by real server processes: the same ones, with the same end. */
+/** Scenarios of the catalogue run on real server processes, with the same outcome as in the simulator. */
 import { expect, test } from "vitest";
 import { run } from "./support/processes.ts";
 import { repositoryPath } from "./support/servers.ts";
 
-const PLAYED = ["two-leaders", "leader-crashes-before-reply", "uncommitted-write-truncated", "diff-from-disk"];
-/** What was to happen in time may come too late on a busy machine, and another story take place; never a bad one. */
-const OTHER = "But it was another story";
+const SCENARIOS = ["two-leaders", "leader-crashes-before-reply", "uncommitted-write-truncated", "diff-from-disk"];
+/** On a busy machine the timing can differ, and the run then takes another path. It must still violate no invariant. */
+const OTHER = "The run did not go as the scenario intends";
 
-async function play(name: string, slower: number): Promise<string> {
+async function replay(name: string, slower: number): Promise<string> {
   const command = [repositoryPath("dist/cli/main.js"), "replay", name, "--real", "--slower", `${slower}`];
   const { code, output } = await run(process.execPath, command, { timeout: 110_000 });
   expect(code, output).toBe(0);
@@ -16,8 +16,8 @@ async function play(name: string, slower: number): Promise<string> {
   return output;
 }
 
-test.each(PLAYED)("%s", async (name) => {
-  let output = await play(name, 3);
-  if (output.includes(OTHER)) output = await play(name, 6);
+test.each(SCENARIOS)("replay --real runs the scenario %s, and all invariants hold", async (name) => {
+  let output = await replay(name, 3);
+  if (output.includes(OTHER)) output = await replay(name, 6);
   if (!output.includes("This machine was busy")) expect(output).not.toContain(OTHER);
 });

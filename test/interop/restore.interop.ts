@@ -104,7 +104,7 @@ test(`a restore of ${NODES} nodes under kills takes effect once or not at all`, 
   expect(ensemble.alarms()).toEqual([]);
 });
 
-test("a tree that the others adopt while its server stands still counts as restored, once", async () => {
+test("a restore that the others adopt while its server is paused is stored and reported once", async () => {
   const { ensemble, backup, restore } = await start({ kinds: OURS, config: { ...QUICK, initLimit: 6 } });
   const [first, ...others] = ensemble.members as [Member, Member, Member];
   const image = await backup(first);

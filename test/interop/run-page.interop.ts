@@ -115,7 +115,7 @@ test("search lists its matches, and Enter moves the cursor to one", async () => 
   await text("thead").toContain(await page.locator("li time").innerText());
 });
 
-test("what if: bugs and faults are edited, kept in the address, and downloaded for replay", async () => {
+test("the what-if panel edits bugs and faults, keeps them in the URL, and downloads them for replay", async () => {
   await open("4643.html", { tab: "what if" });
   await page.getByLabel("Planted bug").selectOption("");
   await text("h1").toContain("All invariants held");
@@ -180,7 +180,7 @@ test("a replay with real processes is drawn", async () => {
   await text("li").toMatch(/leader, epoch \d.*partition/);
 });
 
-test("check --html draws the operation that fits no order", async () => {
+test("check --html draws the operation that cannot be linearized", async () => {
   const operations = [
     { process: "a", called: 0, returned: 4, input: { f: "write", value: 1 } },
     { process: "b", called: 1, returned: 2, input: { f: "read" }, output: 1 },
@@ -203,7 +203,7 @@ test("--open hands the page to the user's browser", async () => {
   await eventually(() => readFileSync(path.join(cwd, "opened"), "utf8")).toContain("opened.html");
 });
 
-test("a run beyond the limit says which part it shows", async () => {
+test("the page of a run beyond the size limit says which part it shows", async () => {
   const items = Array.from(
     { length: ITEMS_MAX + 50_000 },
     (_, at) => ({ kind: "event", lane: "a", at, label: "" }) as const,

@@ -118,7 +118,7 @@ test("an ordinary user of the realm cannot join the quorum", async () => {
   expect(await site!.word("srvr")).toContain("not currently serving");
 });
 
-test("a missing key refuses the start", async () => {
+test("a server does not start if its key is missing from the keytab", async () => {
   await expect(new Site(...properties(kerberos("bob").replace("zookeeper/", "other/"))).start()).rejects.toThrow(
     /section Server: .*other\/localhost/,
   );

@@ -7,10 +7,10 @@ import { apacheRelease } from "./support/servers.ts";
 
 vi.stubEnv("VIVARIUM_APACHE", apacheRelease());
 
-test("answers are lost, servers and processes die", () =>
+test("a test with a lost reply and crashes passes on Apache's servers", () =>
   simulate({ real: "apache", faults: [] }, lostReplyAndCrashes));
 
-test("one at a time has our lock, whatever goes wrong", async () => {
+test("our Mutex keeps mutual exclusion on Apache's servers under generated faults", async () => {
   let times = 0;
   await simulate({ real: "apache" }, (world) => {
     const lock = exclusive(world, "the lock");

@@ -60,7 +60,7 @@ fs.copyFileSync(file("root.p12"), file("empty.p12"));
 keytool("-delete -alias root -keystore empty.p12");
 const STORES = ["none", ...fs.readdirSync(directory).filter((name) => /\.(pem|p12|jks)$/.test(name))];
 
-/** The clients that complete a handshake and pass `accepts`. Nobody, if the settings are refused. */
+/** The clients that complete a handshake and pass `accepts`. None, if the settings are refused. */
 async function admitted(settings: TlsSettings, accepts = (_socket: tls.TLSSocket) => true): Promise<string> {
   let source;
   try {

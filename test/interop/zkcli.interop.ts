@@ -25,7 +25,7 @@ async function once(...args: readonly string[]): Promise<{ readonly code: number
   return run("/bin/bash", [ZKCLI, "-server", server.address, ...args], { timeout: 60_000 });
 }
 
-test("zkCli.sh makes, reads, changes and deletes nodes", async () => {
+test("zkCli.sh creates, reads, updates and deletes nodes", async () => {
   const output = await type(
     "create /cli one",
     "create -s /cli/s two",
@@ -71,7 +71,7 @@ test("zkCli.sh makes, reads, changes and deletes nodes", async () => {
   }
 });
 
-test("zkCli.sh sets access, quotas and watches", async () => {
+test("zkCli.sh sets ACLs, quotas and watches", async () => {
   const output = await type(
     "addauth digest bob:pw",
     "create /secret x auth::cdrwa",
@@ -105,7 +105,7 @@ test("zkCli.sh sets access, quotas and watches", async () => {
   }
 });
 
-test("zkCli.sh runs one command and says by its exit code how it went", async () => {
+test("zkCli.sh runs a single command, and its exit code reports the result", async () => {
   expect((await once("create", "/once", "x")).code).toBe(0);
   const read = await once("get", "/once");
   expect(read.output).toMatch(/^x$/m);

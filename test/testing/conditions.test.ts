@@ -61,7 +61,7 @@ test("every getter of the client and the recipes can be read in every kind of pr
   const hashOf = async (reads: boolean) => {
     const { hash } = await simulate(ONCE, async (world) => {
       const ann = world.process("ann", createRecipes, DAEMON);
-      // Ann's clocks are not the test's.
+      // Make ann's clocks differ from the test's.
       world.strike({ kind: "stepWall", host: "ann", by: -3_600_000 });
       const objects = await ann.done;
       const readAll = () => {
@@ -100,7 +100,7 @@ test("every getter of the client and the recipes can be read in every kind of pr
   ).toEqual([]);
 });
 
-test("a killed process leads no longer", () =>
+test("the latch of a killed process no longer reports that it leads", () =>
   simulate(ONCE, async (world) => {
     const ann = world.process("ann", ({ connect }) => new LeaderLatch(new Sessions(connect), "/leader"), DAEMON);
     const latch = await ann.done;
@@ -139,7 +139,7 @@ test("a deadline in a condition is virtual, and the report has the condition's l
   expect((await failureOf(banFor(5_000_000))).violation.what).toContain("the condition last returned 0");
 });
 
-test("the remaining clocks belong to the process", () =>
+test("Intl, performance marks and the other less common clocks use the process's virtual time", () =>
   simulate(ONCE, async (world) => {
     const format = new Intl.DateTimeFormat("en", { year: "numeric" });
     expect([format.format(), format.formatToParts()[0]!.value, format.format(1e10)]).toEqual(["2024", "2024", "1970"]);
@@ -171,7 +171,7 @@ test.each([500, 2500])("a node of a dead session satisfies no final check (resta
   expect((await failureOf(run)).violation.property).toBe("api is registered");
 });
 
-test("staysFor needs a time without a break, however short the break is", async () => {
+test("staysFor fails if the condition is ever false, however briefly", async () => {
   const flapUntil = (end: number) =>
     simulate({ ...ONCE, faultPeriod: 100 }, (world) => {
       const main = async ({ connect, sleep }: Environment) => {
@@ -206,7 +206,7 @@ test("a final check may be async", async () => {
   );
 });
 
-test("an async check that stops answering does not stay true", async () => {
+test("an async final check that stops returning fails, even if it was true before", async () => {
   const answers = (times: number) =>
     simulate(ONCE, (world) => {
       let calls = 0;

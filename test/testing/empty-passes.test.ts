@@ -121,7 +121,7 @@ test("a hand-armed fault must strike in some run, unless it is optional", async 
   expect((await armed(3)).warnings.join()).toContain("never struck");
 });
 
-test("a cut counts only where it finds a connection; loseReply always does", async () => {
+test("a cut counts as injected only if it finds a connection; loseReply always finds one", async () => {
   let lost = 0;
   const main = async ({ connect }: Environment) => (await connect()).create("/a").catch(() => lost++);
   const { armed, warnings } = await simulate({ runs: 8, faults: [] }, (world) => {
@@ -143,7 +143,7 @@ test("a cut counts only where it finds a connection; loseReply always does", asy
   expect([lost, summary.faults]).toEqual([40, 40]);
 });
 
-test("sometimes needs one run that reaches it", async () => {
+test("sometimes passes if at least one run reaches its condition", async () => {
   const body = (world: World) => sometimes(world, "second seed", () => world.seed === 2);
   expect(await messageOf(simulate(ONCE, body))).toContain('"second seed" was never reached');
   expect((await simulate({ ...ONCE, runs: 3 }, body)).sometimes).toEqual({ "second seed": 1 });
@@ -161,7 +161,7 @@ test("properties that were never exercised are reported, and fail a strict test"
   expect(await messageOf(simulate({ ...ONCE, strict: true }, body))).toContain("never exercised");
 });
 
-test("mistakes that would disable a check are named", async () => {
+test("API mistakes that would silently disable a check are reported", async () => {
   expect((await run(() => process.exit(0), { daemon: true })).warnings.join()).toContain("exited with code 0");
   expect((await run(() => {}, { deamon: true } as never)).warnings.join()).toContain("ignores the option deamon");
   expect(await messageOf(simulate(ONCE, (world) => world.pause("server1", undefined as never)))).toContain(
@@ -204,7 +204,7 @@ test("sessions and watches can be counted, and a hang names its watch", async ()
   expect(await messageOf(run(wait))).toContain("ann (waits for a children watch on /");
 });
 
-test("text is a seed, and a named stream depends only on seed and name", async () => {
+test("a seed may be text, and a named random stream depends only on the seed and its name", async () => {
   const seen: number[][] = [];
   const body = (world: World) => {
     if (seen.length > 0) world.random("other")();

@@ -1,4 +1,4 @@
-/** Faults as arbitraries: what fails shrinks to few and plain ones. */
+/** The fast-check arbitraries: a failure shrinks to few and simple faults. */
 import { rmSync } from "node:fs";
 import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
@@ -8,7 +8,7 @@ import { ONCE } from "./failure.ts";
 import { simulate } from "../../testing/index.ts";
 import { faults, forAll, scenarios, steps } from "../../testing/fast-check.ts";
 
-test("a property over schedules shrinks to the fault that it takes", async () => {
+test("a property over fault schedules shrinks to the one fault that breaks it", async () => {
   const schedules = faults({ clients: ["ann"], only: ["crash", "pause"] });
   const property = fc.asyncProperty(schedules, async (schedule) => {
     let runs = 0;
@@ -18,7 +18,7 @@ test("a property over schedules shrinks to the fault that it takes", async () =>
         await sleep(3000);
       });
     });
-    // Who is killed is started again.
+    // A killed process is restarted, which breaks this.
     expect(runs).toBe(1);
   });
   const { failed, counterexample } = await fc.check(property, { seed: 1, numRuns: 200 });
@@ -73,14 +73,14 @@ test("a saved run replays with its values, even after the generator has changed"
   expect(failures).toEqual(["41", "41"]);
 });
 
-test("so does one of simulate with the option values", async () => {
+test("a saved run of simulate replays with its option values", async () => {
   const failures = await failTwice((isReplay) =>
     simulate({ ...ONCE, values: [isReplay] }, (world, value) => world.reportViolation("p", `${value.pop()}`)),
   );
   expect(failures).toEqual(["false", "false"]);
 });
 
-test("a model's mismatch is not restarted away, and its commands shrink and replay", async () => {
+test("a model mismatch fails the test despite restartAfter, and its commands shrink and replay", async () => {
   const add = fc.nat(20).map((n): fc.AsyncCommand<object, unknown> => ({
     check: () => true,
     async run() {
@@ -117,6 +117,6 @@ test("a generated scenario keeps to its options, and can be saved as a file", ()
   );
 });
 
-test("steps names the operations that it knows", () => {
+test("steps refuses an unknown operation, and lists the valid ones", () => {
   expect(() => steps({ ops: ["crate" as "create"] })).toThrow('there is no operation "crate"; there are create, ');
 });

@@ -13,7 +13,7 @@ function node(...words: readonly string[]): { readonly code: number | null; read
   return { code: status, output: stdout + stderr };
 }
 
-test("code that kept a function of the platform finds the simulation's, with --import", () => {
+test("with --import of the register module, a Date.now captured at load time uses virtual time", () => {
   const script = `
     const { now } = Date;
     const { simulate } = await import("vivarium/testing");
@@ -24,7 +24,7 @@ test("code that kept a function of the platform finds the simulation's, with --i
   expect(output).toBe("2024\n");
 });
 
-test("servers of a program that Node was told on its command line are servers, and not that program", () => {
+test("real servers started from a node --eval script do not rerun that script", () => {
   const script = `
     const { simulate } = await import("vivarium/testing");
     console.log("once");
@@ -45,24 +45,24 @@ test("vivarium spread gives each worker seeds of its own, and prints the first f
   expect(spread('if (seed === 10) throw new Error("ten")')).toEqual({ code: 1, output: "Error: ten\n" });
 });
 
-test("and ends with it whatever the others have started", () => {
+test("vivarium spread exits at the first failure, even if other workers have children running", () => {
   // As npx does, this shell waits for another program and passes no signal on.
   const script = "[ $VIVARIUM_SHARD = 1/2 ] && exit 3; sleep 60; true";
   expect(node("dist/cli/main.js", "spread", "--workers", "2", "--runs", "2", "sh", "-c", script).code).toBe(3);
 });
 
-test("and is interrupted by a signal, even if the command calls its own end a success", () => {
+test("vivarium spread exits with 130 on a signal, even if the command then exits with 0", () => {
   const script = "process.on('SIGTERM', () => process.exit()); setInterval(() => {}, 1000); process.kill(process.ppid)";
   expect(node("dist/cli/main.js", "spread", "--workers", "1", "node", "-e", script)).toEqual({ code: 130, output: "" });
 });
 
-test("and prints letters whole, wherever a pipe cuts them", () => {
+test("vivarium spread prints multi-byte characters intact, wherever the pipe splits them", () => {
   const script = "process.exitCode = 3; process.stdout.write('a' + 'é'.repeat(100_000))";
   const { output } = node("dist/cli/main.js", "spread", "--workers", "1", "node", "-e", script);
   expect(output === `a${"é".repeat(100_000)}`).toBe(true);
 });
 
-test("a setting that makes no sense says what would", () => {
+test("an invalid VIVARIUM_ variable is refused, with the expected form", () => {
   expect(() => readSettings({ VIVARIUM_RUNS: "many" })).toThrow(
     "VIVARIUM_RUNS is many: expected a whole number from 1 on",
   );

@@ -1,4 +1,4 @@
-/** Properties of code under test that do not hold, where that is easily missed. */
+/** Violations of properties that a checker could easily miss. */
 import { expect, test } from "vitest";
 import { isZooKeeperError } from "../../core/client/index.ts";
 import { register } from "../../check/index.ts";
@@ -11,7 +11,7 @@ function once(body: (world: World) => unknown): Promise<unknown> {
   return simulate({ runs: 1, faults: [] }, body);
 }
 
-test("two that were in at the same time and did nothing there are found when one leaves", async () => {
+test("exclusive: two idle holders that overlap are reported when one leaves", async () => {
   const run = once((world) => {
     const lock = exclusive(world, "the lock");
     world.process("ann", ({ sleep }) => lock.run(() => sleep(3000)));
@@ -19,13 +19,13 @@ test("two that were in at the same time and did nothing there are found when one
       await sleep(500);
       await lock.run(() => sleep(1500));
     });
-    // Bob comes in while she can do nothing.
+    // bob enters while ann is paused.
     world.arm({ at: world.now + 100 }, { kind: "pause", host: "ann", lasts: 1000 });
   });
   await expect(run).rejects.toThrow("one at a time: the lock");
 });
 
-test("some may be in together: readers, and as many as there are seats", async () => {
+test("exclusive: the option fits allows several readers, but no reader with a writer", async () => {
   const shelf = (kinds: readonly string[]) => (world: World) => {
     const fits = (inside: readonly string[]): boolean => inside.length < 2 || !inside.includes("writer");
     const room = exclusive(world, "a writer is alone", { fits });
@@ -37,7 +37,7 @@ test("some may be in together: readers, and as many as there are seats", async (
   );
 });
 
-test("what has to come true soon has no more time because something else has", async () => {
+test("eventually: a short time limit is not extended by another check's longer one", async () => {
   const run = once((world) => {
     world.process("ann", ({ sleep }) => sleep(10));
     const { now } = world;
@@ -47,7 +47,7 @@ test("what has to come true soon has no more time because something else has", a
   await expect(run).rejects.toThrow("fast");
 });
 
-test("whoever stops at the next step after standing still has not held what somebody else holds", async () => {
+test("exclusive: a holder that leaves right after its pause ends is not reported", async () => {
   const faults = ["ann", "bob"].map((host): ScheduledFault => {
     return { when: { at: 500 }, fault: { kind: "pause", host, lasts: 2000 } };
   });
@@ -73,7 +73,7 @@ function isThere(error: unknown): boolean {
   throw error;
 }
 
-test("whoever leads on although its session is over is found within the usual number of runs", async () => {
+test("exclusive: a leader that ignores session expiry is found within the default number of runs", async () => {
   const run = simulate({ shrinkFor: 0 }, (world) => {
     const office = exclusive(world, "the office");
     const stand = async ({ connect, sleep }: Environment): Promise<void> => {
@@ -89,7 +89,7 @@ test("whoever leads on although its session is over is found within the usual nu
   await expect(run).rejects.toThrow("one at a time: the office");
 });
 
-test("so is a lock that is held for less time than a session lasts, and taken by who stood still for longer", async () => {
+test("exclusive: a lock holder that is paused past its session is found, even if the section is shorter than the session", async () => {
   const run = simulate({ shrinkFor: 0 }, (world) => {
     const lock = exclusive(world, "the lock");
     const take = async ({ connect, sleep }: Environment): Promise<void> => {
@@ -105,7 +105,7 @@ test("so is a lock that is held for less time than a session lasts, and taken by
   await expect(run).rejects.toThrow("one at a time: the lock");
 });
 
-test("a history that is too hard to judge is not taken for a right one", async () => {
+test("linearizable: a history that is too large to decide fails the test", async () => {
   const run = once((world) => {
     const ask = linearizable(world, "one register", register);
     for (let i = 0; i < 30; i++) {
@@ -123,7 +123,7 @@ test("a history that is too hard to judge is not taken for a right one", async (
   await expect(run).rejects.toThrow("one register");
 });
 
-test("who asks right after an answer has to be told what it said", async () => {
+test("linearizable: a read called at the instant when a write returns must see that write", async () => {
   const run = once((world) => {
     const ask = linearizable(world, "one register", register);
     world.process("ann", async ({ sleep }) => {
@@ -131,13 +131,13 @@ test("who asks right after an answer has to be told what it said", async () => {
       await ask({ f: "read" }, () => sleep(10).then(() => null));
     });
   });
-  // At the instants of the story.
+  // The times are those of the timeline.
   await expect(run).rejects.toThrow(
     /^one register: .*\n {2}process ann: read → null \(called at 0\.01\d*, answered at 0\.02/,
   );
 });
 
-test("a condition that throws does not hold, and one that has to come true may throw until it does", async () => {
+test("a condition that throws fails always at once, and eventually only at its time limit", async () => {
   const isSet = (world: World): boolean => world.tree().get("/config")!.data === "x";
   const asks = (ask: typeof always): Promise<unknown> =>
     once((world) => {
@@ -152,7 +152,7 @@ test("a condition that throws does not hold, and one that has to come true may t
   });
 });
 
-test("a condition that is async would always hold, and is refused", async () => {
+test("always and until refuse an async condition, whose promise would count as true", async () => {
   const holds = (() => Promise.resolve(false)) as unknown as () => boolean;
   const asks: readonly ((world: World) => unknown)[] = [
     (world) => always(world, "it holds", holds),
@@ -163,7 +163,7 @@ test("a condition that is async would always hold, and is refused", async () => 
   await expect(once((world) => eventually(world, "it holds", holds, 100))).rejects.toThrow("last returned false");
 });
 
-test("below what is no path nobody looks for orphans in vain", async () => {
+test("noOrphans refuses an invalid path instead of passing", async () => {
   const run = once(async (world) => {
     noOrphans(world, "/locks/", 100);
     const zk = await world.connect();

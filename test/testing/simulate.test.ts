@@ -1,4 +1,4 @@
-/** The testing kit, used as somebody uses it who tests a lock of their own. */
+/** The testing kit, from the view of a user who tests their own lock. */
 import { rmSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import net from "node:net";
@@ -23,7 +23,7 @@ import { running } from "../../testing/runtime/runtime.ts";
 import { saveRun } from "../../testing/report/saved-run.ts";
 import { register } from "../../check/index.ts";
 
-/** Takes every error but its session's end for "somebody else has it". */
+/** A lock that treats every error except session expiry as "held by another process". */
 async function naive({ connect, sleep }: Environment, held: () => Promise<void>): Promise<void> {
   const zk = await connect({ sessionTimeout: 600 });
   for (;;) {
@@ -42,25 +42,25 @@ async function naive({ connect, sleep }: Environment, held: () => Promise<void>)
 function twoWith(world: World, lasts: number): void {
   const lock = exclusive(world, "the lock");
   for (const name of ["ann", "bob"]) {
-    world.process(name, (its) => naive(its, () => lock.run(() => its.sleep(lasts))), { restartAfter: 50 });
+    world.process(name, (env) => naive(env, () => lock.run(() => env.sleep(lasts))), { restartAfter: 50 });
   }
 }
 
-test("nothing is wrong with a naive lock while nothing goes wrong", async () => {
+test("a naive lock passes without faults", async () => {
   await simulate({ runs: 5, faults: [] }, (world) => twoWith(world, 100));
 });
 
-test("a lock is lost with its session, and a story says how", async () => {
+test("a naive lock fails when its session expires, and the timeline shows the partition", async () => {
   const failure = await failureOf(simulate({ name: "naive", faults: ["partition"] }, (world) => twoWith(world, 3000)));
   expect(failure.violation.property).toBe("one at a time: the lock");
   expect(failure.message).toMatch(/ann .*and bob .*are both in|bob .*and ann .*are both in/);
   expect(failure.message).toMatch(/partition \{/i);
   expect(failure.message).toContain("VIVARIUM_REPLAY=.vivarium/naive-");
-  // Of tests that go on at the same time vitest names any.
+  // Vitest cannot say which of several concurrent tests is running, so the command has no `-t`.
   expect(failure.message).toMatch(/ npx vitest run test\/testing\/simulate\.test\.ts$/);
 });
 
-test("a saved run of another test is not lived through without a word", async () => {
+test("replaying the saved run of another test prints a warning", async () => {
   const file = saveRun({ test: "as it was called", property: "p", seed: 1, faults: [] });
   vi.stubEnv("VIVARIUM_REPLAY", file);
   const warned = vi.spyOn(console, "warn").mockReturnValue();
@@ -74,7 +74,7 @@ test("a saved run of another test is not lived through without a word", async ()
   }
 });
 
-test("runs of different tests are different files", () => {
+test("the saved runs of different tests get different file names", () => {
   const run = { property: "p", seed: 1, faults: [] };
   const long = "a suite whose name is longer than what anybody wants to read";
   const tests = [[`${long} > a`], [`${long} > b`], ["замок"], ["очередь"], ["one", "a.test.js"], ["one", "b.test.js"]];
@@ -83,7 +83,7 @@ test("runs of different tests are different files", () => {
   expect(new Set(files).size).toBe(tests.length);
 });
 
-test("a test of one run has one, whatever the surroundings say of others", async () => {
+test("VIVARIUM_RUNS does not override runs: 1", async () => {
   vi.stubEnv("VIVARIUM_RUNS", "3");
   const seeds: number[] = [];
   try {
@@ -94,7 +94,7 @@ test("a test of one run has one, whatever the surroundings say of others", async
   expect(seeds).toEqual([1, 1, 2, 3]);
 });
 
-test("a story goes on when a process comes back, whose connections are numbered anew", async () => {
+test("the timeline continues after a process restarts and reuses connection ids", async () => {
   const crash: ScheduledFault = { when: { at: 500 }, fault: { kind: "crash", host: "ann", seed: 0, down: 50 } };
   const failure = await failureOf(
     simulate({ runs: 1, faults: [crash] }, (world) => {
@@ -111,20 +111,20 @@ test("a story goes on when a process comes back, whose connections are numbered 
   );
 });
 
-test("whoever waits for their own node is told so", async () => {
+test("the report of a hang says when a process waits for its own node", async () => {
   const faults = ["server1", "server2", "server3"].map((to): ScheduledFault => ({
     when: { client: "ann", nth: 1, write: "committed" },
     fault: { kind: "cut", from: "ann", to, how: "reset" },
   }));
   const failure = await failureOf(
     simulate({ runs: 1, faults, doneWithin: 1000 }, (world) => {
-      world.process("ann", (its) => naive(its, () => its.sleep(1)));
+      world.process("ann", (env) => naive(env, () => env.sleep(1)));
     }),
   );
   expect(failure.message).toContain("ann creates /lock (ephemeral): NODEEXISTS, and the node is ann's own.");
 });
 
-test("whoever is started again and again is told why", async () => {
+test("the report of a crash loop shows the error behind the restarts", async () => {
   const failure = await failureOf(
     simulate({ runs: 1, faults: [], faultPeriod: 100, doneWithin: 1000, shrinkFor: 0 }, (world) => {
       const main = async ({ sleep }: Environment): Promise<void> => {
@@ -165,7 +165,7 @@ const wrong: readonly (readonly [options: object, complaint: string])[] = [
     "there is no an; there are server1, server2, server3, ann",
   ],
 ];
-test("what would test nothing, or something else, is refused", async () => {
+test("invalid options, unknown hosts and fake timers are refused", async () => {
   const body = (world: World): void => void world.process("ann", () => {});
   for (const [options, complaint] of wrong) await expect(simulate(options, body)).rejects.toThrow(complaint);
   await expect(simulate(body as never, undefined as never)).rejects.toThrow("expected options, which may be {}");
@@ -177,15 +177,15 @@ test("what would test nothing, or something else, is refused", async () => {
   await simulate({ runs: 1, faults: [] }, () => expect(new Date().getUTCFullYear()).toBe(2024));
 });
 
-test("the command that is printed runs the test again, and nothing but that", () => {
+test("the printed replay command selects exactly the failed test", () => {
   const names = ["locks > one (of two) holds it", "it's there > a > b", "-1 is refused"];
   const commands = names.map((name) => commandFor({ name, file: path.resolve("a/lock.test.js") }, process));
   const patterns = commands.map((command) => /^npx vitest run a\/lock\.test\.js -t '(.*)'$/.exec(command)![1]!);
-  // What vitest holds them against has the titles with blanks between them.
+  // Vitest matches the pattern against the titles joined by spaces.
   expect("locks one (of two) holds it").toMatch(new RegExp(patterns[0]!));
   expect("it's there a > b").toMatch(new RegExp(patterns[1]!));
   expect("-1 is refused").toMatch(new RegExp(patterns[2]!));
-  // It would be an option.
+  // A leading dash would be parsed as an option.
   expect(patterns[2]).not.toMatch(/^-/);
   expect("locks two of two hold it").not.toMatch(new RegExp(patterns[0]!));
   const argv = ["/bin/node", path.resolve("a/lock.mjs"), "--name=x", "it's $5"];
@@ -193,7 +193,7 @@ test("the command that is printed runs the test again, and nothing but that", ()
   expect(commandFor(undefined, script)).toBe(`node --import ./first.mjs a/lock.mjs --name=x 'it'\\''s $5'`);
 });
 
-test("the same seed is the same run, with time and chance from the globals", async () => {
+test("the same seed gives the same run, including Date, Math.random and crypto", async () => {
   const seen: unknown[][] = [[], []];
   for (const run of seen) {
     await simulate({ runs: 3 }, (world) => {
@@ -208,21 +208,21 @@ test("the same seed is the same run, with time and chance from the globals", asy
   expect(seen[0]).toEqual(seen[1]);
 });
 
-test("what fails again, though no seed decides all of it, has a story that says so", async () => {
+test("a failure that is not deterministic is reported as such, with its timeline", async () => {
   let runs = 0;
   const failure = await failureOf(
     simulate({ name: "counts", runs: 1, faults: [], shrinkFor: 0 }, (world) => {
       world.process("ann", async ({ connect }) => {
         await (await connect()).create("/a", `${runs++}`);
-        throw new TypeError("nobody has thought of this");
+        throw new TypeError("unexpected");
       });
     }),
   );
   expect(failure.message).toMatch(/behaved differently when repeated.*ann creates \/a: OK.*VIVARIUM_REPLAY=/is);
 });
 
-test("what throws is a failure with its cause, and names the process", async () => {
-  const cause = new TypeError("nobody has thought of this");
+test("an error thrown by a process fails the test, with the process's name and the error as cause", async () => {
+  const cause = new TypeError("unexpected");
   const failure = await failureOf(
     simulate({ name: "throws", runs: 1 }, (world) => {
       world.process("ann", () => {
@@ -230,30 +230,30 @@ test("what throws is a failure with its cause, and names the process", async () 
       });
     }),
   );
-  expect(failure.message).toMatch(/^ann fails: TypeError: nobody has thought of this/);
+  expect(failure.message).toMatch(/^ann fails: TypeError: unexpected/);
   expect(failure.cause).toBe(cause);
 });
 
-test("also what is no error", async () => {
+test("a thrown value that is not an Error fails the test, and is printed", async () => {
   const run = simulate({ name: "throws", runs: 1, shrinkFor: 0 }, (world) => {
     world.process("ann", () => Promise.reject({ code: -101, path: "/a" }));
   });
   expect((await failureOf(run)).message).toMatch(/^ann fails: { code: -101, path: '\/a' }/);
 });
 
-test("so is a rejection that nobody handles", async () => {
+test("an unhandled rejection fails the test", async () => {
   const failure = await failureOf(
     simulate({ name: "rejects", runs: 1 }, (world) => {
       world.process("ann", async ({ sleep }) => {
-        void Promise.reject(new TypeError("nobody looks"));
+        void Promise.reject(new TypeError("unhandled"));
         await sleep(100);
       });
     }),
   );
-  expect(failure.message).toMatch(/^ann fails: TypeError: nobody looks/);
+  expect(failure.message).toMatch(/^ann fails: TypeError: unhandled/);
 });
 
-test("so is what a listener of an event throws", async () => {
+test("an error in an event listener fails the test", async () => {
   const failure = await failureOf(
     simulate({ name: "listens", runs: 1 }, (world) => {
       world.process("ann", async ({ sleep }) => {
@@ -267,7 +267,7 @@ test("so is what a listener of an event throws", async () => {
   expect(failure.message).toMatch(/^ann fails: TypeError: in a listener/);
 });
 
-test("so is what a timer or a watch throws when the process has nothing else to do any more", async () => {
+test("an error in a watch callback fails the test, even after main has returned", async () => {
   const failure = await failureOf(
     simulate({ name: "late", runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       const ann = world.process("ann", async ({ connect }) => {
@@ -284,7 +284,7 @@ test("so is what a timer or a watch throws when the process has nothing else to 
   expect(failure.message).toMatch(/^ann fails: TypeError: in a watch/);
 });
 
-test("so is what is thrown in a microtask", async () => {
+test("an error in a microtask fails the test", async () => {
   const failure = await failureOf(
     simulate({ name: "microtask", runs: 1, shrinkFor: 0 }, (world) => {
       world.process("ann", async ({ sleep }) => {
@@ -298,7 +298,7 @@ test("so is what is thrown in a microtask", async () => {
   expect(failure.message).toMatch(/^ann fails: TypeError: in a microtask/);
 });
 
-test("a test may set something up first: then it is in peace, and what is drawn strikes its processes", async () => {
+test("the body's setup runs without faults, and generated faults then reach its processes", async () => {
   const run = simulate({ name: "sets up", shrinkFor: 200 }, async (world) => {
     const zk = await world.connect();
     await zk.create("/jobs");
@@ -306,17 +306,17 @@ test("a test may set something up first: then it is in peace, and what is drawn 
     await world.sleep(500);
     const main = async ({ connect, sleep, run: nth }: Environment): Promise<void> => {
       await (await connect({ retry: true })).exists("/jobs");
-      if (nth > 1) throw new TypeError("somebody killed it");
+      if (nth > 1) throw new TypeError("restarted");
       await sleep(3000);
     };
     world.process("ann", main);
   });
   const { message } = await failureOf(run);
-  expect(message).toMatch(/^ann fails: TypeError: somebody killed it.*ann is killed/s);
+  expect(message).toMatch(/^ann fails: TypeError: restarted.*ann is killed/s);
   expect(message).not.toContain("behaved differently");
 });
 
-test("and who does everything himself has servers that die", async () => {
+test("a body that starts no process still gets server crashes", async () => {
   let died = 0;
   await simulate({ runs: 5, faults: ["crash"] }, async (world) => {
     for (let i = 0; i < 40; i++) {
@@ -327,7 +327,7 @@ test("and who does everything himself has servers that die", async () => {
   expect(died).toBeGreaterThan(0);
 });
 
-test("two simulations at once hear of their own processes, and leave nobody listening", async () => {
+test("concurrent simulations each get their own unhandled rejections, and remove their listeners", async () => {
   const listeners = (): number =>
     process.listenerCount("unhandledRejection") + process.listenerCount("uncaughtException");
   const before = listeners();
@@ -335,23 +335,23 @@ test("two simulations at once hear of their own processes, and leave nobody list
     simulate({ name, runs: 1, faults: [], shrinkFor: 0 }, (world) => {
       world.process(name, async ({ sleep }) => {
         for (let i = 0; i < at; i++) await sleep(1);
-        void Promise.reject(new TypeError(`nobody looks at ${name}`));
+        void Promise.reject(new TypeError(`unhandled in ${name}`));
         await sleep(100);
       });
     });
-  // The first to begin ends first.
+  // The simulation that started first ends first.
   const failures = await Promise.all([failureOf(rejectsAt("ann", 1)), failureOf(rejectsAt("bob", 300))]);
   expect(failures.map(({ violation }) => violation.what)).toEqual(
-    ["ann", "bob"].map((name) => `TypeError: nobody looks at ${name}`),
+    ["ann", "bob"].map((name) => `TypeError: unhandled in ${name}`),
   );
   expect(listeners()).toBe(before);
 });
 
-test("and what Node does after that is no process's: sockets that it accepts, for instance", async () => {
-  let its: unknown = "nobody called";
+test("after a simulation, Node's own callbacks do not run in a simulated process's context", async () => {
+  let context: unknown = "not called";
   const server = net.createServer((socket) => {
     socket.once("data", () => {
-      its = running();
+      context = running();
       socket.end();
     });
   });
@@ -359,10 +359,10 @@ test("and what Node does after that is no process's: sockets that it accepts, fo
   const socket = net.connect((server.address() as AddressInfo).port, "127.0.0.1", () => socket.write("?"));
   await new Promise((resolve) => socket.resume().once("close", resolve));
   server.close();
-  expect(its).toBe(undefined);
+  expect(context).toBe(undefined);
 });
 
-test("by hand: a write is committed, and its client never hears of it", async () => {
+test("world.arm: a cut at the commit of a write loses only its reply", async () => {
   await simulate({ runs: 3, faults: [] }, async (world) => {
     world.arm({ client: "ann", nth: 1, write: "committed" }, { kind: "cut", from: "ann", to: "server1", how: "reset" });
     const ann = world.process("ann", async ({ connect }) => {
@@ -375,7 +375,7 @@ test("by hand: a write is committed, and its client never hears of it", async ()
   });
 });
 
-test("whoever repeats a call until it succeeds, also when the session is over, is told so", async () => {
+test("the report of a hang says when a process retries on an expired session", async () => {
   const run = simulate({ runs: 1, faults: [], doneWithin: 1000 }, async (world) => {
     const ann = world.process("ann", async ({ connect }) => {
       const zk = await connect();
@@ -390,7 +390,7 @@ test("whoever repeats a call until it succeeds, also when the session is over, i
   );
 });
 
-test("of however many writes a story tells the one that was done and never answered", async () => {
+test("the timeline of a long run includes the write whose reply was lost", async () => {
   const when = { client: "ann", nth: 20, write: "committed" } as const;
   const faults = ["server1", "server2", "server3"].map((to): ScheduledFault => {
     return { when, fault: { kind: "cut", from: "ann", to, how: "reset" } };
@@ -406,7 +406,7 @@ test("of however many writes a story tells the one that was done and never answe
   expect((await failureOf(run)).message).toMatch(/ann sets \/sum at server\d; /);
 });
 
-test("by hand: something happens as a process says so", async () => {
+test("world.arm: a fault is triggered by a logged line, or by entering an exclusive section", async () => {
   await simulate({ runs: 1, faults: [] }, async (world) => {
     const lock = exclusive(world, "the lock");
     world.arm({ process: "ann", nth: 2, logs: "begins" }, { kind: "pause", host: "ann", lasts: 500 });
@@ -428,7 +428,7 @@ test("by hand: something happens as a process says so", async () => {
   });
 });
 
-test("who is done stays done, whatever strikes", async () => {
+test("a process that has finished is not restarted by a crash", async () => {
   let runs = 0;
   await simulate({ runs: 1, faults: [] }, async (world) => {
     const ann = world.process("ann", () => void runs++);
@@ -439,7 +439,7 @@ test("who is done stays done, whatever strikes", async () => {
   expect(runs).toBe(1);
 });
 
-test("by hand: a process dies and comes back, stands still, and loses its session", async () => {
+test("a process handle can crash, restart, pause and expire its process", async () => {
   await simulate({ runs: 1, faults: [] }, async (world) => {
     const runs: number[] = [];
     const states: string[] = [];
@@ -463,7 +463,7 @@ test("by hand: a process dies and comes back, stands still, and loses its sessio
   });
 });
 
-test("properties fail when what they say is not so", async () => {
+test("always, never, eventually, noOrphans and converges each fail when violated", async () => {
   const wrong: [string, (world: World) => void][] = [
     ["always", (world) => always(world, "always", () => world.now < 400)],
     ["never", (world) => never(world, "never", () => world.now > 400)],
@@ -484,19 +484,19 @@ test("properties fail when what they say is not so", async () => {
   }
 });
 
-test("what is so only until the next change is seen as well", async () => {
+test("never sees a node that exists only between two consecutive writes", async () => {
   const failure = await failureOf(
     simulate({ runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       never(world, "there is a node", () => world.tree().has("/brief"));
       const zk = await world.connect();
-      // The servers do both before anybody hears of the first.
+      // The servers apply both writes before the client gets the first reply.
       await Promise.all([zk.create("/brief"), zk.delete("/brief")]);
     }),
   );
   expect(failure.violation.property).toBe("there is a node");
 });
 
-test("calls that no order explains are not linearizable", async () => {
+test("linearizable fails on a read of a value that was never written", async () => {
   const failure = await failureOf(
     simulate({ runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       const call = linearizable(world, "register", register);

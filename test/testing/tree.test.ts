@@ -1,11 +1,11 @@
-/** `world.tree()`: what the servers have agreed on, whoever of them runs at the moment. */
+/** `world.tree()` is the committed tree, whichever servers are running. */
 import { expect, test } from "vitest";
 import type { World } from "../../testing/index.ts";
 import { eventually, never, noOrphans, simulate } from "../../testing/index.ts";
 
 const QUIET = { runs: 1, faults: [], shrinkFor: 0 } as const;
 
-test("what was there is there while no server runs, and while only one does that lags behind", () =>
+test("world.tree keeps committed nodes while only a lagging server runs, and while none does", () =>
   simulate(QUIET, async (world) => {
     const [lagging, ...others] = world.servers.filter((name) => name !== world.leader);
     const zk = await world.connect({ hosts: `${world.leader}:2181` });
@@ -22,7 +22,7 @@ test("what was there is there while no server runs, and while only one does that
     expect([...world.tree("/a/b").keys()]).toEqual(["/a/b"]);
   }));
 
-test("what one server alone has written down, and has to give up again, was never there", () =>
+test("world.tree never shows a write that only the leader logged and that is later truncated", () =>
   simulate(QUIET, async (world) => {
     never(world, "there is a node", () => world.tree().has("/alone"));
     const leader = world.leader!;
@@ -34,7 +34,7 @@ test("what one server alone has written down, and has to give up again, was neve
     await world.settle();
   }));
 
-test("what has to come true in the end is not asked before the servers are back", async () => {
+test("final checks wait until the servers are back, so an outage does not satisfy them", async () => {
   const properties: ((world: World) => void)[] = [
     (world) => noOrphans(world, "/locks", 3000),
     (world) => eventually(world, "the lock is gone", () => !world.tree().has("/locks/left"), 3000),
@@ -51,7 +51,7 @@ test("what has to come true in the end is not asked before the servers are back"
   }
 });
 
-test("nor so late that it has come true long after its time, when nobody does anything any more", async () => {
+test("a final check fails at its time limit, even if it would become true later", async () => {
   const run = simulate(QUIET, async (world) => {
     noOrphans(world, "/locks", 1000);
     const ann = world.process("ann", async ({ connect }) => {

@@ -74,7 +74,7 @@ test.each([
     test("a mock that cannot apply is named", async () => {
       expect((await once("./requires.cjs")).warnings.join()).toContain("stubbed.cjs, but");
     });
-    test("a service", () => simulate({ runs: 2, faults: [] }, async (world) => {
+    test("a service runs in a simulation", () => simulate({ runs: 2, faults: [] }, async (world) => {
       await world.process("api", "./api.cjs", { env: { ROLE: "api" } }).done;
       expect(await (await fetch("http://api/")).text()).toBe("true,api,true");
     }));`,
@@ -172,7 +172,7 @@ test.each(["ts", "mts"])("torture loads an adapter in %s, in workers", (type) =>
   expect(vivarium(`torture --client adapter.${type} --only 1 --seeds 2 --from main`)).toMatch(/typed\n.*survives 2/);
 });
 
-test("text is the same seed in every command", () => {
+test("a text seed gives the same number in every command", () => {
   expect(toSeed("9c2241f")).toBe(189983908074451);
   expect(vivarium("replay --seed 9c2241f")).toBe(vivarium("replay 189983908074451"));
   const hashFrom = (seed: string) => /^hash .*/m.exec(vivarium(`explore --from ${seed} --seeds 1 --workers 0`))![0];

@@ -13,7 +13,7 @@ test.each(MODES)("$number: $title: ours survives", async (mode) => {
   expect(failure).toBe(undefined);
 });
 
-test("node-zookeeper-client fails what docs/torture.md says", async () => {
+test("node-zookeeper-client fails exactly the modes that docs/torture.md lists", async () => {
   const file = new URL("./node-zookeeper-client.mjs", import.meta.url).href;
   const { adapter } = (await import(file)) as { readonly adapter: Adapter };
   const failed: number[] = [];

@@ -1,23 +1,24 @@
 /**
- * Two checkers that share nothing but the model must come to the same verdict. A claimed order can be wrong where another
- * one would do, so what "the same" means needs care. It is put to the test in two ways:
+ * Cross-checks the two linearizability checkers, which share only the model: the search (`findOrder`) looks for an
+ * order, and the witness checker (`verifyOrder`) verifies a claimed one. A claimed order can be wrong although another
+ * is right, so they are compared in two ways:
  *
- * - **told**: every answer also says which writes it stands upon, as if a reply carried the whole log. Then there is only
- *   one order that can explain all answers, the one they tell, and the verdicts must be equal.
- * - **all**: histories are so short that the witness can be asked about every order there is. The search must find one
- *   exactly if the witness accepts one.
+ * - **with log**: every reply also lists the writes before it. Then only one order can explain all replies, and the
+ *   verdicts must be equal.
+ * - **all orders**: histories are so short that the witness checker can try every order. The search must find one
+ *   exactly if the witness checker accepts one.
  *
- * In both, an order that the search found must satisfy the witness.
+ * In both, the witness checker must accept any order that the search finds.
  */
 import { Prng } from "../../../core/base/prng.ts";
 import type { Model, Operation } from "../../../check/index.ts";
 import { findOrder, verifyOrder } from "../../../check/index.ts";
-import type { Fault, Told } from "./system.ts";
+import type { Fault, Recorded } from "./system.ts";
 import { FAULTS, run } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 import { WORKLOADS } from "./workloads.ts";
 
-export const WAYS = ["told", "all"] as const;
+export const WAYS = ["with log", "all orders"] as const;
 export type Way = (typeof WAYS)[number];
 
 export interface Outcome {
@@ -29,25 +30,25 @@ export interface Outcome {
   readonly disagreement: string | undefined;
 }
 
-/** Every seed is one history; neighbours differ in workload, way and fault. */
-export function judge(seed: number): Outcome {
+/** Each seed is one history. Consecutive seeds differ in workload, way and fault. */
+export function compareCheckers(seed: number): Outcome {
   const names = Object.keys(WORKLOADS);
   const name = names[seed % names.length]!;
   const way = WAYS[Math.floor(seed / names.length) % WAYS.length]!;
   const prng = new Prng(seed);
   const fault = FAULTS[prng.below(FAULTS.length)]!;
   const workload = WORKLOADS[name]!;
-  const judged = way === "told" ? judgeTold(workload, prng, fault) : judgeAll(workload, prng, fault);
-  return { workload: name, way, fault, ...judged };
+  const verdicts = way === "with log" ? compareWithLog(workload, prng, fault) : compareAllOrders(workload, prng, fault);
+  return { workload: name, way, fault, ...verdicts };
 }
 
-type Judged = Pick<Outcome, "linearizable" | "disagreement">;
+type Verdicts = Pick<Outcome, "linearizable" | "disagreement">;
 
-function judgeTold(workload: Workload, prng: Prng, fault: Fault): Judged {
+function compareWithLog(workload: Workload, prng: Prng, fault: Fault): Verdicts {
   const size = { operations: 4 + prng.below(40), clients: 2 + prng.below(5) };
-  const told = run(workload, prng, fault, { ...size, faulty: 4, silent: 8 + prng.below(8) });
-  const model = telling(workload);
-  const operations = claiming(told, workload);
+  const recorded = run(workload, prng, fault, { ...size, faulty: 4, silent: 8 + prng.below(8) });
+  const model = withLog(workload);
+  const operations = withClaimedOrder(recorded, workload);
   const search = findOrder({ operations }, model);
   const witness = verifyOrder({ operations }, model);
   if (search.kind !== witness.kind) {
@@ -58,7 +59,7 @@ function judgeTold(workload: Workload, prng: Prng, fault: Fault): Judged {
   return { linearizable: true, disagreement: objection(search.order, operations, model) };
 }
 
-function judgeAll(workload: Workload, prng: Prng, fault: Fault): Judged {
+function compareAllOrders(workload: Workload, prng: Prng, fault: Fault): Verdicts {
   const size = { operations: 4 + prng.below(3), clients: 2 + prng.below(2) };
   const operations = run(workload, prng, fault, { ...size, faulty: 2, silent: 2 + prng.below(6) });
   const search = findOrder({ operations }, workload.model);
@@ -73,14 +74,14 @@ function judgeAll(workload: Workload, prng: Prng, fault: Fault): Judged {
   return { linearizable: false, disagreement: undefined };
 }
 
-/** What the witness has to say against an order in which those may be missing that were not answered. */
+/** The witness checker's objection to an order, if any. The order may omit operations without a reply. */
 function objection(
   order: readonly Operation[],
   operations: readonly Operation[],
   model: Model<unknown, unknown, unknown>,
 ): string | undefined {
   const places = new Map(order.map((operation, place) => [operation, place]));
-  // Without the missing ones: it would search for places of theirs.
+  // Leave out the omitted operations, or it would search for their places.
   const happened = operations.filter((operation) => places.has(operation) || operation.returned !== Infinity);
   const claimed = happened.map((operation) => ({ ...operation, order: places.get(operation) }));
   const verdict = verifyOrder({ operations: claimed }, model);
@@ -88,8 +89,8 @@ function objection(
 }
 
 /**
- * Every order of all that were answered and any of the others, but for those that real time forbids at a glance: there are
- * too many, and the other way shows that the witness knows them.
+ * Every order of all answered operations and any subset of the others. Orders that real time plainly forbids are
+ * skipped: there are too many, and the way "with log" shows that the witness checker rejects them.
  */
 function* ordersOf(operations: readonly Operation[]): Generator<readonly Operation[]> {
   const deadline = Math.min(...operations.map(({ returned }) => returned));
@@ -104,14 +105,14 @@ interface Numbered {
   readonly id: number;
   readonly input: unknown;
 }
-interface Telling {
+interface ReplyWithLog {
   readonly answer: unknown;
   /** The writes before it. */
   readonly log: string;
 }
 
-/** The same system, if every answer told the whole log. */
-function telling(workload: Workload): Model<{ readonly state: unknown; readonly log: string }, Numbered, Telling> {
+/** The same model, with the whole log in every reply. */
+function withLog(workload: Workload): Model<{ readonly state: unknown; readonly log: string }, Numbered, ReplyWithLog> {
   const model = workload.whole;
   return {
     init: () => ({ state: model.init(), log: "" }),
@@ -119,19 +120,22 @@ function telling(workload: Workload): Model<{ readonly state: unknown; readonly 
       if (output !== undefined && output.log !== before.log) return undefined;
       const state = model.step(before.state, input, output?.answer);
       if (state === undefined) return undefined;
-      const said = output === undefined ? workload.answer(before.state, input) : output.answer;
-      return model.isRead!(input, said) ? before : { state, log: `${before.log} ${id}` };
+      const reply = output === undefined ? workload.answer(before.state, input) : output.answer;
+      return model.isRead!(input, reply) ? before : { state, log: `${before.log} ${id}` };
     },
     keyOf: ({ log }) => log,
     isRead: ({ input }, output) => model.isRead!(input, output?.answer),
   };
 }
 
-/** The places that the answers tell: those of silent operations are known from what others stood upon. */
-function claiming(told: readonly Told[], { whole }: Workload): Operation<Numbered, Telling>[] {
+/**
+ * Gives each operation the place that its reply's log claims. Unanswered ones get theirs from the logs of other
+ * replies.
+ */
+function withClaimedOrder(recorded: readonly Recorded[], { whole }: Workload): Operation<Numbered, ReplyWithLog>[] {
   let longest: readonly number[] = [];
-  for (const { seen = [] } of told) if (seen.length > longest.length) longest = seen;
-  return told.map(({ id, input, output, seen, ...when }) => {
+  for (const { seen = [] } of recorded) if (seen.length > longest.length) longest = seen;
+  return recorded.map(({ id, input, output, seen, ...when }) => {
     if (when.returned === Infinity || seen === undefined) {
       const place = longest.indexOf(id);
       return { ...when, input: { id, input }, order: place < 0 ? undefined : place + 1 };

@@ -9,7 +9,7 @@ import type { Outcome } from "./agreement.ts";
 import type { Timing } from "./speed.ts";
 import { busyRegisters, time, timeBoth } from "./speed.ts";
 
-export { judge as work } from "./agreement.ts";
+export { compareCheckers as work } from "./agreement.ts";
 
 const REPEATS = 20;
 const SIZES = [
@@ -19,7 +19,7 @@ const SIZES = [
 ];
 
 export const campaign: Campaign<{ from: number; histories: number }> = {
-  about: "has both linearizability checkers judge the same histories, and times them",
+  about: "runs both linearizability checkers on the same histories, and times them",
   options: (command) =>
     command
       .argument("[files...]", "histories to time the search on, instead")
@@ -43,7 +43,7 @@ export const campaign: Campaign<{ from: number; histories: number }> = {
   },
 };
 
-function inWords({ first, median }: Timing): string {
+function formatTiming({ first, median }: Timing): string {
   return `${median.toFixed(2)} ms (${first.toFixed(1)} ms the first time)`;
 }
 
@@ -52,7 +52,7 @@ function measure(): void {
     const history = { operations: busyRegisters(1, size) };
     const { search, witness } = timeBoth(history, register as AnyModel, REPEATS);
     const what = `${size.operations} operations, ${size.keys} keys, ${size.clients} clients`;
-    console.log(`${what}: search ${inWords(search)}, witness ${inWords(witness)}`);
+    console.log(`${what}: search ${formatTiming(search)}, witness ${formatTiming(witness)}`);
   }
 }
 
@@ -61,6 +61,6 @@ function measureFile(file: string): number {
   const { model } = MODELS[guessModel(history) ?? "register"]!;
   let kind = "";
   const timing = time(REPEATS, () => ({ kind } = findOrder(history, model)));
-  console.log(`${path.basename(file)}: ${kind}, ${inWords(timing)}`);
+  console.log(`${path.basename(file)}: ${kind}, ${formatTiming(timing)}`);
   return timing.median;
 }

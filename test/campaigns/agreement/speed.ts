@@ -1,4 +1,4 @@
-/** How long the checkers take, in processor time of this process. */
+/** Measures the CPU time of the linearizability checkers. */
 import { Prng } from "../../../core/base/prng.ts";
 import type { AnyModel, History, Operation, RegisterInput, RegisterOutput } from "../../../check/index.ts";
 import { findOrder, verifyOrder } from "../../../check/index.ts";
@@ -15,7 +15,7 @@ type Call = {
   -readonly [Name in keyof Operation<RegisterInput, RegisterOutput>]: Operation<RegisterInput, RegisterOutput>[Name];
 };
 
-/** Clients that are always busy: half of what they do is reading, the rest writing and cas. */
+/** A linearizable history of clients that are always busy: half reads, and the rest writes and compare-and-set. */
 export function busyRegisters(
   seed: number,
   { operations, keys, clients }: Size,
@@ -34,7 +34,7 @@ export function busyRegisters(
       all.push(fresh);
     } else if (call.order === undefined) {
       call.order = now;
-      call.output = carryOut(states, call.input);
+      call.output = apply(states, call.input);
     } else {
       call.returned = now;
       waiting.delete(client);
@@ -43,7 +43,7 @@ export function busyRegisters(
   return all;
 }
 
-/** Milliseconds of processor time: of the first time, while everything is still being compiled, and of the median. */
+/** CPU milliseconds of the first repetition, before the JIT has warmed up, and of the median one. */
 export interface Timing {
   readonly first: number;
   readonly median: number;
@@ -84,7 +84,7 @@ function drawInput(prng: Prng, keys: number): RegisterInput {
   return { f: "cas", key, value: [prng.below(VALUES), prng.below(VALUES)] };
 }
 
-function carryOut(states: Map<unknown, number>, input: RegisterInput): RegisterOutput | undefined {
+function apply(states: Map<unknown, number>, input: RegisterInput): RegisterOutput | undefined {
   const state = states.get(input.key) ?? null;
   if (input.f === "read") return state;
   if (input.f === "write") {

@@ -1,64 +1,67 @@
-/** A small system with one log, and clients that write down what they asked and were told. It may be broken on purpose. */
+/**
+ * Generates histories: a small system with one log, optionally with a planted bug, and clients that record their calls
+ * and replies.
+ */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Operation } from "../../../check/index.ts";
 import type { Workload } from "./workloads.ts";
 
-/** How systems go wrong. */
+/** The bugs that can be planted. */
 export const FAULTS = ["none", "lost write", "stale read", "written twice", "written late", "mixed up"] as const;
 export type Fault = (typeof FAULTS)[number];
 
-/** An operation, and the writes that the answer stood upon: numbers of operations, in the order of the log. */
-export interface Told extends Operation {
+/** An operation, and the ids of the writes that its reply reflects, in log order. */
+export interface Recorded extends Operation {
   readonly id: number;
   readonly seen: readonly number[] | undefined;
 }
 
-type Asked = {
-  -readonly [Name in keyof Told]: Told[Name];
+type Pending = {
+  -readonly [Name in keyof Recorded]: Recorded[Name];
 };
 
 export interface Shape {
   readonly operations: number;
   readonly clients: number;
-  /** One in so many operations meets the fault. */
+  /** One in this many operations is affected by the fault. */
   readonly faulty: number;
-  /** One in so many is never answered. */
+  /** One in this many operations gets no reply. */
   readonly silent: number;
 }
 
-export function run(workload: Workload, prng: Prng, fault: Fault, shape: Shape): Told[] {
+export function run(workload: Workload, prng: Prng, fault: Fault, shape: Shape): Recorded[] {
   const system = new System(workload, prng, fault, shape.faulty);
-  const told: Asked[] = [];
-  /** What each client waits for; undefined if it is about to ask. */
-  const waiting = Array.from({ length: shape.clients }, (): Asked | undefined => undefined);
+  const recorded: Pending[] = [];
+  /** Each client's pending operation; undefined if it is about to start one. */
+  const waiting = Array.from({ length: shape.clients }, (): Pending | undefined => undefined);
   let now = 0;
-  while (told.length < shape.operations || waiting.some((one) => one !== undefined)) {
-    // Some things happen at the same instant.
+  while (recorded.length < shape.operations || waiting.some((one) => one !== undefined)) {
+    // Let some events share a timestamp.
     if (prng.chance(3, 4)) now++;
     system.catchUp();
     const client = prng.below(shape.clients);
-    const asked = waiting[client];
-    if (asked === undefined) {
-      if (told.length === shape.operations) continue;
+    const pending = waiting[client];
+    if (pending === undefined) {
+      if (recorded.length === shape.operations) continue;
       const input = workload.draw(prng);
-      const operation: Asked = {
-        id: told.length,
+      const operation: Pending = {
+        id: recorded.length,
         process: client,
         called: now,
         returned: Infinity,
         input,
         seen: undefined,
       };
-      told.push(operation);
+      recorded.push(operation);
       if (prng.chance(1, shape.silent)) system.later(operation);
       else waiting[client] = operation;
-    } else if (asked.seen === undefined) system.answer(asked);
+    } else if (pending.seen === undefined) system.answer(pending);
     else {
-      asked.returned = now;
+      pending.returned = now;
       waiting[client] = undefined;
     }
   }
-  return told;
+  return recorded;
 }
 
 class System {
@@ -66,14 +69,14 @@ class System {
   readonly #prng: Prng;
   readonly #fault: Fault;
   readonly #faulty: number;
-  /** After each write of the log, beginning with none. */
+  /** The state after each write of the log, starting with the initial one. */
   readonly #states: unknown[];
   readonly #log: number[] = [];
-  /** What may still be carried out, or never. */
-  readonly #later: Asked[] = [];
+  /** Operations that may still be applied, or never. */
+  readonly #later: Pending[] = [];
 
-  /** The last answer, for somebody else. */
-  #stray: unknown;
+  /** The previous reply, which "mixed up" gives to the wrong client. */
+  #previousReply: unknown;
 
   constructor(workload: Workload, prng: Prng, fault: Fault, faulty: number) {
     this.#workload = workload;
@@ -83,26 +86,26 @@ class System {
     this.#states = [workload.whole.init()];
   }
 
-  answer(operation: Asked): void {
+  answer(operation: Pending): void {
     const { whole } = this.#workload;
-    const goesWrong = this.#fault !== "none" && this.#prng.chance(1, this.#faulty);
-    // Only reads are answered from the past; a write has to look at what is there.
-    const isStale = goesWrong && this.#fault === "stale read" && whole.isRead!(operation.input, undefined);
+    const isFaulty = this.#fault !== "none" && this.#prng.chance(1, this.#faulty);
+    // Only reads can be stale; a write always uses the current state.
+    const isStale = isFaulty && this.#fault === "stale read" && whole.isRead!(operation.input, undefined);
     const newest = this.#log.length;
     const at = isStale ? this.#prng.below(newest + 1) : newest;
     const output = this.#workload.answer(this.#states[at], operation.input);
     const isRead = whole.isRead!(operation.input, output);
-    operation.output = goesWrong && this.#fault === "mixed up" && output !== undefined ? this.#stray : output;
-    this.#stray = output;
+    operation.output = isFaulty && this.#fault === "mixed up" && output !== undefined ? this.#previousReply : output;
+    this.#previousReply = output;
     operation.seen = this.#log.slice(0, at);
     if (isRead) return;
-    const isLate = goesWrong && this.#fault === "written late";
-    const isLost = goesWrong && this.#fault === "lost write";
+    const isLate = isFaulty && this.#fault === "written late";
+    const isLost = isFaulty && this.#fault === "lost write";
     if (!isLate && !isLost) this.#write(operation);
-    if (isLate || (goesWrong && this.#fault === "written twice")) this.#later.push(operation);
+    if (isLate || (isFaulty && this.#fault === "written twice")) this.#later.push(operation);
   }
 
-  later(operation: Asked): void {
+  later(operation: Pending): void {
     this.#later.push(operation);
   }
 
@@ -112,7 +115,7 @@ class System {
     if (this.#prng.chance(2, 3)) this.#write(operation!);
   }
 
-  #write({ id, input }: Asked): void {
+  #write({ id, input }: Pending): void {
     const { whole } = this.#workload;
     const state = this.#states.at(-1);
     if (whole.isRead!(input, this.#workload.answer(state, input))) return;

@@ -1,4 +1,7 @@
-/** What clients ask of the systems on which the two checkers must agree, and what a right system answers. */
+/**
+ * The workloads on which the two linearizability checkers are compared: random operations, and their correct replies.
+ */
+import { pick } from "../../../sim/base/random.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type {
   MapInput,
@@ -13,20 +16,20 @@ import { map, queue, register, zookeeper } from "../../../check/index.ts";
 
 export interface Workload<State = unknown, Whole = unknown, Input = unknown, Output = unknown> {
   readonly model: Model<State, Input, Output>;
-  /** The same without parts: whether they can be judged alone is one of the things to find out. */
+  /** The same model without partitioning, since the partitioning is under test too. */
   readonly whole: Model<Whole, Input, Output>;
   draw(prng: Prng): Input;
   answer(state: Whole, input: Input): Output | undefined;
 }
 
-/** Values, keys and names are few, so that operations meet. */
+/** Few values, keys and names, so that operations conflict. */
 const VALUES = 2;
 const KEYS = ["x", "x", "x", "y"];
 const DIRECTORIES = ["/d", "/e"];
 const PATHS = ["/d", "/d/a", "/d/b", "/e/a"];
 const SESSIONS = ["s1", "s2"];
 const ERRORS = ["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS", "SESSIONEXPIRED"];
-/** Versions and sequence numbers stay below. */
+/** An upper bound for versions and sequence numbers. */
 const COUNT_MAX = 100;
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
@@ -74,7 +77,7 @@ function workload<State, Whole, Input, Output>(specific: Workload<State, Whole, 
   return specific as Workload;
 }
 
-/** From what holds for one key to a system that has several. */
+/** Builds a workload over several keys from the model of one key. */
 function perKey<State, Input extends { readonly key?: string | number }, Output>(one: {
   readonly model: Model<State, Input, Output>;
   draw(prng: Prng): Input;
@@ -99,10 +102,6 @@ function perKey<State, Input extends { readonly key?: string | number }, Output>
   });
 }
 
-function pick<T>(prng: Prng, from: readonly T[]): T {
-  return from[prng.below(from.length)]!;
-}
-
 export function drawNodeOperation(prng: Prng): ZooKeeperInput {
   const roll = prng.below(20);
   if (roll < 2) return { f: "getData", path: pick(prng, PATHS) };
@@ -123,7 +122,7 @@ function drawNodeWrite(prng: Prng): NodeWrite {
   return { f: roll < 19 ? "delete" : "check", path, version };
 }
 
-/** Everything that could be said to it. */
+/** Every possible reply to an operation. */
 function* nodeAnswers(input: ZooKeeperInput): Generator<ZooKeeperOutput> {
   if (input.f === "multi") {
     yield {};

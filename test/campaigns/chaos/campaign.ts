@@ -1,4 +1,7 @@
-/** Sessions of our client, kazoo, Curator and the Java client check that nothing is lost, goes back, or stays down. */
+/**
+ * Kills, pauses and partitions real servers, while sessions of our client, kazoo, Curator and the Java client check
+ * that no write is lost, no read goes back in time, and the ensemble recovers.
+ */
 import { whole } from "../../../cli/options/integer.ts";
 import { Ensemble } from "../../interop/support/ensemble.ts";
 import type { Campaign } from "../runner.ts";
@@ -14,7 +17,7 @@ const PARTS = [
 ];
 
 export const campaign: Campaign<Options> = {
-  about: "kills, pauses and cuts off real servers under load, and checks what clients were told",
+  about: "kills, pauses and cuts off real servers under load, and checks the clients' replies",
   options: (command) =>
     command
       .option("--rounds <n>", "altogether, shared out among the ensembles", whole(0), 200)
@@ -37,9 +40,17 @@ export const campaign: Campaign<Options> = {
       const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds: servers });
       try {
         const only = options.only === undefined ? {} : { only: options.only };
-        const tell = (line: string): void => console.log(line);
+        const print = (line: string): void => console.log(line);
         const seed = options.seed + index;
-        const result = await runRounds(ensemble, { rounds: own, seed, mixed, tell, until, realClients: true, ...only });
+        const result = await runRounds(ensemble, {
+          rounds: own,
+          seed,
+          mixed,
+          print,
+          until,
+          realClients: true,
+          ...only,
+        });
         done += result.rounds;
         const { acknowledged, unknown } = result;
         console.log(`${kinds}${mixed ? " mixed" : ""}: ${result.rounds} rounds, ${acknowledged} writes acknowledged,`);

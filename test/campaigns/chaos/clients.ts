@@ -1,11 +1,14 @@
-/** kazoo, Apache's Java client and Curator as company of the load: programs in test/interop/clients that check themselves. */
+/**
+ * Runs kazoo, Apache's Java client and Curator beside the load. They are self-checking programs in
+ * test/interop/clients.
+ */
 import { compileJava, startJava } from "../../interop/support/java.ts";
 import { until } from "../../support/until.ts";
 import { Process } from "../../interop/support/processes.ts";
 import { CURATOR_JARS, repositoryPath } from "../../interop/support/servers.ts";
 
 const TIMEOUT = 60_000;
-/** Fewer acknowledged writes would not be worth the name of a load. */
+/** Each client must get at least this many writes acknowledged. */
 const ACKNOWLEDGED_MIN = 50;
 
 /** Compiled once for all ensembles of this process. */
@@ -43,18 +46,21 @@ export class RealClients {
   /** Resolves when none of them has a request under way. */
   async pause(): Promise<void> {
     this.#pauses += 1;
-    this.#tell("pause");
+    this.#print("pause");
     await this.#await("pauses", (process) => process.output.split(/^paused$/m).length > this.#pauses);
   }
 
   resume(): void {
-    this.#tell("resume");
+    this.#print("resume");
   }
 
-  /** Waits until each has written enough, ends their sessions, and gives a line for each; throws with what went wrong. */
+  /**
+   * Waits until each has written enough, ends their sessions, and returns a summary line for each. Throws their
+   * problems.
+   */
   async stop(): Promise<readonly string[]> {
     await this.#await(`has ${ACKNOWLEDGED_MIN} writes acknowledged`, (process) => /^enough$/m.test(process.output));
-    this.#tell("stop");
+    this.#print("stop");
     await Promise.all(this.#clients.map(({ process }) => Promise.race([process.ended, limit()])));
     return this.#clients.map(({ name, process: { code, output } }) => {
       const acknowledged = Number(/^acknowledged (\d+)$/m.exec(output)?.[1]);
@@ -70,7 +76,7 @@ export class RealClients {
     await Promise.all(this.#clients.map(({ process }) => process.stop("SIGKILL")));
   }
 
-  #tell(line: string): void {
+  #print(line: string): void {
     for (const { process } of this.#clients) process.child.stdin?.write(`${line}\n`);
   }
 

@@ -1,4 +1,6 @@
-/** The rounds: sequences of fault records, and the progress expected in between. {@link settle} ends their faults. */
+/**
+ * The fault of each round: a sequence of fault records, with the progress expected in between. {@link settle} heals it.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../core/base/prng.ts";
 import { pick } from "../../../sim/base/random.ts";
@@ -12,15 +14,15 @@ export interface World {
   readonly ensemble: Ensemble;
   readonly load: Load;
   readonly prng: Prng;
-  /** As what a member is started that was down. */
+  /** Whether a member that is down restarts as our server or as Apache's. */
   readonly kindOf: (member: Member) => ServerKind;
-  /** Within how long writes go on while a quorum is well connected, ms. */
+  /** Milliseconds within which a write must succeed while a quorum is connected. */
   readonly progress: number;
 }
 
 export interface Fault {
   readonly name: string;
-  /** Fewer voters would not be left with a quorum. */
+  /** With fewer voters the fault would leave no quorum. */
   readonly votersMin?: number;
   readonly run: (world: World) => Promise<void>;
 }
@@ -30,7 +32,7 @@ const HOLD_MIN = 500;
 const HOLD_MAX = 3000;
 const DELAY_MAX = 150;
 
-/** Everything runs, is connected, serves, and accepts writes. */
+/** Heals all faults, restarts the members that are down, and waits until all serve and a write succeeds. */
 export async function settle({ ensemble, load, kindOf, progress }: World): Promise<void> {
   await strike(ensemble, { kind: "heal" });
   for (const member of ensemble.members) {
@@ -136,7 +138,7 @@ const KILLS: readonly Fault[] = [
     },
   },
   {
-    name: "stop the leader in good order",
+    name: "stop the leader cleanly",
     run: async (world) => {
       await strike(world.ensemble, { kind: "stop", host: (await leaderOf(world)).name });
       await progress(world);

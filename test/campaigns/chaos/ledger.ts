@@ -1,4 +1,4 @@
-/** What clients were told and what they saw; every contradiction becomes a line of `problems`. */
+/** Records the load's acknowledged writes and reads. Each contradiction becomes a line of `problems`. */
 const PROBLEMS_MAX = 50;
 const DELETED_MAX = 200;
 
@@ -6,11 +6,11 @@ export class Ledger {
   readonly problems: string[] = [];
   /** Acknowledged writes, over all sessions. */
   acknowledged = 0;
-  /** Calls whose outcome the client was not told. */
+  /** Calls with an unknown outcome. */
   unknown = 0;
-  /** When a call that began at or after this instant last succeeded: its beginning (ms of performance.now). */
+  /** The latest start of a write that succeeded, by `performance.now()`. */
   latestBegin = 0;
-  /** The version of the shared register that somebody was told of. */
+  /** The highest acknowledged version of the shared register. */
   register = 0;
   readonly workers: WorkerLedger[] = [];
 
@@ -23,7 +23,7 @@ export class Ledger {
     this.latestBegin = Math.max(this.latestBegin, began);
   }
 
-  /** As it is now, to be compared with what is read later. */
+  /** A snapshot, to compare with what is read later. */
   freeze(): readonly FrozenWorker[] {
     return this.workers.map((worker) => worker.freeze());
   }
@@ -37,7 +37,7 @@ export interface FrozenWorker {
   readonly ephemeral: string | undefined;
 }
 
-/** One session's part. Its nodes are written by nobody else. */
+/** One session's record. No other session writes its nodes. */
 export class WorkerLedger {
   readonly name: string;
   /** The last number sent to the counter, and the last one acknowledged. */
@@ -45,7 +45,7 @@ export class WorkerLedger {
   acked = 0;
   /** Sequential nodes that exist. */
   readonly nodes = new Set<string>();
-  /** The last of those that do not any more. */
+  /** The most recently deleted ones. */
   readonly deleted: string[] = [];
   ephemeral: string | undefined;
   lastSequence = -1;

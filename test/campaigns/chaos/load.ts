@@ -1,11 +1,11 @@
-/** Sessions that load an ensemble, and what must hold of every server when asked directly. */
+/** Runs sessions that load an ensemble, and checks each server directly against their acknowledged writes. */
 import { Prng } from "../../../core/base/prng.ts";
 import { readStringVector } from "../../../core/protocol/data.ts";
 import type { Ensemble, Member } from "../../interop/support/ensemble.ts";
 import { until } from "../../support/until.ts";
 import { type Answer, dumpTree, RawClient } from "../../interop/support/raw-client.ts";
 import { type FrozenWorker, Ledger } from "./ledger.ts";
-import { Wanderer } from "./wanderer.ts";
+import { RoamingSession } from "./roaming-session.ts";
 import { HOME, Worker } from "./worker.ts";
 
 export interface LoadOptions {
@@ -24,7 +24,7 @@ export class Load {
   readonly ledger: Ledger = new Ledger();
   readonly #ensemble: Ensemble;
   readonly #workers: Worker[] = [];
-  #wanderer: Wanderer | undefined;
+  #roaming: RoamingSession | undefined;
   /** Ephemeral nodes of sessions that were left behind. */
   readonly #abandoned: string[] = [];
 
@@ -37,18 +37,18 @@ export class Load {
     const prng = new Prng(options.seed);
     const { sessions = 6, window = 4, pace = 4, sessionTimeout = 20_000 } = options;
     for (let i = 0; i < sessions; i++) {
-      // Some sit out what stalls, others go elsewhere.
-      const patience = i % 2 === 0 ? { requestTimeout: IMPATIENT_REQUEST_TIMEOUT } : {};
-      const own = { sessionTimeout, window, pace, ...patience };
+      // Half of the sessions leave a stalled server, and the others wait for it.
+      const timeouts = i % 2 === 0 ? { requestTimeout: IMPATIENT_REQUEST_TIMEOUT } : {};
+      const own = { sessionTimeout, window, pace, ...timeouts };
       const name = `w${i}`;
       load.#workers.push(await Worker.start(name, ensemble.connectString, load.ledger, prng.fork(name), own));
     }
     const ports = ensemble.members.map(({ publicPort }) => publicPort);
-    load.#wanderer = new Wanderer("wanderer", ports, load.ledger, sessionTimeout);
+    load.#roaming = new RoamingSession("wanderer", ports, load.ledger, sessionTimeout);
     return load;
   }
 
-  /** Throws what contradictions there are. */
+  /** Throws if any contradiction was recorded. */
   check(): void {
     const { problems } = this.ledger;
     if (problems.length > 0) throw new Error(problems.join("\n"));
@@ -67,27 +67,27 @@ export class Load {
   }
 
   async pause(): Promise<void> {
-    const all = [...this.#workers, this.#wanderer!];
+    const all = [...this.#workers, this.#roaming!];
     for (const one of all) one.pause();
     await until("the load pauses", () => all.every(({ isIdle }) => isIdle), 60_000);
   }
 
   resume(): void {
-    for (const one of [...this.#workers, this.#wanderer!]) one.resume();
+    for (const one of [...this.#workers, this.#roaming!]) one.resume();
   }
 
   /** Ends all sessions; afterwards their ephemeral nodes must be gone. */
   async stop(): Promise<void> {
-    await Promise.all([...this.#workers, this.#wanderer!].map((one) => one.stop()));
+    await Promise.all([...this.#workers, this.#roaming!].map((one) => one.stop()));
     this.check();
   }
 
-  /** After a failure: ends everything without a word. */
+  /** Stops all sessions after a failure, without further checks. */
   abort(): void {
-    for (const one of [...this.#workers, this.#wanderer]) one?.abort();
+    for (const one of [...this.#workers, this.#roaming]) one?.abort();
   }
 
-  /** A session with an ephemeral node that nobody will keep alive. Whether it comes to be is not known for sure. */
+  /** Opens a session, creates an ephemeral node, and drops the connection. The create may or may not succeed. */
   async abandon(member: Member, timeout: number): Promise<void> {
     const path = `${HOME}/abandoned-${this.#abandoned.length}`;
     const client = await RawClient.connect(member.clientPort, timeout);
@@ -116,7 +116,7 @@ export class Load {
     this.#abandoned.length = 0;
   }
 
-  /** Everything acknowledged before now is at every one of `members`. */
+  /** Checks that every one of `members` has all writes acknowledged so far. */
   async verify(members: readonly Member[]): Promise<void> {
     const frozen = this.ledger.freeze();
     for (const member of members) {
@@ -152,7 +152,7 @@ export class Load {
     return problems;
   }
 
-  /** With the load at rest all members have the same tree, times and sessions included. */
+  /** Pauses the load, and checks that all members have the same tree, including times and session ids. */
   async compareTrees(members: readonly Member[]): Promise<number> {
     await this.pause();
     try {

@@ -1,10 +1,13 @@
-/** Lets the fault records of sim/faults strike an interop ensemble, whose members can be Apache's servers or other releases. */
+/**
+ * Injects the fault records of sim/faults into an interop ensemble, whose members can be Apache's servers or other
+ * releases.
+ */
 import type { AnyHost, AnyWorld, RealFaultKind } from "../../../sim/faults/fault-kind.ts";
 import type { Fault } from "../../../sim/faults/table.ts";
 import { kindOf } from "../../../sim/faults/table.ts";
 import type { Ensemble } from "../../interop/support/ensemble.ts";
 
-/** Strikes all at once. Resolves when the processes that they end are gone. */
+/** Injects all faults at once. Resolves when the processes that they end have exited. */
 export async function strike({ members, proxy }: Ensemble, ...faults: readonly Fault[]): Promise<void> {
   const exits: Promise<unknown>[] = [];
   const hosts = members.map((member): AnyHost => ({

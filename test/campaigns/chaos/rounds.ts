@@ -1,4 +1,4 @@
-/** Rounds of faults under load: after each everything acknowledged is at every server. */
+/** Runs rounds of faults under load. After each, every server must have every acknowledged write. */
 import { Prng } from "../../../core/base/prng.ts";
 import { type Ensemble, type EnsembleOptions, QUICK } from "../../interop/support/ensemble.ts";
 import type { ServerKind } from "../../interop/support/servers.ts";
@@ -9,7 +9,7 @@ import { Load } from "./load.ts";
 export interface RoundsOptions {
   readonly rounds: number;
   readonly seed: number;
-  /** Members come back as the one or the other, by chance. */
+  /** Members restart as our server or Apache's, at random. */
   readonly mixed?: boolean;
   /** Only faults whose name contains this. */
   readonly only?: string;
@@ -17,7 +17,7 @@ export interface RoundsOptions {
   readonly faults?: readonly string[];
   /** kazoo, Curator and the Java client take part. */
   readonly realClients?: boolean;
-  readonly tell?: (line: string) => void;
+  readonly print?: (line: string) => void;
   /** No round begins after this instant, ms of Date.now(). */
   readonly until?: number;
 }
@@ -36,7 +36,7 @@ const COMPARE_EVERY = 10;
 
 export const CHAOS_ENSEMBLE: Pick<EnsembleOptions, "config"> = { config: { ...QUICK, snapCount: 2000 } };
 
-/** Throws with what is wrong and the ends of the servers' logs. */
+/** Throws an error with the problem and the ends of the servers' logs. */
 export async function runRounds(ensemble: Ensemble, options: RoundsOptions): Promise<RoundsResult> {
   const prng = new Prng(options.seed);
   const load = await Load.start(ensemble, { seed: options.seed });
@@ -52,7 +52,7 @@ export async function runRounds(ensemble: Ensemble, options: RoundsOptions): Pro
   try {
     await load.awaitProgress(PROGRESS_TIMEOUT);
     if (options.realClients === true) clients = await RealClients.start(ensemble.connectString);
-    // Every fault once before any comes again.
+    // Use every fault once before repeating any.
     let left: Fault[] = [];
     for (; round < options.rounds && Date.now() < (options.until ?? Infinity); round++) {
       if (left.length === 0) left = [...faults];
@@ -66,11 +66,11 @@ export async function runRounds(ensemble: Ensemble, options: RoundsOptions): Pro
       await load.verify(ensemble.members);
       if (round % COMPARE_EVERY === COMPARE_EVERY - 1) await compare(world, clients);
       const kinds = ensemble.members.map(({ kind }) => kind[0]).join("");
-      options.tell?.(`${name} (${kinds}): ${Math.round(performance.now() - began)} ms`);
+      options.print?.(`${name} (${kinds}): ${Math.round(performance.now() - began)} ms`);
     }
     name = "end";
     await compare(world, clients);
-    for (const line of (await clients?.stop()) ?? []) options.tell?.(line);
+    for (const line of (await clients?.stop()) ?? []) options.print?.(line);
     await load.stop();
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);

@@ -1,6 +1,6 @@
 /**
- * One session that writes and reads through whichever server it finds, and checks what it is told: its reads include
- * its own writes and never go back, also over reconnects; what is acknowledged stays; the session does not end.
+ * A session that writes and reads through any server, and checks the replies: reads include its own writes and never go
+ * back in time, even across reconnects; acknowledged writes stay; the session does not expire.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -17,7 +17,7 @@ const SEQUENCE_DIGITS = 10;
 
 export interface WorkerOptions {
   readonly sessionTimeout: number;
-  /** Leave a server that does not answer for so long, ms. */
+  /** Milliseconds without a reply after which it moves to another server. */
   readonly requestTimeout?: number;
   /** Calls under way at a time. */
   readonly window: number;
@@ -77,13 +77,13 @@ export class Worker {
   resume(): void {
     this.#paused = false;
   }
-  /** Nothing of this worker's is under way. */
+  /** The number of its lanes that are paused, with no call in flight. */
   idle = 0;
   get isIdle(): boolean {
     return this.idle === this.#options.window;
   }
 
-  /** Lets go of everything at once, after a failure. */
+  /** Stops at once, after a failure. */
   abort(): void {
     this.#running = false;
     this.#paused = false;
@@ -105,8 +105,8 @@ export class Worker {
     await existing(zk.create(REGISTER, "0"));
     await existing(zk.create(`${this.#home}/counter`, "0"));
     await existing(zk.create(`${this.#home}/twin`, "0"));
-    // Somebody always has each of them: Apache's servers may not start from a snapshot that was taken while the first or the
-    // last user of an ACL came or went (ZOOKEEPER-4846).
+    // Keep every ACL in use: Apache may fail to start from a snapshot that was taken while an ACL's first or last node
+    // was created or deleted (ZOOKEEPER-4846).
     for (const [i, acl] of ACLS.entries()) await existing(zk.create(`${HOME}/acl-${i}`, null, { acl }));
     this.ledger.ephemeral = await zk.create(`${this.#home}/here`, this.session, { mode: "ephemeral" });
   }
@@ -167,7 +167,7 @@ export class Worker {
     this.#all.wrote(began);
   }
 
-  /** Changes that leave nothing to look for but must come out the same on every server, errors included. */
+  /** Writes that leave nothing to verify later, but must have the same result on every server, errors included. */
   async #churn(): Promise<void> {
     const zk = this.#zk;
     const home = this.#home;
@@ -211,7 +211,7 @@ export class Worker {
     const began = performance.now();
     if (ledger.nodes.size >= NODES_MAX) {
       const [oldest] = ledger.nodes;
-      // Whatever comes of it, nobody is to look for it until it is known.
+      // Until the outcome of the delete is known, the node must be neither expected nor missed.
       ledger.nodes.delete(oldest!);
       await this.#zk.delete(oldest!);
       ledger.noteDeleted(oldest!);
@@ -227,7 +227,7 @@ export class Worker {
     this.#all.wrote(began);
   }
 
-  /** Of all sessions' writes to the register, each must have been told a version beyond those told before it began. */
+  /** Each write to the shared register must get a higher version than any that was acknowledged before it began. */
   async #compareAndSet(): Promise<void> {
     const { stat } = await this.#zk.getData(REGISTER);
     this.#noteRegister(stat.version);
@@ -316,7 +316,7 @@ async function expected(code: string, call: Promise<unknown>): Promise<void> {
   throw new Error(`${code} was to be expected`);
 }
 
-/** Whoever is first makes it, and a lost connection may hide that it was made. */
+/** Ignores NODEEXISTS: another worker, or an attempt whose reply was lost, may have created the node. */
 async function existing(made: Promise<unknown>): Promise<void> {
   try {
     await made;

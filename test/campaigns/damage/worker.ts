@@ -11,7 +11,7 @@ import { clientsOf, serversOf } from "../../../sim/scenario/scenario.ts";
 const DAMAGING: readonly Fault["kind"][] = ["rot", "misdirect", "lyingSync", "loseFiles", "loseDisk", "oldDisk"];
 
 export function damageScenario(seed: number): Scenario {
-  // A reconfiguration or a lasting trouble could turn the damaged minority into a part of every quorum.
+  // A reconfiguration or a permanent fault could make the damaged minority part of every quorum.
   const {
     trouble: _trouble,
     probes: _probes,

@@ -1,4 +1,4 @@
-/** Compares what two sides saw of one step, entry by entry and connection by connection. */
+/** Compares the two servers' replies and events for one step, entry by entry and connection by connection. */
 import { EXPLAINED } from "./explained.ts";
 import { type Entry, entryText } from "./replies.ts";
 import type { Seen } from "./side.ts";
@@ -16,7 +16,7 @@ export class Comparer {
   /** How often each explanation was needed. */
   readonly explained = new Map<string, number>();
 
-  /** The first difference that nothing explains. */
+  /** The first difference that explained.ts does not list. */
   compare(reference: readonly Seen[], subject: readonly Seen[]): Difference | undefined {
     for (let at = 0; at < Math.max(reference.length, subject.length); at++) {
       const a = reference[at];

@@ -1,4 +1,4 @@
-/** That the differential run finds what it is for, and finds nothing where there is nothing. */
+/** The differential campaign finds planted differences, and reports none between two identical servers. */
 import { expect, test } from "vitest";
 import { randomEpisode, replay, type Target } from "./episode.ts";
 import { PROFILES } from "./generate.ts";
@@ -8,7 +8,7 @@ const APACHE: Target = { kind: "apache" };
 const OPS = 1500;
 const OPS_WITHOUT_DIFFERENCE = 600;
 
-test.each(PROFILES)("Apache's server differs in nothing from itself: $name", async (profile) => {
+test.each(PROFILES)("two Apache servers show no difference: $name", async (profile) => {
   const { difference, explained } = await randomEpisode([APACHE, APACHE], 7, profile, OPS_WITHOUT_DIFFERENCE);
   expect(difference).toBeUndefined();
   expect(explained.size).toBe(0);
@@ -26,7 +26,7 @@ test.each([
   expect(outcome.difference).toBeDefined();
 });
 
-test("a difference is cut down to a few steps that still show it", async () => {
+test("a difference is shrunk to a few steps that still show it", async () => {
   const targets: readonly [Target, Target] = [APACHE, { kind: "apache", config: { extendedTypesEnabled: "false" } }];
   const outcome = await randomEpisode(targets, 7, PROFILES[0]!, OPS);
   const differs = async (steps: Parameters<typeof replay>[2]): Promise<boolean> =>

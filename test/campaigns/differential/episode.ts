@@ -1,4 +1,4 @@
-/** One run over two fresh servers: either new random steps, or recorded ones played again. */
+/** An episode: one run on two fresh servers, with new random steps or recorded ones. */
 import { Prng } from "../../../core/base/prng.ts";
 import { type RunningServer, type ServerKind, type ServerOptions, startServer } from "../../interop/support/servers.ts";
 import { removeDirectory, temporaryDirectory } from "../../interop/support/processes.ts";
@@ -13,12 +13,12 @@ const SLOTS = 4;
 
 export interface Target {
   readonly kind: ServerKind;
-  /** Lines of zoo.cfg that only this side gets: how a planted difference is made. */
+  /** Lines of zoo.cfg for this side only, to plant a difference. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
 export interface Outcome {
-  /** Everything played, the step with the difference last. */
+  /** All steps that ran. The one with the difference is last. */
   readonly steps: readonly Step[];
   readonly ops: number;
   readonly difference: Difference | undefined;
@@ -27,10 +27,7 @@ export interface Outcome {
   readonly coverage: ReadonlyMap<string, number>;
 }
 
-/**
- * Neither expires sessions nor reaps containers while it runs, so that nothing happens but what is asked for; and
- * neither waits for the disk.
- */
+/** No session expiry or container removal during an episode, so that only requests change the state, and no fsync. */
 const OPTIONS: ServerOptions = {
   config: {
     minSessionTimeout: 30_000,
@@ -97,7 +94,7 @@ async function withServers(
 class Home {
   readonly #profile: Profile;
   readonly #directory: string;
-  /** The one that runs, and the one that takes its place at a swap. */
+  /** The running server, and the one that replaces it at a swap. */
   #targets: readonly [Target, Target];
   #running: RunningServer | undefined;
   #side: Side | undefined;
@@ -164,7 +161,7 @@ async function play(
     const [a, b] = await Promise.all([reference.play(step), subject.play(step)]);
     for (const { entries } of a) for (const entry of entries) count(coverage, entry);
     if (step.kind === "restart") countOne(coverage, step.swap ? "restart, swapped" : "restart");
-    // The sides are histories; who is the reference depends on who holds which at the moment.
+    // A side is a data directory. After a swap, the reference server runs on the other one.
     difference = swapped ? comparer.compare(b, a) : comparer.compare(a, b);
     if (step.kind === "restart" && step.swap) swapped = !swapped;
     seen = a;

@@ -1,7 +1,7 @@
 /**
- * The differences between Apache ZooKeeper and this server that are meant: each with its reason, and matched as
- * narrowly as its cause allows. NOT_SENT lists what random runs leave out because one occurrence would make every
- * later answer incomparable (or would take Apache's server down).
+ * The intended differences between Apache ZooKeeper and this server, each with its reason, and matched as narrowly as
+ * possible. NOT_SENT lists the requests that random runs omit, because one would make all later replies incomparable or
+ * crash Apache's server.
  */
 import type { Op } from "./ops.ts";
 import { type Entry, entryText, type ReplyEntry } from "./replies.ts";
@@ -68,7 +68,7 @@ function isReply(entry: Entry, type: Op["type"]): entry is ReplyEntry {
   return entry.kind === "reply" && entry.op.type === type;
 }
 
-/** Each of the two halves is replaced on reading. */
+/** A UTF-8 decoder replaces each half of Apache's surrogate pair with U+FFFD. */
 function asApacheWrites(text: string): string {
   return text.replaceAll(/[\u{10000}-\u{10ffff}]/gu, "\ufffd".repeat(2));
 }

@@ -1,6 +1,6 @@
 /**
- * Random steps for several clients. What the reference server must not be sent, or what makes the two differ by
- * design in a way that would spread, is not generated: see NOT_SENT in explained.ts, which names each case.
+ * Generates random steps for several clients. It omits requests that would crash the reference server or cause a
+ * lasting, intended difference: see NOT_SENT in explained.ts.
  */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { World } from "./world.ts";
@@ -22,7 +22,7 @@ import {
 } from "./pools.ts";
 import type { Step } from "./side.ts";
 
-/** What an episode is about. */
+/** The mix of operations and the settings of an episode. */
 export interface Profile {
   readonly name: string;
   /** The longest run of requests sent in one write. */
@@ -64,7 +64,7 @@ export const PROFILES: readonly Profile[] = [
     sessions: 5,
     config: { enforceQuota: false, extendedTypesEnabled: false },
   },
-  // The early check looks at what has been applied, too.
+  // The early ACL check also sees only the writes that have been applied.
   {
     name: "eager",
     burstMax: 1,
@@ -84,7 +84,7 @@ const ANY = 3;
 const BARE_CHECK = 13;
 const PERSISTENT = 4;
 const PERSISTENT_RECURSIVE = 5;
-/** Bodies that do not decode: only reads are sent with such (NOT_SENT). */
+/** Malformed bodies are sent only with these reads (see NOT_SENT). */
 const SIMPLE_READS = [3, 4, 6, 8, 9, 12, 17, 18, 22, 101, 103, 104, 105, 106] as const;
 
 export class Generator {
@@ -186,7 +186,7 @@ export class Generator {
     return { kind, slot };
   }
 
-  /** Requests that do not mix with others in one write: answered out of turn, or ending the connection. */
+  /** Requests that are sent on their own, since they are answered out of order or close the connection. */
   #alone(slot: number): Step {
     const prng = this.#prng;
     const op = weighted<Op>(prng, [
@@ -391,7 +391,7 @@ export class Generator {
     ) {
       case "set":
         return [
-          // A quota of a subtree that nothing is written to would never be exceeded.
+          // Create the subtree too, or its quota could never be exceeded.
           create(of.slice("/zookeeper/quota".length), ""),
           create("/zookeeper/quota/a", ""),
           create(of, ""),
@@ -460,7 +460,7 @@ export class Generator {
     ]);
   }
 
-  /** Mostly one that exists. */
+  /** Usually an existing path. */
   #path(): string | null {
     const prng = this.#prng;
     if (prng.chance(1, 25)) return pick(prng, ODD_PATHS);
@@ -468,7 +468,7 @@ export class Generator {
     return this.#newPath();
   }
 
-  /** Mostly a child of one that exists. */
+  /** Usually a child of an existing path. */
   #newPath(): string | null {
     const prng = this.#prng;
     if (prng.chance(1, 25)) return pick(prng, ODD_PATHS);

@@ -1,12 +1,12 @@
 /**
- * The operations of a differential run, as plain data that can be generated, recorded, cut down and printed. Encoded
- * here by hand, not through core/protocol, so that an error there cannot hide itself.
+ * The operations of a differential run, as plain data that can be generated, recorded, shrunk and printed. They are
+ * encoded here without core/protocol, so that a bug there cannot cancel itself out.
  */
 import type { RawAcl } from "../../../core/protocol/data.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 
-/** Text, that many bytes of filling, or null. */
+/** Text, `fill` bytes of padding, or null. */
 export type Data = string | { readonly fill: number } | null;
 export type AclList = readonly RawAcl[] | null;
 export type Paths = readonly (string | null)[] | null;

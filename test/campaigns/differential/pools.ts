@@ -1,4 +1,7 @@
-/** What random operations are made of: few enough names that they meet, and every odd value the server must judge. */
+/**
+ * The values that random operations draw from: few enough names that they conflict, and every edge case that a server
+ * must validate.
+ */
 import type { Prng } from "../../../core/base/prng.ts";
 import { Perms } from "../../../core/protocol/data.ts";
 import type { AclList, Data } from "./ops.ts";
@@ -62,7 +65,7 @@ export const ODD_PATHS: readonly (string | null)[] = [
 ];
 
 const WORLD = { scheme: "world", id: "anyone" } as const;
-/** digest ids of `bob:pw` and `ann:pw2`, whom connections may authenticate as. */
+/** The digest ids of `bob:pw` and `ann:pw2`, which connections may authenticate as. */
 const BOB = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
 export const CREDENTIALS = ["bob:pw", "ann:pw2", "eve", "", "bob:wrong"] as const;
 
@@ -125,7 +128,7 @@ export const INVALID_ACLS: readonly AclList[] = [
   ],
 ];
 
-/** For those who understand them, valid or not. */
+/** Valid and invalid IPv6 ACLs, for servers that support them. */
 export const IPV6_ACLS: readonly AclList[] = [
   "::1",
   "2001:db8::/32",
@@ -163,7 +166,7 @@ export const BROKEN_BODIES = [
 
 export const UNKNOWN_OPCODES = [0, 10, 23, 99, 108, 200, -1, -2, 2_147_483_647] as const;
 
-/** Whole frames after which the server must hang up. */
+/** Frames after which the server must close the connection. */
 export const GARBAGE_FRAMES = [
   "00000000",
   "ffffffff",

@@ -1,7 +1,7 @@
 /**
- * Replies and events as comparable text. What legitimately differs between two servers is replaced by what must
- * agree: session ids by the order in which the sessions were made, times by the zxid they belong to. Everything else,
- * zxids and left-over bytes included, is shown as it came.
+ * Formats replies and events as comparable text. Values that may differ between two servers are normalized: a session
+ * id becomes its order of creation, and a time the zxid that it belongs to. Everything else, including zxids and
+ * trailing bytes, is unchanged.
  */
 import { createHash } from "node:crypto";
 import { Reader } from "../../../core/jute/reader.ts";
@@ -47,7 +47,7 @@ export function entryText(entry: Entry): string {
 /** A time may lie this far from this machine's clock, ms. */
 const CLOCK_TOLERANCE = 600_000;
 
-/** What one server has said so far that its other answers must agree with. */
+/** The session ids and times that one server has returned so far, which its later replies must agree with. */
 export class Names {
   readonly #sessions = new Map<bigint, string>();
   readonly #timeOfZxid = new Map<number, number>();
@@ -184,7 +184,9 @@ function namesText(names: readonly (string | null)[] | null): string {
         .join(" ")}]`;
 }
 
-/** In order, but for runs that an `auth` entry can have made out of an unordered set of the connection's ids. */
+/**
+ * In order, except for the entries that an `auth` entry may have expanded to, since a connection's ids are unordered.
+ */
 function aclText(acl: readonly RawAcl[] | null): string {
   if (acl === null) return "null";
   const texts: string[] = [];

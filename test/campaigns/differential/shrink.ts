@@ -1,12 +1,12 @@
 /**
- * Cuts a sequence that shows a difference down to a short one, by playing parts of it on fresh servers: first whole
- * stretches of steps, halving, then the requests inside each step that is left.
+ * Shrinks a sequence that shows a difference, by replaying parts of it on fresh servers: first it removes ranges of
+ * steps, then requests inside the remaining steps.
  */
 import { removalsFromEnd } from "../../../sim/base/delta-debugging.ts";
 import { nameOf } from "./ops.ts";
 import type { Step } from "./side.ts";
 
-/** Enough for every slot to have one. */
+/** How many `open` steps are kept: enough for every slot to have a connection. */
 const OPENS = 12;
 
 /** True if these steps still show a difference. */
@@ -40,7 +40,7 @@ async function lastSteps(steps: readonly Step[], differs: StillDiffers, deadline
   return steps;
 }
 
-/** Whole clients and whole kinds of requests first: each is one try. */
+/** Tries to remove whole clients and whole request types, with one run for each. */
 async function shrinkByTrait(
   steps: readonly Step[],
   differs: StillDiffers,

@@ -1,6 +1,6 @@
 /**
- * One of the two histories of a differential run: plays steps over several connections against whichever server holds
- * that history's data, and writes down what each connection sees, in the order it sees it.
+ * One side of a differential run: a data directory, and whichever server currently runs on it. Plays steps over several
+ * connections, and records what each connection receives, in order.
  */
 import type { OpCode } from "../../../core/protocol/op-codes.ts";
 import { Reader } from "../../../core/jute/reader.ts";
@@ -9,11 +9,11 @@ import { decodeEvent, decodeReply, type Entry, Names, type ReplyEntry } from "./
 import { passwordOf } from "./password.ts";
 import { frame, Wire } from "./wire.ts";
 
-/** What a test does next; `slot` is a client that owns one session at a time and at most one connection. */
+/** A step of an episode. `slot` is a client, with one session and at most one connection at a time. */
 export type Step =
   /** A new session. `readOnly` undefined leaves the byte out. */
   | { readonly kind: "open"; readonly slot: number; readonly timeout: number; readonly readOnly: boolean | undefined }
-  /** The slot's session again on a new connection, while the old one may still be there. */
+  /** Resumes the slot's session on a new connection, while the old one may still be open. */
   | {
       readonly kind: "resume";
       readonly slot: number;
@@ -27,7 +27,7 @@ export type Step =
   | { readonly kind: "ops"; readonly slot: number; readonly ops: readonly Op[]; readonly xid?: number }
   /** Bytes that are no request, after which the server is expected to close. */
   | { readonly kind: "garbage"; readonly slot: number; readonly hex: string }
-  /** Every connection catches up with its events. */
+  /** Every connection reads its pending events. */
   | { readonly kind: "flush" }
   /** Both servers are killed and start again, on their own data or, with `swap`, on each other's. */
   | { readonly kind: "restart"; readonly swap: boolean };
@@ -91,7 +91,7 @@ export class Side {
     }
   }
 
-  /** Plays one step. A step that does not fit the slot's state (its reason was cut away) does nothing. */
+  /** Plays one step. It does nothing if it does not fit the slot's state, as happens after shrinking. */
   async play(step: Step): Promise<Seen[]> {
     if (step.kind === "flush") return this.#flush(-1, false);
     if (step.kind === "restart") {
@@ -201,7 +201,10 @@ export class Side {
     ];
   }
 
-  /** The order in which a closing session's ephemerals go is unspecified, so what others see of it is sorted. */
+  /**
+   * Closes the session. Its ephemerals are deleted in an unspecified order, so the other connections' events are
+   * sorted.
+   */
   async #close(slot: Slot): Promise<Seen[]> {
     const at = this.#slots.indexOf(slot);
     const before = await this.#flush(at, false);

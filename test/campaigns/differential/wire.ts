@@ -57,7 +57,7 @@ export class Wire {
     return Buffer.from(frame.buffer);
   }
 
-  /** Ends the connection without a word. */
+  /** Closes the socket without a closeSession request. */
   drop(): void {
     this.#socket.destroy();
     this.#end();

@@ -1,12 +1,15 @@
-/** What the generator knows of the reference server, learned from its replies: enough to aim, not a second server. */
+/**
+ * The paths that the generator has learned from the reference server's replies, so that it can pick existing nodes. It
+ * is only approximate.
+ */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Op } from "./ops.ts";
 import type { Entry } from "./replies.ts";
 import type { Side } from "./side.ts";
 
-/** Above this the generator's reads and deletes have plenty to aim at. */
+/** Enough paths for the generator's reads and deletes. */
 const PATHS_MAX = 200;
-/** The oldest paths are used more, so that clients and watches meet. */
+/** The oldest paths are picked more often, so that clients and watches interact. */
 const FAVOURITES = 16;
 
 export class World {

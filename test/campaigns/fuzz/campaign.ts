@@ -4,7 +4,7 @@ import type { FuzzOptions, FuzzReport } from "./fuzzer.ts";
 import { Finding, fuzz } from "./fuzzer.ts";
 
 /** Milliseconds that one frame, or the end of an episode, may take. */
-const PATIENCE = 60_000;
+const HANG_MS = 60_000;
 const MIB = 1024 * 1024;
 
 /** `position` is shared memory for the current episode and frame. Returns the report, or a finding's message. */
@@ -43,7 +43,7 @@ export const campaign: Campaign<FuzzOptions> = {
         const now = `--seed ${options.seed} --episode ${position[0]}, after ${position[1]} frames`;
         if (now === before) resolve(`${now}: a frame that never ends`);
         before = now;
-      }, PATIENCE);
+      }, HANG_MS);
     });
     const report = await Promise.race([
       hung,

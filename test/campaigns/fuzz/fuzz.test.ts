@@ -9,21 +9,21 @@ import { Finding, fuzz } from "./fuzzer.ts";
 
 const SMALL = { seed: 1, frames: 20_000, framesPerEpisode: 2_000 };
 
-test("twenty thousand hostile frames: no throw, every closure as ZooKeeper's, nobody else disturbed, all recovered", () => {
+test("20,000 hostile frames: the server never throws, closes connections as ZooKeeper does, serves others, and recovers its data", () => {
   const report = fuzz(SMALL);
   expect(report).toMatchObject({ frames: 20_000, episodes: 10, recoveries: 10 });
   expect(report.framesAccepted).toBeGreaterThan(15_000);
   expect(report.txns).toBeGreaterThan(8_000);
-  // The generator reaches what it is there for.
+  // Check that the generator reaches many different cases.
   expect(report.closures.size).toBeGreaterThan(10);
 });
 
-test("the same seed does the same", () => {
+test("the fuzzer is deterministic for a seed", () => {
   const once = fuzz({ seed: 7, frames: 2000 });
   expect(fuzz({ seed: 7, frames: 2000 })).toEqual(once);
 });
 
-/** What the fuzzer says of a server that is broken so. */
+/** The fuzzer's finding for a server with this planted bug. */
 function finding(wrap: (server: StandaloneServer) => Actor): string {
   try {
     fuzz({ ...SMALL, wrap });
@@ -34,7 +34,7 @@ function finding(wrap: (server: StandaloneServer) => Actor): string {
   return "nothing";
 }
 
-/** The server, but for some of its handlers. */
+/** The server with some of its handlers replaced. */
 function broken(server: StandaloneServer, handlers: Partial<Actor>): Actor {
   const actor: Actor = {
     onStarted: (cx) => server.onStarted(cx),
@@ -51,7 +51,7 @@ function broken(server: StandaloneServer, handlers: Partial<Actor>): Actor {
   return { ...actor, ...handlers };
 }
 
-/** `cx` with one of its verbs replaced. */
+/** `cx` with one of its methods replaced. */
 function instead(cx: Context, verb: "send" | "close", call: (...args: never[]) => void): Context {
   return new Proxy(cx, {
     get(target, key) {
@@ -62,7 +62,7 @@ function instead(cx: Context, verb: "send" | "close", call: (...args: never[]) =
   });
 }
 
-test("a handler that throws on a list of -1 entries is found", () => {
+test("the fuzzer finds a handler that throws on a list of -1 entries", () => {
   const endsSo = (bytes: Uint8Array): boolean => bytes.length > 8 && bytes.subarray(-4).every((byte) => byte === 255);
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {
@@ -74,7 +74,7 @@ test("a handler that throws on a list of -1 entries is found", () => {
   expect(finding(wrap)).toMatch(/--seed 1 --episode \d+, after \d+ frames: RangeError: a count of -1/);
 });
 
-test("a server that now and then forgets to close a connection is found", () => {
+test("the fuzzer finds a server that sometimes fails to close a connection", () => {
   let closures = 0;
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {
@@ -86,7 +86,7 @@ test("a server that now and then forgets to close a connection is found", () => 
   expect(finding(wrap)).toMatch(/did not close its connection/);
 });
 
-test("a server that loses one reply in five hundred is found", () => {
+test("the fuzzer finds a server that loses one reply in five hundred", () => {
   let sends = 0;
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {
@@ -98,7 +98,7 @@ test("a server that loses one reply in five hundred is found", () => {
   expect(finding(wrap)).toMatch(/no answer to|where .* was next|a reply to nothing|does not decode|noticed/);
 });
 
-test("a server that runs in circles is found", () => {
+test("the fuzzer finds a server that loops forever", () => {
   let frames = 0;
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {
@@ -111,7 +111,7 @@ test("a server that runs in circles is found", () => {
   expect(finding(wrap)).toMatch(/does not become quiet/);
 });
 
-test("a change that never went through the log is found", () => {
+test("the fuzzer finds a change to the tree that was never logged", () => {
   let frames = 0;
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {

@@ -1,10 +1,10 @@
 /**
- * Hostile clients against a real server, in process and deterministic. Every connection has an {@link Oracle} that says
- * what it must see; one well-behaved session must never notice anything; at the end of an episode the tree must be
- * sound, nothing may have leaked, and recovery must give back exactly what was there.
+ * Fuzzes a server with hostile clients, in process and deterministically. An {@link Oracle} predicts each connection's
+ * replies, and one well-behaved session must be unaffected. At the end of an episode the tree must be consistent,
+ * nothing may have leaked, and recovery must restore the same state.
  *
- * An episode is a server with a configuration and a seed of its own. What goes wrong is thrown as a {@link Finding},
- * which says how to come back to it.
+ * Each episode has its own server, configuration and seed. A failure is thrown as a {@link Finding}, with the flags
+ * that reproduce it.
  */
 import type { ServerConfig } from "../../../core/config.ts";
 import { MULTI_READ_REPLY_MAX_BYTES } from "../../../core/limits.ts";
@@ -15,7 +15,7 @@ import { bytesOf, connectFrame } from "../../support/raw-client.ts";
 import type { BenchOptions, Peer } from "../../support/server-bench.ts";
 import { ServerBench } from "../../support/server-bench.ts";
 import { auditTree, compareTrees } from "../../support/tree-audit.ts";
-import { Citizen } from "./citizen.ts";
+import { WellBehavedClient } from "./well-behaved-client.ts";
 import { Grammar } from "./grammar.ts";
 import { framed, joined, mutate } from "./mutate.ts";
 import { Oracle } from "./oracle.ts";
@@ -24,13 +24,13 @@ export interface FuzzOptions {
   readonly seed: number;
   readonly frames: number;
   readonly framesPerEpisode?: number;
-  /** Only this one, counted from 0: to come back to a finding. */
+  /** Run only this episode, counted from 0, to reproduce a finding. */
   readonly episode?: number;
-  /** Breaks the server, to prove that it shows. */
+  /** Plants a bug in the server, to test the fuzzer. */
   readonly wrap?: BenchOptions["wrap"];
-  /** A clock, for how long the longest event took; milliseconds. */
+  /** A clock in milliseconds, to measure the longest event. */
   readonly clock?: () => number;
-  /** Bytes in use, for the most there ever were. */
+  /** Returns the bytes in use, to measure their peak. */
   readonly memory?: () => number;
   readonly onFrame?: (episode: number, frame: number) => void;
   readonly onEpisode?: (report: FuzzReport) => void;
@@ -38,15 +38,15 @@ export interface FuzzOptions {
 
 export interface FuzzReport {
   episodes: number;
-  /** Sent, of any kind. */
+  /** All frames sent, well-formed or not. */
   frames: number;
   /** Accepted by the server as frames. */
   framesAccepted: number;
   connections: number;
-  /** By the server, and why. */
+  /** The connections that the server closed, by reason. */
   closures: Map<string, number>;
   replies: number;
-  /** Of handlers. */
+  /** Calls of the server's handlers. */
   events: number;
   txns: number;
   recoveries: number;
@@ -59,10 +59,10 @@ export class Finding extends Error {
 }
 
 /** A frame, or a blob of noise, may not keep the server busy for longer than this; in milliseconds. */
-const EVENT_PATIENCE = 3000;
+const EVENT_MS_MAX = 3000;
 const MEMORY_MAX = 1_500 * 1024 * 1024;
 const CONNECTIONS = 8;
-/** How often time may pass until everybody has been answered. */
+/** How often time is advanced while replies are outstanding. */
 const ROUNDS_MAX = 500;
 /** Xid and type. */
 const HEADER = 8;
@@ -87,7 +87,7 @@ export function fuzz(options: FuzzOptions): FuzzReport {
   for (let episode = 0; episode < episodes; episode++) {
     if (options.episode !== undefined && options.episode !== episode) continue;
     const frames = Math.min(perEpisode, options.frames - episode * perEpisode);
-    new Episode(new Prng(options.seed).fork(`episode ${episode}`), frames, options, report, episode).live();
+    new Episode(new Prng(options.seed).fork(`episode ${episode}`), frames, options, report, episode).run();
     report.episodes++;
     options.onEpisode?.(report);
   }
@@ -97,12 +97,12 @@ export function fuzz(options: FuzzOptions): FuzzReport {
 interface Hostile {
   readonly peer: Peer;
   readonly oracle: Oracle;
-  /** Bytes decided on and not yet sent. */
+  /** Bytes that are generated but not yet sent. */
   readonly chunks: Uint8Array[];
   reading: boolean;
   xid: number;
   /** When bytes were last sent on it. */
-  spokeAt: number;
+  sentAt: number;
 }
 
 class Episode {
@@ -115,11 +115,11 @@ class Episode {
   readonly #config: ServerConfig;
   readonly #bench: ServerBench;
   readonly #grammar: Grammar;
-  readonly #citizen: Citizen;
+  readonly #wellBehaved: WellBehavedClient;
   #hostiles: Hostile[] = [];
-  /** Sessions that were had, with what is needed to have them again. */
+  /** Recent sessions, with their passwords for resuming them. */
   #sessions: { readonly id: bigint; readonly passwd: Uint8Array }[] = [];
-  /** Every session id somebody asked for: whoever has it is disconnected, and rightly. */
+  /** The session ids that a connection tried to resume. The server rightly closes their previous connections. */
   readonly #asked = new Map<bigint, number>();
   #lastPayload: Uint8Array = new Uint8Array(8);
   #sent = 0;
@@ -137,10 +137,10 @@ class Episode {
     this.#config = this.#bench.config;
     this.#bench.patience = this.#config.flushDelay;
     this.#grammar = new Grammar(prng.fork("grammar"), this.#config.juteMaxBuffer + 100);
-    this.#citizen = new Citizen(this.#bench, prng.fork("citizen"));
+    this.#wellBehaved = new WellBehavedClient(this.#bench, prng.fork("citizen"));
   }
 
-  live(): void {
+  run(): void {
     try {
       while (this.#sent < this.#frames) this.#act();
       this.#end();
@@ -154,15 +154,15 @@ class Episode {
   #act(): void {
     const prng = this.#prng;
     const roll = prng.below(1000);
-    if (roll < 20) this.#meet();
+    if (roll < 20) this.#settleAndCheck();
     else if (roll < 26) this.#measure(() => this.#bench.pass(prng.below(prng.chance(1, 4) ? 15_000 : 1000)));
     else if (roll < 60) this.#hold();
     else if (roll < 66) this.#change(this.#any());
-    else this.#speak(this.#any());
+    else this.#sendFrame(this.#any());
     this.#hostiles = this.#hostiles.filter((hostile) => !this.#isDone(hostile));
   }
 
-  /** The disk, or the rest of the turn, waits for a while, so that requests pile up. */
+  /** Toggles a stall of the disk or of the end of the turn, so that requests pile up. */
   #hold(): void {
     const bench = this.#bench;
     const held = bench.diskHeld || bench.turnHeld;
@@ -182,12 +182,12 @@ class Episode {
     const peer = bench.accept(`10.${this.#prng.below(3)}.0.1:${1024 + (this.#report.connections % 60_000)}`);
     this.#report.connections++;
     const oracle = new Oracle(this.#config.juteMaxBuffer);
-    const hostile = { peer, oracle, chunks: [], reading: true, xid: 0, spokeAt: bench.now };
+    const hostile = { peer, oracle, chunks: [], reading: true, xid: 0, sentAt: bench.now };
     this.#hostiles.push(hostile);
     return hostile;
   }
 
-  /** A client stops reading, begins again, or goes away. */
+  /** A client stops reading, resumes reading, or disconnects. */
   #change(hostile: Hostile): void {
     if (this.#prng.chance(1, 3)) return this.#measure(() => hostile.peer.cut());
     if (hostile.reading) hostile.peer.stopReading();
@@ -195,7 +195,7 @@ class Episode {
     hostile.reading = !hostile.reading;
   }
 
-  #speak(hostile: Hostile): void {
+  #sendFrame(hostile: Hostile): void {
     this.#options.onFrame?.(this.#episode, this.#sent);
     this.#sent++;
     this.#report.frames++;
@@ -209,7 +209,7 @@ class Episode {
         at = to;
       }
     }
-    // Some of it comes later, between what others send.
+    // Sometimes hold the bytes back, to interleave them with other connections.
     if (prng.chance(1, 5)) return;
     if (prng.chance(1, 3)) {
       const all = joined(...hostile.chunks);
@@ -226,7 +226,7 @@ class Episode {
     let payload = this.#grammar.request(++hostile.xid);
     if (prng.chance(1, 4)) {
       const before = payload;
-      // Mostly below the header: a type nobody knows only ends the connection.
+      // Mostly mutate the body, since an unknown type only closes the connection.
       const header = prng.chance(1, 20) ? 0 : HEADER;
       let body: Uint8Array = payload.subarray(header);
       for (let n = 1 + prng.below(2); n > 0; n--) body = mutate(prng, body, this.#lastPayload);
@@ -266,21 +266,20 @@ class Episode {
     const before = oracle.frames;
     oracle.sending(bytes, this.#bench.state.tree.lastProcessedZxid);
     this.#report.framesAccepted += oracle.frames - before;
-    if (oracle.asked === this.#citizen.session) return peer.cut();
+    if (oracle.asked === this.#wellBehaved.session) return peer.cut();
     if (oracle.asked !== 0n) this.#asked.set(oracle.asked, (this.#asked.get(oracle.asked) ?? 0) + 1);
-    hostile.spokeAt = this.#bench.now;
+    hostile.sentAt = this.#bench.now;
     this.#measure(() => peer.send(bytes));
-    this.#listen(hostile);
+    this.#checkReplies(hostile);
   }
 
-  #listen({ peer, oracle }: Hostile): void {
-    if (peer.unreadBytes > MULTI_READ_REPLY_MAX_BYTES + MARGIN)
-      this.#blame(`${peer.unreadBytes} bytes wait to be read`);
+  #checkReplies({ peer, oracle }: Hostile): void {
+    if (peer.unreadBytes > MULTI_READ_REPLY_MAX_BYTES + MARGIN) this.#fail(`${peer.unreadBytes} bytes wait to be read`);
     if (oracle.closeDue === "a four-letter word") return void peer.takeBytes();
     for (const frame of peer.takeFrames()) {
       this.#report.replies++;
       const wrong = oracle.received(frame);
-      if (wrong !== undefined) this.#blame(wrong);
+      if (wrong !== undefined) this.#fail(wrong);
       if (oracle.session !== 0n && oracle.passwd !== null && this.#sessions.at(-1)?.id !== oracle.session) {
         this.#sessions.push({ id: oracle.session, passwd: oracle.passwd });
         if (this.#sessions.length > 30) this.#sessions.shift();
@@ -288,55 +287,55 @@ class Episode {
     }
   }
 
-  /** Everything comes to rest: every reply must be there, every closure done and justified. */
-  #meet(): void {
+  /** Lets the server settle. Then every reply must have arrived, and every close that is due must have happened. */
+  #settleAndCheck(): void {
     const bench = this.#bench;
     bench.diskHeld = false;
     bench.turnHeld = false;
     this.#measure(() => bench.pass(bench.patience));
-    if (!bench.running) this.#blame(`the server ended: ${bench.halted}`);
-    for (const hostile of this.#hostiles) this.#listen(hostile);
+    if (!bench.running) this.#fail(`the server ended: ${bench.halted}`);
+    for (const hostile of this.#hostiles) this.#checkReplies(hostile);
     // Small limits and a flush delay let requests through a few at a time.
     for (let round = 0; round < ROUNDS_MAX && this.#hostiles.some(awaitsReply); round++) {
       this.#measure(() => bench.pass(1 + bench.patience));
-      for (const hostile of this.#hostiles) this.#listen(hostile);
+      for (const hostile of this.#hostiles) this.#checkReplies(hostile);
     }
-    for (const hostile of this.#hostiles) if (hostile.reading && !hostile.peer.closed) this.#judgeOpen(hostile);
-    this.#citizen.act();
+    for (const hostile of this.#hostiles) if (hostile.reading && !hostile.peer.closed) this.#checkOpen(hostile);
+    this.#wellBehaved.act();
     bench.trace.length = 0;
-    this.#weigh();
+    this.#checkMemory();
   }
 
-  #judgeOpen({ oracle, peer }: Hostile): void {
-    if (oracle.closeDue !== undefined) this.#blame(`${oracle.closeDue} did not close its connection`);
+  #checkOpen({ oracle, peer }: Hostile): void {
+    if (oracle.closeDue !== undefined) this.#fail(`${oracle.closeDue} did not close its connection`);
     const { unanswered } = oracle;
-    if (unanswered !== undefined) this.#blame(`no answer to ${unanswered}`);
-    if (peer.paused) this.#blame("a connection is paused although there is nothing to wait for");
+    if (unanswered !== undefined) this.#fail(`no answer to ${unanswered}`);
+    if (peer.paused) this.#fail("a connection is paused although there is nothing to wait for");
   }
 
   #isDone(hostile: Hostile): boolean {
     const { peer, oracle } = hostile;
     if (!peer.closed) return false;
     if (!hostile.reading) peer.readAgain();
-    this.#listen(hostile);
-    const why = oracle.closeDue ?? this.#excuse(hostile);
-    if (why === undefined) this.#blame("the server closed a connection that did nothing wrong");
+    this.#checkReplies(hostile);
+    const why = oracle.closeDue ?? this.#reasonToClose(hostile);
+    if (why === undefined) this.#fail("the server closed a connection that did nothing wrong");
     const kind = why!.replace(/-?\d+/g, "N");
     this.#report.closures.set(kind, (this.#report.closures.get(kind) ?? 0) + 1);
     return true;
   }
 
-  /** Why a connection that did nothing wrong itself may have been closed. */
-  #excuse({ peer, oracle, reading, spokeAt }: Hostile): string | undefined {
+  /** A valid reason for the server to close a connection that sent nothing wrong. */
+  #reasonToClose({ peer, oracle, reading, sentAt }: Hostile): string | undefined {
     const { sessions } = this.#bench.state;
     if (peer.cutByClient) return "its client went away";
     if (!oracle.welcomed && oracle.unanswered === undefined) return "silence";
-    if (oracle.blurred) return "xids that look like notifications";
+    if (oracle.isAmbiguous) return "xids that look like notifications";
     const session = (oracle.welcomed ? oracle.session : oracle.asked) as SessionId;
     if (!oracle.welcomed && this.#config.connectionThrottle.tokens > 0) return "connection throttle";
     if (!sessions.isLive(session)) return "expiry";
-    // Its connection may be given up a little before its session.
-    if (oracle.welcomed && this.#bench.now - spokeAt >= oracle.timeout) return "idleness";
+    // The server may close an idle connection shortly before its session expires.
+    if (oracle.welcomed && this.#bench.now - sentAt >= oracle.timeout) return "idleness";
     if ((this.#asked.get(session) ?? 0) > 0) return "its session was asked for elsewhere";
     if (!reading) return "it did not read";
     if (this.#config.largeRequestThreshold >= 0) return "large requests";
@@ -350,16 +349,16 @@ class Episode {
       for (const chunk of hostile.chunks.splice(0)) this.#send(hostile, chunk);
     }
     this.#hostiles = this.#hostiles.filter((hostile) => !this.#isDone(hostile));
-    this.#meet();
+    this.#settleAndCheck();
     for (const { peer } of this.#hostiles) if (!peer.closed) peer.cut();
     const bench = this.#bench;
-    this.#citizen.leave();
+    this.#wellBehaved.leave();
     bench.pass(bench.patience);
     const { state } = bench;
-    if (bench.openPeers > 0) this.#blame(`${bench.openPeers} connections are left`);
-    if (state.stats.inProcess !== 0) this.#blame(`${state.stats.inProcess} requests never left the pipeline`);
-    if (state.watches.count !== 0) this.#blame(`${state.watches.count} watches are left`);
-    if (state.stats.counters.has("digest_mismatches_count")) this.#blame("a digest was not as predicted");
+    if (bench.openPeers > 0) this.#fail(`${bench.openPeers} connections are left`);
+    if (state.stats.inProcess !== 0) this.#fail(`${state.stats.inProcess} requests never left the pipeline`);
+    if (state.watches.count !== 0) this.#fail(`${state.watches.count} watches are left`);
+    if (state.stats.counters.has("digest_mismatches_count")) this.#fail("a digest was not as predicted");
     this.#expectNone(auditTree(state.tree, this.#config.digestEnabled));
     this.#recover();
     this.#report.events += bench.events;
@@ -371,12 +370,12 @@ class Episode {
     const { tree, sessions } = bench.state;
     const committed = [...sessions.committed()].map(([id, timeout]) => `${id} ${timeout}`).sort();
     bench.crashAndRestart((_name, unsynced) => this.#prng.below(unsynced + 1));
-    if (!bench.running) this.#blame(`it does not start again: ${bench.halted}`);
+    if (!bench.running) this.#fail(`it does not start again: ${bench.halted}`);
     const { state } = bench;
     this.#expectNone(compareTrees(tree, state.tree));
     this.#expectNone(auditTree(state.tree, this.#config.digestEnabled));
     const recovered = [...state.sessions.committed()].map(([id, timeout]) => `${id} ${timeout}`).sort();
-    if (committed.join() !== recovered.join()) this.#blame("sessions were not recovered as they were");
+    if (committed.join() !== recovered.join()) this.#fail("sessions were not recovered as they were");
     this.#report.recoveries++;
   }
 
@@ -387,24 +386,23 @@ class Episode {
     call();
     const took = clock() - began;
     if (took > this.#report.longestEvent) this.#report.longestEvent = took;
-    if (took > EVENT_PATIENCE) this.#blame(`one frame took ${Math.round(took)} ms`);
+    if (took > EVENT_MS_MAX) this.#fail(`one frame took ${Math.round(took)} ms`);
   }
 
-  #weigh(): void {
+  #checkMemory(): void {
     const bytes = this.#options.memory?.() ?? 0;
     if (bytes > this.#report.memoryMax) this.#report.memoryMax = bytes;
-    if (bytes > MEMORY_MAX) this.#blame(`${bytes} bytes of memory are in use`);
+    if (bytes > MEMORY_MAX) this.#fail(`${bytes} bytes of memory are in use`);
   }
 
   #expectNone(wrong: readonly string[]): void {
-    if (wrong.length > 0)
-      this.#blame(`${wrong.length} things are wrong with the tree: ${wrong.slice(0, 3).join("; ")}`);
+    if (wrong.length > 0) this.#fail(`${wrong.length} things are wrong with the tree: ${wrong.slice(0, 3).join("; ")}`);
   }
 
   #where(): string {
     return `${this.#name}, after ${this.#sent} frames`;
   }
-  #blame(what: string): never {
+  #fail(what: string): never {
     throw new Finding(`${this.#where()}: ${what}`);
   }
 }
@@ -413,7 +411,7 @@ function awaitsReply({ peer, oracle, reading }: Hostile): boolean {
   return reading && !peer.closed && (oracle.unanswered !== undefined || oracle.closeDue !== undefined);
 }
 
-/** Most settings stay as they are; some are small, so that their limits are met. */
+/** Mostly default settings, with some limits made small enough to be reached. */
 function drawConfig(prng: Prng): Partial<ServerConfig> {
   const sometimes = <T extends object>(part: T): T | Record<string, never> => (prng.chance(1, 3) ? part : {});
   const buffer = prng.chance(1, 2) ? 4096 + prng.below(60_000) : 0xfffff;

@@ -1,6 +1,6 @@
 /**
- * Requests as a client might send them: every type, with paths, lists and versions that meet each other often and that
- * are wrong now and then. The bytes are right; making them wrong is mutate.ts's.
+ * Generates well-formed requests of every type, with paths, lists and versions that often conflict and are sometimes
+ * invalid. mutate.ts corrupts their bytes.
  */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -84,8 +84,8 @@ const WEIGHTS: readonly (readonly [type: number, weight: number])[] = [
   [OpCode.closeSession, 1],
   [RARE, 1],
 ];
-/** Not for clients, most of the time not for anybody. */
-const NOBODYS = [OpCode.check, OpCode.createSession, OpCode.error, OpCode.notification, 10, 99, 108];
+/** Types that clients must not send. */
+const INTERNAL_TYPES = [OpCode.check, OpCode.createSession, OpCode.error, OpCode.notification, 10, 99, 108];
 const WEIGHT_SUM = WEIGHTS.reduce((sum, [, weight]) => sum + weight, 0);
 
 export class Grammar {
@@ -113,7 +113,7 @@ export class Grammar {
     let left = this.#prng.below(WEIGHT_SUM);
     for (const [type, weight] of WEIGHTS) {
       left -= weight;
-      if (left < 0) return type === RARE ? this.#pick(NOBODYS) : type;
+      if (left < 0) return type === RARE ? this.#pick(INTERNAL_TYPES) : type;
     }
     return OpCode.ping;
   }

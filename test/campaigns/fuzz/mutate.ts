@@ -1,4 +1,7 @@
-/** Right bytes made wrong, in the ways that parsers fear: counts, lengths, cuts, repeats, other requests' parts. */
+/**
+ * Corrupts valid requests in ways that often break parsers: wrong counts and lengths, truncation, repetition, and parts
+ * of other requests.
+ */
 import type { Prng } from "../../../core/base/prng.ts";
 
 const INTERESTING = [-1, 0, 1, -2, 4, 255, 256, 65_535, 1_048_575, 1_048_576, 0x7fff_ffff, -0x8000_0000, 0x0100_0000];
@@ -7,7 +10,7 @@ function patchInt(bytes: Uint8Array, at: number, value: number): void {
   new DataView(bytes.buffer, bytes.byteOffset).setInt32(at, value);
 }
 
-/** `bytes` with something wrong, or nothing left of it. `other` is a part of another request. */
+/** A corrupted copy of `bytes`, possibly empty. `other` is another request to take parts from. */
 export function mutate(prng: Prng, bytes: Uint8Array, other: Uint8Array): Uint8Array {
   const { length } = bytes;
   const at = prng.below(length + 1);
@@ -47,7 +50,7 @@ export function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** `payload` behind its length, or, when `lying`, behind another one. */
+/** `payload` with its length prefix, or with a wrong one if `lying`. */
 export function framed(prng: Prng, payload: Uint8Array, lying: boolean, frameMax: number): Uint8Array {
   const whole = new Uint8Array(payload.length + 4);
   whole.set(payload, 4);

@@ -1,7 +1,6 @@
 /**
- * What one connection must see, worked out from nothing but the bytes that were sent on it: which replies, in which
- * order, and whether the server had to close it. Written apart from the server's own parsing, and from the
- * conversation's point of view: it knows no tree.
+ * Predicts, from the bytes sent on one connection, which replies it must get, in which order, and whether the server
+ * must close it. It is independent of the server's parser, and does not model the tree.
  */
 import { Reader } from "../../../core/jute/reader.ts";
 import {
@@ -16,15 +15,15 @@ import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import { readWhoAmIResponse } from "../../../core/protocol/responses.ts";
 import { wordOf } from "../../../core/protocol/words.ts";
 
-/** A reply that is owed. */
-interface Owed {
+/** An expected reply. */
+interface Expected {
   readonly xid: number;
   readonly type: number;
-  /** Given at once, out of turn: auth, sasl, types nobody knows. Told from the others by their zxid. */
+  /** It is sent at once, out of order: for auth, sasl and unknown types. Such replies have a zxid of 0 or less. */
   readonly atOnce: boolean;
 }
 
-/** Types of requests that are answered in turn. */
+/** The request types that are answered in order. */
 // prettier-ignore
 const KNOWN: ReadonlySet<number> = new Set<number>([
   OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTTL, OpCode.delete, OpCode.deleteContainer,
@@ -40,21 +39,21 @@ export class Oracle {
   readonly #frameMax: number;
   #sent: Uint8Array = new Uint8Array(0);
   #phase: "greeting" | "open" | "over" = "greeting";
-  #owed: Owed[] = [];
+  #pending: Expected[] = [];
   #welcomed = false;
-  /** The session it has, once the server has said so. */
+  /** The session id from the connect response. */
   session = 0n;
   /** The negotiated timeout. */
   timeout = 0;
   passwd: Uint8Array | null = null;
-  /** The session it asked for; 0 for a new one. */
+  /** The session id in its connect request; 0 for a new session. */
   asked = 0n;
   /** Why the server must close it; undefined while it must not. */
   closeDue: string | undefined;
-  /** Whether the answer to a connect request may be silence. */
+  /** Whether the server may ignore the connect request. */
   mayBeIgnored = false;
-  /** It sent an xid that looks like a notification's: its replies cannot be told apart. */
-  blurred = false;
+  /** It sent the xid of notifications, so its replies cannot be matched to requests. */
+  isAmbiguous = false;
   /** Frames of any kind that the server accepted as such. */
   frames = 0;
 
@@ -63,9 +62,9 @@ export class Oracle {
   }
 
   get unanswered(): string | undefined {
-    if (this.closeDue !== undefined || this.blurred || this.#phase !== "open") return undefined;
+    if (this.closeDue !== undefined || this.isAmbiguous || this.#phase !== "open") return undefined;
     if (!this.#welcomed) return "its connect request";
-    const [first] = this.#owed;
+    const [first] = this.#pending;
     return first === undefined ? undefined : `${opName(first.type)}, xid ${first.xid}`;
   }
   get welcomed(): boolean {
@@ -119,14 +118,14 @@ export class Oracle {
     if (length < 8) return this.#over("a frame shorter than a header");
     const xid = r.int();
     const type = r.int();
-    if (xid === -1) this.blurred = true;
+    if (xid === -1) this.isAmbiguous = true;
     if (type === OpCode.sasl) {
       const token = r.buffer();
       if (r.failed || token === null) return this.#over("a null token");
-      this.#owed.push({ xid, type, atOnce: true });
-    } else if (KNOWN.has(type)) this.#owed.push({ xid, type, atOnce: false });
+      this.#pending.push({ xid, type, atOnce: true });
+    } else if (KNOWN.has(type)) this.#pending.push({ xid, type, atOnce: false });
     else {
-      this.#owed.push({ xid, type, atOnce: true });
+      this.#pending.push({ xid, type, atOnce: true });
       if (type !== OpCode.auth) this.#over(`type ${type}`);
     }
     if (type === OpCode.closeSession) this.#over("closeSession");
@@ -138,18 +137,18 @@ export class Oracle {
     if (!this.#welcomed) return this.#welcome(r);
     const { xid, zxid, err } = readReplyHeader(r);
     if (r.failed) return `a reply of ${frame.length} bytes`;
-    if (this.blurred) return undefined;
+    if (this.isAmbiguous) return undefined;
     if (xid === -1) return checkEvent(r, err);
-    const at = this.#owed.findIndex(({ atOnce }) => atOnce === zxid <= 0);
-    const owed = this.#owed[at];
-    // Whether what follows a closeSession is still looked at depends on how far that has come.
-    if (owed === undefined && this.closeDue === "closeSession" && zxid <= 0) return undefined;
-    if (owed === undefined) return `a reply to nothing, xid ${xid}, err ${err}`;
-    this.#owed.splice(at, 1);
-    const expected = owed.type === OpCode.ping ? -2 : owed.xid;
-    if (xid !== expected) return `a reply to xid ${xid} where ${expected}, ${opName(owed.type)}, was next`;
-    if (owed.atOnce && err !== 0) this.#over(`${opName(owed.type)} answered ${err}`);
-    return err === 0 ? checkBody(r, owed.type) : undefined;
+    const at = this.#pending.findIndex(({ atOnce }) => atOnce === zxid <= 0);
+    const pending = this.#pending[at];
+    // The server may or may not answer requests after a closeSession, depending on its progress.
+    if (pending === undefined && this.closeDue === "closeSession" && zxid <= 0) return undefined;
+    if (pending === undefined) return `a reply to nothing, xid ${xid}, err ${err}`;
+    this.#pending.splice(at, 1);
+    const expected = pending.type === OpCode.ping ? -2 : pending.xid;
+    if (xid !== expected) return `a reply to xid ${xid} where ${expected}, ${opName(pending.type)}, was next`;
+    if (pending.atOnce && err !== 0) this.#over(`${opName(pending.type)} answered ${err}`);
+    return err === 0 ? checkBody(r, pending.type) : undefined;
   }
 
   #welcome(r: Reader): string | undefined {
@@ -159,7 +158,7 @@ export class Oracle {
     this.session = sessionId;
     this.timeout = timeOut;
     this.passwd = passwd.slice();
-    if (timeOut === 0) this.#over("a session that is not");
+    if (timeOut === 0) this.#over("an expired or unknown session");
     return undefined;
   }
 }

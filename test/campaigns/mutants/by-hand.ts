@@ -1,4 +1,7 @@
-/** A small scenario for each mutant that has none in the catalogue. Server 3 leads first, having the highest id. */
+/**
+ * A small scenario for each planted bug that has none in the catalogue. Server 3 leads first, since it has the highest
+ * id.
+ */
 import type { MutantName } from "../../../core/mutants.ts";
 import { SCENARIOS } from "../../../scenarios/catalogue.ts";
 import type { Scenario, ScheduledFault, When } from "../../../sim/index.ts";
@@ -6,7 +9,7 @@ import { scenario } from "../../../sim/index.ts";
 import { memberLine } from "../../../sim/ensemble/ensemble.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 
-type Said = Parameters<typeof scenario>[0];
+type Parts = Parameters<typeof scenario>[0];
 
 function creates(from: number, count: number, every = 20): Step[] {
   return Array.from({ length: count }, (_, i) => ({ at: from + i * every, op: "create", path: `/n${from + i}` }));
@@ -21,8 +24,8 @@ function isolate(host: string, at: number, lasts: number): ScheduledFault {
 function slowDisk(host: string, at: number, by: number): ScheduledFault {
   return { when: { at }, fault: { kind: "slowDisk", host, by, lasts: 2000 } };
 }
-/** One client and what it does. */
-function alone(...steps: Step[]): Said {
+/** A scenario with one client that takes these steps. */
+function alone(...steps: Step[]): Parts {
   return { clients: [{ steps }] };
 }
 const NODE: Step = { at: 300, op: "create", path: "/a" };
@@ -33,11 +36,11 @@ function at(server: string, from = 0): Step {
   return { at: from, op: "reconnect", to: server };
 }
 
-const SAID: Partial<Record<MutantName, Said>> = {
+const PARTS: Partial<Record<MutantName, Parts>> = {
   "snapshot-failure-ends": {
     faults: [
       {
-        // Its first one it must have: there is nothing else to begin from.
+        // Spare its first snapshot, without which it cannot start.
         when: { host: "server1", fact: "adopted", nth: 1 },
         fault: { kind: "diskError", host: "server1", verb: "sync", name: "snapshot.", error: "io", times: 1 },
       },
@@ -171,10 +174,10 @@ const SAID: Partial<Record<MutantName, Said>> = {
 };
 
 export const BY_HAND: ReadonlyMap<MutantName, Scenario> = new Map(
-  Object.entries(SAID).map(([name, said]) => [name as MutantName, scenario({ ...said, name })]),
+  Object.entries(PARTS).map(([name, parts]) => [name as MutantName, scenario({ ...parts, name })]),
 );
 
-/** The written scenario that shows a mutant. Only the storage mutants have none. */
+/** The scenario that shows a planted bug. Only the storage bugs have none. */
 export function writtenFor(name: MutantName): Scenario | undefined {
   return BY_HAND.get(name) ?? SCENARIOS.find(({ mutant }) => mutant === name)?.scenario;
 }

@@ -1,11 +1,11 @@
-/** Finds one mutant from scratch, as `vivarium explore` would: seed after seed until a check fails. */
+/** Searches for one planted bug as `vivarium explore` would: seed after seed, until a check fails. */
 import type { MutantName } from "../../../core/pipeline/state.ts";
 import { STORAGE_MUTANTS } from "../../../core/mutants.ts";
 import { exploreSeed } from "../../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../../sim/index.ts";
 import { shrink } from "../../../sim/shrink/shrink.ts";
 
-/** Of a schedule: what a person has to read. */
+/** The size of a scenario, as a measure of how much there is to read. */
 export interface Size {
   readonly requests: number;
   readonly faults: number;
@@ -17,23 +17,23 @@ export function sizeOf({ clients, faults }: Scenario): Size {
 
 export interface Hunted {
   readonly mutant: MutantName;
-  /** Of each attempt, how many seeds and seconds of one core it took; those that failed have neither. */
+  /** For each successful attempt: the seeds and the seconds of one core that it took. */
   readonly found: readonly { readonly seeds: number; readonly seconds: number }[];
-  /** What the attempts ended with, most frequent first. */
+  /** The violated invariants, most frequent first. */
   readonly invariants: readonly string[];
-  /** Requests and faults of the smallest schedule, and the seconds that it took to get there; undefined: not asked for. */
+  /** The size of the shrunk scenario, and the seconds that shrinking took. Undefined without `shrink`. */
   readonly shrunk: (Size & { readonly seconds: number }) | undefined;
 }
 
 export interface HuntTask {
   readonly mutant: MutantName;
   readonly tries: number;
-  /** Seconds of one core for each. */
+  /** The time limit of each attempt, in seconds of one core. */
   readonly seconds: number;
   readonly shrink: boolean;
 }
 
-/** Attempts begin so far apart that none sees another's seeds. */
+/** The distance between the attempts' first seeds, so that they share none. */
 const APART = 1_000_000;
 const SHRINK_SECONDS = 25;
 

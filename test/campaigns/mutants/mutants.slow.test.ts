@@ -1,4 +1,4 @@
-/** Every bug that can be put back changes something that is looked at, and nothing is wrong without it. */
+/** Every planted bug violates an invariant in its scenario, and the scenario passes without the bug. */
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { expect, test } from "vitest";
@@ -11,7 +11,7 @@ import { ROOT } from "../../support/project.ts";
 import { importsOf } from "../../support/tidy.ts";
 import { writtenFor } from "./by-hand.ts";
 
-/** What real servers are started from. */
+/** The entry points of real servers. */
 const STARTERS = [
   "net/server.ts",
   "net/index.ts",
@@ -20,7 +20,7 @@ const STARTERS = [
   "real/servers/serve.ts",
   "real/servers/member.ts",
 ];
-/** Latencies differ by them, and some bugs take a disk that is slow at the right moment. */
+/** Seeds vary the latencies, and some bugs need a disk that is slow at the right moment. */
 const SEEDS_MAX = 24;
 function wrong(scenario: Scenario, mutants: Mutants): string | undefined {
   const { violation } = runScenario(scenario, { mutants });
@@ -30,7 +30,7 @@ function wrong(scenario: Scenario, mutants: Mutants): string | undefined {
 const WRITTEN = MUTANTS.map(({ name }) => name).filter((name) => !STORAGE_MUTANTS.some((other) => other === name));
 
 // test/sim/explore/standalone.slow.test.ts searches for the storage mutants.
-test.each(WRITTEN)("%s is seen where it is provoked", (name) => {
+test.each(WRITTEN)("the planted bug %s violates an invariant in its scenario, which passes without it", (name) => {
   const scenario = writtenFor(name)!;
   expect(wrong(scenario, new Set())).toBeUndefined();
   const seeds = Array.from({ length: SEEDS_MAX }, (_, i) => scenario.seed + i);
@@ -38,11 +38,11 @@ test.each(WRITTEN)("%s is seen where it is provoked", (name) => {
   expect(isSeen).toBe(true);
 });
 
-test("each mutant is named once", () => {
+test("the names of planted bugs are unique", () => {
   expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
 });
 
-test("what mutants break are invariants that there are", () => {
+test("every invariant that a planted bug lists exists", () => {
   for (const { name, breaks } of MUTANTS) {
     for (const id of breaks.replace("data model", "").split(" ")) {
       if (id !== "") expect(invariantOf(id), `${name} breaks ${id}`).toBeDefined();
@@ -50,7 +50,7 @@ test("what mutants break are invariants that there are", () => {
   }
 });
 
-test("nothing that a real server is started from, or configured with, knows of mutants", () => {
+test("no entry point or configuration of a real server can enable a planted bug", () => {
   const reached = new Set<string>(STARTERS);
   for (const file of reached) {
     const text = readFileSync(join(ROOT, file), "utf8");
@@ -59,6 +59,6 @@ test("nothing that a real server is started from, or configured with, knows of m
       if (name.startsWith(".")) reached.add(normalize(join(dirname(file), name)));
     }
   }
-  // The walk has come to where they are.
+  // Check that the walk over the imports reached the planted bugs.
   expect([...reached]).toContain("core/mutants.ts");
 });

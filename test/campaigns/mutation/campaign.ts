@@ -1,4 +1,7 @@
-/** A first campaign records which seeds reach each mutation; only those are run again with it. */
+/**
+ * Mutation testing of the server by the simulator. A first campaign records which seeds reach each mutation, and only
+ * those are rerun with it.
+ */
 import { whole } from "../../../cli/options/integer.ts";
 import { temporaryDirectory } from "../../interop/support/processes.ts";
 import type { Campaign } from "../runner.ts";

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { fork } from "node:child_process";
 import type { Result, Task } from "./worker.ts";
 
-/** Some twenty times what the slowest seed takes. */
+/** About twenty times what the slowest seed takes. */
 const HUNG_AFTER = 20_000;
 
 export class Child {

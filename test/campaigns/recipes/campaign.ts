@@ -2,10 +2,10 @@ import { simulate } from "../../../testing/index.ts";
 import type { Campaign, SeedRange } from "../runner.ts";
 import { onlyOption, range, seedRange } from "../runner.ts";
 import { EXACTLY_ONCE } from "./exactly-once.ts";
-import { KEEPING } from "./keeping.ts";
+import { CONVERGING } from "./converging.ts";
 import { LOCKS } from "./locks.ts";
 
-export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...KEEPING];
+export const CLAIMS = [...LOCKS, ...EXACTLY_ONCE, ...CONVERGING];
 
 /** Resolves with the report of the first failure, if any. */
 export function work(options: { name: string; seed: number; runs: number }): Promise<string | undefined> {

@@ -1,4 +1,4 @@
-/** What a recipe says of itself, put to the test: processes that use it while everything goes wrong. */
+/** Helpers for claims. A claim tests one recipe's guarantee, with processes that use it under generated faults. */
 import type { Millis } from "../../../core/actor.ts";
 import type { ZooKeeper } from "../../../core/client/index.ts";
 import { isZooKeeperError } from "../../../core/client/index.ts";
@@ -11,8 +11,8 @@ export interface Claim {
   readonly body: (world: World) => void;
 }
 
-/** Does `work` from its beginning with one session after the other, until one lasts to its end. */
-export async function persist(
+/** Runs `work`, and starts it over in a new session whenever the session expires. */
+export async function inSessions(
   { connect }: Environment,
   sessionTimeout: Millis,
   work: (zk: ZooKeeper) => Promise<void>,
@@ -28,17 +28,24 @@ export async function persist(
   }
 }
 
+export const RESTARTED = { restartAfter: 50 };
+
+/** Starts a process that does `work` with {@link inSessions}, and restarts after errors. */
+export function startClient(world: World, name: string, work: (zk: ZooKeeper, env: Environment) => Promise<void>) {
+  return world.process(name, (env) => inSessions(env, drawTimeout(env), (zk) => work(zk, env)), RESTARTED);
+}
+
 export function sessionsOf({ connect }: Environment, sessionTimeout: Millis): Sessions {
   return new Sessions((carried) => connect({ sessionTimeout, ...carried }));
 }
 
-/** Sessions of different lengths, so that not everybody's ends at once. */
+/** A random session timeout, so that sessions do not all expire at once. */
 export function drawTimeout({ random }: Environment): Millis {
   return 400 + 200 * Math.floor(random() * 5);
 }
 
-/** Is in the room as long as the lock says that one may be, and no longer than `lasts`. */
-export async function believe(
+/** Stays in the critical section for `lasts`, or until the lock is lost. */
+export async function holdWhileHeld(
   lock: Lock,
   enter: () => () => void,
   { sleep }: Environment,
@@ -57,8 +64,8 @@ export async function believe(
   leave();
 }
 
-/** Tokens are given out in growing order. */
-export function growing(world: World): (token: number) => void {
+/** Returns a check that fencing tokens strictly increase. */
+export function increasingTokens(world: World): (token: number) => void {
   let last = 0;
   return (token) => {
     if (token <= last) world.reportViolation("tokens grow", `${token} comes after ${last}`);

@@ -1,35 +1,31 @@
 import { LeaderElection, LeaderLatch, Mutex, ReadWriteLock, Semaphore } from "../../../recipes/index.ts";
 import { exclusive, noOrphans } from "../../../testing/index.ts";
-import type { Environment } from "../../../testing/index.ts";
-import { believe, drawTimeout, growing, persist, sessionsOf } from "./claim.ts";
+import { holdWhileHeld, drawTimeout, increasingTokens, sessionsOf, startClient, RESTARTED } from "./claim.ts";
 import type { Claim } from "./claim.ts";
 
-/** For so many milliseconds after it stood still a process may not have heard yet that it is out. */
+/** Milliseconds after a pause in which a process may not yet know that it has lost the lock. */
 const GRACE = 5;
 const NAMES = ["ann", "bob", "cat"];
-const RESTARTED = { restartAfter: 50 };
 
 const mutex: Claim = {
   name: "mutex",
   body(world) {
     const mutex = exclusive(world, "the mutex", { grace: GRACE });
-    const give = growing(world);
+    const checkToken = increasingTokens(world);
     for (const name of NAMES) {
-      const main = (its: Environment): Promise<void> =>
-        persist(its, drawTimeout(its), async (zk) => {
-          const locks = new Mutex(zk, "/locks/one");
-          for (let round = 0; round < 3; round++) {
-            const signal = its.random() < 0.2 ? AbortSignal.timeout(100) : undefined;
-            const lock = await locks.acquire({ signal }).catch((error: unknown) => {
-              if (signal?.aborted !== true) throw error;
-            });
-            if (lock === undefined) continue;
-            give(lock.token);
-            await believe(lock, () => mutex.enter(), its, its.random() * 600);
-            await lock.release();
-          }
-        });
-      world.process(name, main, RESTARTED);
+      startClient(world, name, async (zk, env) => {
+        const locks = new Mutex(zk, "/locks/one");
+        for (let round = 0; round < 3; round++) {
+          const signal = env.random() < 0.2 ? AbortSignal.timeout(100) : undefined;
+          const lock = await locks.acquire({ signal }).catch((error: unknown) => {
+            if (signal?.aborted !== true) throw error;
+          });
+          if (lock === undefined) continue;
+          checkToken(lock.token);
+          await holdWhileHeld(lock, () => mutex.enter(), env, env.random() * 600);
+          await lock.release();
+        }
+      });
     }
     noOrphans(world, "/locks/one");
   },
@@ -39,22 +35,17 @@ const readWriteLock: Claim = {
   name: "read-write-lock",
   body(world) {
     const fits = (kinds: readonly string[]): boolean => kinds.length < 2 || !kinds.includes("writer");
-    const shelf = exclusive(world, "a writer is alone", { grace: GRACE, fits });
+    const section = exclusive(world, "a writer is alone", { grace: GRACE, fits });
     for (const name of [...NAMES, "dan"]) {
-      world.process(
-        name,
-        (its) =>
-          persist(its, drawTimeout(its), async (zk) => {
-            const locks = new ReadWriteLock(zk, "/locks/shelf");
-            for (let round = 0; round < 3; round++) {
-              const kind = its.random() < 0.5 ? "writer" : "reader";
-              const lock = await (kind === "writer" ? locks.write : locks.read).acquire();
-              await believe(lock, () => shelf.enter(kind), its, its.random() * 400);
-              await lock.release();
-            }
-          }),
-        RESTARTED,
-      );
+      startClient(world, name, async (zk, env) => {
+        const locks = new ReadWriteLock(zk, "/locks/shelf");
+        for (let round = 0; round < 3; round++) {
+          const kind = env.random() < 0.5 ? "writer" : "reader";
+          const lock = await (kind === "writer" ? locks.write : locks.read).acquire();
+          await holdWhileHeld(lock, () => section.enter(kind), env, env.random() * 400);
+          await lock.release();
+        }
+      });
     }
     noOrphans(world, "/locks/shelf");
   },
@@ -63,21 +54,16 @@ const readWriteLock: Claim = {
 const semaphore: Claim = {
   name: "semaphore",
   body(world) {
-    const seats = exclusive(world, "two permits", { grace: GRACE, fits: (kinds) => kinds.length <= 2 });
+    const section = exclusive(world, "two permits", { grace: GRACE, fits: (kinds) => kinds.length <= 2 });
     for (const name of [...NAMES, "dan"]) {
-      world.process(
-        name,
-        (its) =>
-          persist(its, drawTimeout(its), async (zk) => {
-            const semaphore = new Semaphore(zk, "/seats", 2);
-            for (let round = 0; round < 2; round++) {
-              const permit = await semaphore.acquire();
-              await believe(permit, () => seats.enter(), its, its.random() * 500);
-              await permit.release();
-            }
-          }),
-        RESTARTED,
-      );
+      startClient(world, name, async (zk, env) => {
+        const semaphore = new Semaphore(zk, "/seats", 2);
+        for (let round = 0; round < 2; round++) {
+          const permit = await semaphore.acquire();
+          await holdWhileHeld(permit, () => section.enter(), env, env.random() * 500);
+          await permit.release();
+        }
+      });
     }
     noOrphans(world, "/seats/leases");
     noOrphans(world, "/seats/locks");
@@ -87,16 +73,16 @@ const semaphore: Claim = {
 const leaderElection: Claim = {
   name: "leader-election",
   body(world) {
-    const office = exclusive(world, "leading", { grace: GRACE });
-    const give = growing(world);
+    const section = exclusive(world, "leading", { grace: GRACE });
+    const checkToken = increasingTokens(world);
     for (const name of NAMES) {
       world.process(
         name,
-        async (its) => {
-          const sessions = sessionsOf(its, drawTimeout(its));
+        async (env) => {
+          const sessions = sessionsOf(env, drawTimeout(env));
           await new LeaderElection(sessions, "/election", { id: name }).run(async (term) => {
-            give(term.token);
-            await believe(term, () => office.enter(), its, 100 + its.random() * 900);
+            checkToken(term.token);
+            await holdWhileHeld(term, () => section.enter(), env, 100 + env.random() * 900);
           });
           await sessions.close();
         },
@@ -110,16 +96,16 @@ const leaderElection: Claim = {
 const leaderLatch: Claim = {
   name: "leader-latch",
   body(world) {
-    const office = exclusive(world, "leading", { grace: GRACE });
-    const give = growing(world);
+    const section = exclusive(world, "leading", { grace: GRACE });
+    const checkToken = increasingTokens(world);
     for (const name of NAMES) {
       world.process(
         name,
-        async (its) => {
-          const sessions = sessionsOf(its, drawTimeout(its));
-          const onElected = ({ token }: { readonly token: number }): void => give(token);
+        async (env) => {
+          const sessions = sessionsOf(env, drawTimeout(env));
+          const onElected = ({ token }: { readonly token: number }): void => checkToken(token);
           const latch = new LeaderLatch(sessions, "/latch", { id: name, onElected });
-          await believe(await latch.elected(), () => office.enter(), its, its.random() * 900);
+          await holdWhileHeld(await latch.elected(), () => section.enter(), env, env.random() * 900);
           await latch.close();
           await sessions.close();
         },

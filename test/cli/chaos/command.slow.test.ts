@@ -11,7 +11,7 @@ import { CLIENT, CONNECT, invoke, isRunning } from "./invoke.ts";
 
 const JAAS = path.join(import.meta.dirname, "jaas.conf");
 
-/** With a schedule, and a script that has a session. */
+/** Runs chaos with a schedule, on a script that has already opened a session. */
 function start(t: TestContext, words: string[], script = "", faults: unknown[] = []) {
   return invoke(t, words, CONNECT + script, faults);
 }
@@ -91,11 +91,14 @@ test.concurrent("a bug in the last write is found, and CI gets the failing run's
   });
 });
 
-test.concurrent("a command that fails without faults is broken by itself", async (t) => {
-  const output = await invoke(t, CLIENT, `${CONNECT} process.exit(3)`).ends(1);
-  expect(output).toMatch(/without faults FAILED[^]*broken by itself/);
-  expect(output).not.toMatch(/seed 1 |Repeating/);
-});
+test.concurrent(
+  "a command that fails in the run without faults is reported as broken, and no fault is tried",
+  async (t) => {
+    const output = await invoke(t, CLIENT, `${CONNECT} process.exit(3)`).ends(1);
+    expect(output).toMatch(/without faults FAILED[^]*broken by itself/);
+    expect(output).not.toMatch(/seed 1 |Repeating/);
+  },
+);
 
 test.concurrent(
   "a pass has its coverage, and warns of copies that never met and of points beyond --span",
@@ -118,7 +121,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("an outage lets a session outlive its client's belief in it", async (t) => {
+test.concurrent("after an outage, a client that relies on its abandoned session's node fails", async (t) => {
   const script = `for (;;) {
     const zk = await session({ retry: true, expireLocally: true });
     try {
@@ -238,7 +241,7 @@ test.concurrent.for([
   expect(output).toMatch(
     code === 0 ? /1 run passed. Faults struck: 1 latency, 1 expire/ : /check failed: check exited with code 4/,
   );
-  // The service below the shell had its time to shut down.
+  // The service under the wrapper shell was given time to shut down.
   if (code === 0) expect(run.read("client2")).toMatch(/^127\.0\.0\.1:\d+$/);
 });
 

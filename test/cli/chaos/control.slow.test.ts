@@ -49,7 +49,7 @@ async function session(hosts = control.hosts, sessionTimeout = 20_000) {
   return zk;
 }
 
-test("it is on loopback behind a private token, and serve does not have it", async () => {
+test("the control API listens on loopback behind a private token, and serve does not have it", async () => {
   expect(control.url).toMatch(/^http:\/\/127\.0\.0\.1:/);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(ensemble.output).not.toContain(control.token);

@@ -23,7 +23,10 @@ for (const { pid } of [process, spawn("sleep", ["100"], { detached: true }), ...
 
 export const CONNECT = "const zk = await session();";
 
-/** Without `faults` they are placed. The defaults are one server and a session that a busy machine does not lose. */
+/**
+ * Without `faults`, chaos places its own. The defaults are one server, and a session timeout long enough for a busy
+ * machine.
+ */
 export function invoke({ expect, onTestFinished }: TestContext, words: string[], script: string, faults?: unknown[]) {
   const cwd = mkdtempSync(path.join(tmpdir(), "vivarium-chaos-"));
   const file = (...names: string[]) => path.join(cwd, ...names);

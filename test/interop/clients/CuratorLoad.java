@@ -16,7 +16,7 @@ import org.apache.zookeeper.KeeperException;
 
 /**
  * Curator under faults: sessions that count together at the ensemble args[0] until standard input says stop. No two may
- * be told the same count, no count may be lost. (No locks: InterProcessMutex of 5.4 throws "Path cannot be null" when its
+ * get the same count, no count may be lost. (No locks: InterProcessMutex of 5.4 throws "Path cannot be null" when its
  * first connection is lost, on Apache's servers too.) "pause" is answered with "paused" when nothing is under way, until
  * "resume". Prints "enough" when args[1] writes are acknowledged, and at the end "acknowledged N" and "problem ..." lines;
  * exit code 1 when there are any.

@@ -22,8 +22,8 @@ import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.apache.curator.retry.RetryNTimes;
 
 /**
- * Curator's recipes at the command of somebody else. Reads "ID VERB PATH [ARGUMENT]" per line, answers "ID ok VALUE" or "ID
- * failed WHY". What has the same path is done by the same thread, as locks of Curator's belong to threads.
+ * Runs Curator's recipes on command. Reads "ID VERB PATH [ARGUMENT]" per line, answers "ID ok VALUE" or "ID
+ * failed WHY". Commands for one path run on one thread, since Curator's locks belong to threads.
  */
 public class CuratorPeer {
     static CuratorFramework client;

@@ -14,7 +14,7 @@ import org.apache.zookeeper.data.Stat;
 
 /**
  * Apache ZooKeeper's Java client under faults: writes and reads at the ensemble args[0] until standard input says stop,
- * then checks what it was told. "pause" is answered with "paused" when nothing is under way, until "resume". Prints "enough" when
+ * then checks the replies. "pause" is answered with "paused" when nothing is under way, until "resume". Prints "enough" when
  * args[1] writes are acknowledged, and at the end "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
  */
 public class JavaLoad {
@@ -27,7 +27,7 @@ public class JavaLoad {
         T call() throws Exception;
     }
 
-    /** Null when it is not known what came of it. */
+    /** Null if the outcome is unknown. */
     static <T> T attempt(Call<T> call) throws Exception {
         try {
             return call.call();
@@ -49,7 +49,7 @@ public class JavaLoad {
         try {
             again(() -> zk.create(path, "0".getBytes(StandardCharsets.UTF_8), Ids.OPEN_ACL_UNSAFE, mode));
         } catch (KeeperException.NodeExistsException e) {
-            // An earlier try made it.
+            // An earlier attempt created it.
         }
     }
 

@@ -32,7 +32,7 @@
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 
-/* What a handle's watcher has been told; one per handle. */
+/* The events that one handle's watcher has received. */
 struct seen {
   int state;
   int types[32];

@@ -1,4 +1,4 @@
-"""kazoo under faults: writes and reads at the ensemble argv[1] until standard input says stop, then checks what it was told.
+"""kazoo under faults: writes and reads at the ensemble argv[1] until standard input says stop, then checks the replies.
 
 "pause" is answered with "paused" when nothing is under way, until "resume". Prints "enough" when argv[2] writes are
 acknowledged, and at the end "acknowledged N" and "problem ..." lines; exit code 1 when there are any.
@@ -34,7 +34,7 @@ def on_state(state):
 
 
 def again(call, *args, **kwargs):
-    """Until it is known what came of it."""
+    """Retries until the outcome is known."""
     while True:
         try:
             return call(*args, **kwargs)
@@ -43,7 +43,7 @@ def again(call, *args, **kwargs):
 
 
 def attempt(call, *args, **kwargs):
-    """None when that is not known."""
+    """None if the outcome is unknown."""
     try:
         return call(*args, **kwargs)
     except LOST:

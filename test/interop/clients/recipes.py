@@ -241,7 +241,7 @@ def party(zk):
 
 
 def states(zk):
-    """A session survives a lost connection, and its states are told."""
+    """A session survives a lost connection, and its listener gets each state."""
     states = []
     client = connect()
     client.add_listener(lambda state: states.append(state) and None)

@@ -1,4 +1,4 @@
-/** A Java process that does with Curator's recipes what it is told: clients/CuratorPeer.java. */
+/** Controls a Java process that runs Curator's recipes on command: clients/CuratorPeer.java. */
 import * as readline from "node:readline";
 import { compileJava, startJava } from "./java.ts";
 import type { Process } from "./processes.ts";
@@ -40,7 +40,7 @@ export class CuratorPeer {
     return new CuratorPeer(startJava(await compileJava("CuratorPeer", CURATOR_JARS), "CuratorPeer", [connectString]));
   }
 
-  /** Resolves with what it answers. Rejects with the exception that it met. */
+  /** Resolves with its answer, or rejects with the Java exception. */
   ask(verb: Verb, path: string, argument: string | number = ""): Promise<string> {
     const id = String(++this.#asked);
     return new Promise((resolve, reject) => {

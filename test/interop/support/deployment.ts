@@ -1,4 +1,7 @@
-/** What an operator does to real members: write their zoo.cfg, start them in order, and run the commands of docs/procedures.md. */
+/**
+ * An operator's actions on real members: writing zoo.cfg, starting them in order, and running the commands of
+ * docs/procedures.md ("the page").
+ */
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished } from "vitest";
@@ -16,7 +19,7 @@ import { DEFAULTS, repositoryPath, type ServerKind, linesOf } from "./servers.ts
 
 export const TIMEOUT = 60_000;
 export const RECONFIG: Settings = { reconfigEnabled: true, standaloneEnabled: false };
-/** How many nodes each call of {@link write} made that are found, by its label. */
+/** By the label of each {@link write}: how many of its nodes are found. */
 export type Counts = Record<string, number>;
 type Variables = Readonly<Record<string, string | number>>;
 

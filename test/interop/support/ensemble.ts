@@ -1,6 +1,7 @@
 /**
- * Ensembles of real processes on loopback, each member ours or Apache ZooKeeper 3.9, as one likes from start to
- * start over the same data directory. Between the members, and between clients and members, lies a {@link FaultProxy}.
+ * Ensembles of real processes on loopback. Each member can be ours or Apache ZooKeeper 3.9, and can switch at a restart
+ * on the same data directory. All traffic goes through a {@link FaultProxy}. Unlike real/ensemble.ts, it runs the
+ * released command on a plain zoo.cfg, so that other releases can take part.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -11,7 +12,7 @@ import { until } from "../../support/until.ts";
 import { fourLetterWord, freePort, type Process, temporaryDirectory } from "./processes.ts";
 import { DEFAULTS, type LaunchOptions, launchServer, linesOf, type ServerKind, type Settings } from "./servers.ts";
 
-/** What the proxy calls every client; servers go by their names. */
+/** The proxy's name for all clients. */
 export const CLIENTS = "clients";
 
 export interface EnsembleOptions extends Pick<LaunchOptions, "javaFlags" | "apache38"> {
@@ -19,11 +20,11 @@ export interface EnsembleOptions extends Pick<LaunchOptions, "javaFlags" | "apac
   readonly kinds: readonly ServerKind[];
   /** Ids of members that do not vote. */
   readonly observers?: readonly number[];
-  /** Members that the others do not know of and that are not started: reconfig is to let them in. */
+  /** Members that are neither started nor in the others' configuration, for reconfig to add. */
   readonly joiners?: readonly number[];
-  /** Members that stand in the others' configuration and are not started. */
+  /** Members that are in the others' configuration, but are not started. */
   readonly absent?: readonly number[];
-  /** Looks for followers before the others are started: with the highest id it leads. */
+  /** A member that is started before the others. If it has the highest id, it becomes the leader. */
   readonly first?: number;
   /** Lines of zoo.cfg over the defaults below. Both kinds read the same file. */
   readonly config?: Settings;
@@ -33,21 +34,20 @@ export interface EnsembleOptions extends Pick<LaunchOptions, "javaFlags" | "apac
 
 /** How soon a member that is alive answers `srvr`. */
 const WORD_TIMEOUT = 1000;
-/** A leader of Java's listens only once it knows that it leads, which others may know sooner. */
+/** An Apache leader listens only once it knows that it leads, and its followers may know sooner. */
 const QUORUM_RETRY_MS = 500;
 const LOG_TAIL_CHARACTERS = 6000;
 
-/** Short ticks: an election is over in a second, a silent peer is given up after two. */
+/** Short ticks: an election takes a second, and a silent peer times out after two. */
 export const QUICK: Settings = { tickTime: 500, initLimit: 20, syncLimit: 4, maxSessionTimeout: 60_000 };
 
-/** What is wrong with a log, whatever happened around it. */
+/** Log lines that indicate a bug, whatever faults were injected. */
 const ALARM = /invariant|\bcrashed\b|uncaught/i;
 const DIGEST_ALARM = /digests? (mismatch|(are|is) not matching|differs?)/i;
 /**
- * Outside its roles Java raises that alarm for nothing: when it applies txns to a snapshot that a leader sent while it
- * went on (a fuzzy one), be it as it loads its data or as it synchronizes, also with Apache's leader; and when it leaves
- * a role, where ZooKeeperServer.shutdown and the CommitProcessor apply txns at the same time. That the trees come out the
- * same is seen by reading them.
+ * Outside a serving role, Apache logs false digest mismatches: when it applies txns to a fuzzy snapshot while loading
+ * or syncing (with an Apache leader too), and when it leaves a role, where ZooKeeperServer.shutdown and the
+ * CommitProcessor apply txns concurrently. Tests compare the trees by reading them instead.
  */
 const JAVA_LEAVES = /\[main:|ZooKeeperServer@\d+\] - shutting down|Peer state changed: .* synchronization - snap/;
 const JAVA_BEGINS = /QuorumPeer@\d+\] - ((FOLLOWING|LEADING|OBSERVING)\b|Peer state changed: \w+ - broadcast)/;
@@ -64,7 +64,7 @@ export class Member {
   readonly clientPort: number;
   readonly quorumPort: number;
   readonly electionPort: number;
-  /** Where clients find it; the proxy's if there is one. */
+  /** The port for clients: the proxy's, if there is one. */
   publicPort: number;
   readonly #options: EnsembleOptions;
   #process: Process | undefined;
@@ -82,7 +82,7 @@ export class Member {
     writeFileSync(join(this.dataDir, "myid"), `${id}\n`);
   }
 
-  /** What the proxy calls it. */
+  /** Its host name in the proxy. */
   get name(): string {
     return `server${this.id}`;
   }
@@ -157,7 +157,7 @@ export class Member {
     return this.#process?.output.slice(-characters) ?? "";
   }
 
-  /** Lines that no fault of the surroundings explains. */
+  /** The log lines that indicate a bug. */
   alarms(): string[] {
     let inRole = true;
     const alarming = this.log()
@@ -243,14 +243,14 @@ export class Ensemble {
       if (other !== member && options.joiners?.includes(other.id) === true) continue;
       const [quorum, election] = await this.#portsFor(member, other);
       const role = observers.includes(other.id) ? ":observer" : "";
-      // Without the proxy the line is what reconfig works on, and says everything.
+      // Without the proxy the line has the role and client address too, as reconfig needs.
       const client = this.proxy === undefined ? `${role || ":participant"};127.0.0.1:${other.clientPort}` : role;
       settings[`server.${other.id}`] = `127.0.0.1:${quorum}:${election}${client}`;
     }
     writeFileSync(member.configFile, [...linesOf(settings), ""].join("\n"));
   }
 
-  /** At which ports `member` finds `other`. */
+  /** The quorum and election ports at which `member` reaches `other`. */
   async #portsFor(member: Member, other: Member): Promise<readonly [number, number]> {
     const { proxy } = this;
     const { name: to, quorumPort, electionPort } = other;
@@ -279,12 +279,12 @@ export class Ensemble {
     return Promise.all(this.members.map((member) => member.mode()));
   }
 
-  /** What the configuration says of a member, without a proxy. */
+  /** A member's `server.N` line, without a proxy. */
   static lineOf({ id, quorumPort, electionPort, clientPort }: Member, role = "participant"): string {
     return `server.${id}=127.0.0.1:${quorumPort}:${electionPort}:${role};127.0.0.1:${clientPort}`;
   }
 
-  /** The one that says it leads; of several the last, undefined while there is none. */
+  /** The member that reports leading: the last, if several do, and undefined if none does. */
   async leader(): Promise<Member | undefined> {
     const modes = await this.modes();
     return this.members.findLast((_, index) => modes[index] === "leader" || modes[index] === "standalone");

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from "vitest";
 import { type RunningServer, type ServerOptions, serverUnderTest, startServer } from "./servers.ts";
 
-/** Settings of the servers that clients are run against: short ticks, every kind of node, frequent reaping. */
+/** Settings for client tests: short ticks, all node types, and frequent container checks. */
 const CLIENT_SERVER: ServerOptions = {
   config: { tickTime: 1000, minSessionTimeout: 2000, maxSessionTimeout: 60_000, extendedTypesEnabled: true },
   properties: { "znode.container.checkIntervalMs": 500 },

@@ -26,7 +26,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 export interface SpawnOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
-  /** Output is appended to this file instead of being collected in memory: for processes that run long and say much. */
+  /** Append output to this file instead of collecting it in memory, for long-running processes. */
   readonly outputFile?: string;
 }
 
@@ -53,7 +53,7 @@ export class Process {
         this.#output = (this.#output + text).slice(-OUTPUT_CHARACTERS_MAX);
       });
     }
-    // The child may be gone before what we type reaches it; its exit code tells.
+    // The child may exit before its input is written; its exit code reports that.
     this.child.stdin?.on("error", () => {});
     this.#ended = new Promise((resolve) => {
       this.child.once("error", (error) => {

@@ -22,7 +22,7 @@ export interface Answer {
 export interface Session {
   readonly id: bigint;
   readonly password: Buffer;
-  /** Servers that are behind this must refuse. */
+  /** A server that has not reached this zxid must refuse the connection. */
   readonly lastZxidSeen?: number;
 }
 
@@ -42,7 +42,7 @@ export class RawClient {
     void this.#receive();
   }
 
-  /** A new session, or `resume` again. Fails when the server refuses. */
+  /** Opens a new session, or resumes one. Fails if the server refuses. */
   static async connect(port: number, timeout = 30_000, resume?: Session): Promise<RawClient> {
     const wire = await Wire.connect(port);
     const { id = 0n, password = new Uint8Array(16), lastZxidSeen = 0 } = resume ?? {};
@@ -61,7 +61,10 @@ export class RawClient {
     return this.#wire.closed;
   }
 
-  /** The answer, or undefined if the connection ended first. Pings are its own affair: `op` is none. */
+  /**
+   * Resolves with the reply, or undefined if the connection ended first. `op` must not be a ping: the client sends
+   * those itself.
+   */
   send(op: Op): Promise<Answer | undefined> {
     const xid = ++this.#xid;
     const answer = new Promise<Answer | undefined>((resolve) => {
@@ -89,7 +92,7 @@ export class RawClient {
     this.drop();
   }
 
-  /** Leaves the session behind. */
+  /** Closes the connection without closing the session. */
   drop(): void {
     clearInterval(this.#pings);
     this.#wire.drop();

@@ -34,7 +34,7 @@ export interface ServerOptions extends Pick<LaunchOptions, "apache38"> {
   readonly dataDir?: string;
   /** Lines of zoo.cfg over the defaults below. */
   readonly config?: Settings;
-  /** What Apache takes only as a Java system property and ours as a key of zoo.cfg. */
+  /** Settings that Apache takes only as Java system properties, and ours as keys of zoo.cfg. */
   readonly properties?: Settings;
   /** How long it may take to serve, ms. */
   readonly startTimeout?: number;
@@ -51,7 +51,7 @@ export interface RunningServer {
   log(): string;
   /** SIGTERM, and the exit code. */
   stop(): Promise<number>;
-  /** SIGKILL, and its end. */
+  /** Sends SIGKILL, and waits for the exit. */
   kill(): Promise<void>;
 }
 
@@ -72,7 +72,9 @@ export const DEFAULTS: Settings = {
   preAllocSize: 64,
 };
 
-/** A server of Apache's that is still starting may accept `srvr` and never answer: it is asked again after so many ms. */
+/**
+ * An Apache server that is still starting may accept `srvr` and never answer, so it is asked again after this many ms.
+ */
 const WORD_TIMEOUT = 500;
 
 export function repositoryPath(...parts: readonly string[]): string {

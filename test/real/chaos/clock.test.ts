@@ -9,8 +9,8 @@ const newClock = (...faults: ControlFault[]) =>
 
 test.each<[string, ControlFault[], number]>([
   ["a pause and 2 s of recovery do not count", [pause(3000)], 5000],
-  ["faults that overlap are excused once", [pause(3000), pause(1000)], 5000],
-  ["a fault that never ends counts", [pause(Infinity)], 0],
+  ["the time under overlapping faults is subtracted once", [pause(3000), pause(1000)], 5000],
+  ["the time under a fault that never ends counts toward the timeout", [pause(Infinity)], 0],
   ["a heal ends a fault", [pause(50_000), { kind: "heal" }], 2000],
   ["a scheduled fault may be far longer than the timeout", [pause(90_000)], 92_000],
 ])("%s", (_name, faults, underFaults) => {
@@ -20,7 +20,7 @@ test.each<[string, ControlFault[], number]>([
   expect([clock.underFaults, clock.elapsed]).toEqual([underFaults, 100_000 - underFaults]);
 });
 
-test("the clock stands still for as long as a session is kept away", () => {
+test("the run clock stops while a session is kept disconnected to expire it", () => {
   const clock = newClock();
   for (let now = 0; now <= 20_000; now += 5) clock.advance(now, now <= 10_000);
   expect(clock.elapsed).toBe(8000);
@@ -32,7 +32,7 @@ test("a command that keeps requesting faults still times out", () => {
   expect(clock.elapsed).toBe(10_000);
 });
 
-test("a silence is measured without the time under faults", () => {
+test("a command's silence is measured without the time under faults", () => {
   const clock = newClock();
   clock.struck(pause(1000), 100);
   clock.advance(3500, false);

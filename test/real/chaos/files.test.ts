@@ -1,4 +1,4 @@
-/** What chaos takes from the user's files, and what it writes for CI. */
+/** The files that chaos keeps from a failing run, its reports for CI, and its checks of `--set`. */
 import {
   mkdirSync,
   mkdtempSync,
@@ -59,7 +59,7 @@ test("a campaign that has not finished is an error in junit.xml", () => {
   );
 });
 
-test("reports replace earlier ones, but not a test runner's", () => {
+test("reports overwrite those of an earlier invocation, but not a test runner's files", () => {
   for (const passed of [1, 2]) expect(writeReport(directory, { ...REPORT, passed })).toEqual([]);
   writeFileSync(file("junit.xml"), "<testsuites/>");
   expect(writeReport(directory, { ...REPORT, passed: 3 })).toEqual([

@@ -1,4 +1,4 @@
-/** Which watches wait, and how a hang is explained. */
+/** The watches that chaos tracks for each connection, and the report of a hang. */
 import { expect, test } from "vitest";
 import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -37,7 +37,7 @@ function connection() {
   };
 }
 
-test("a watch waits from its reply until its event or its removal", () => {
+test("a watch is tracked from its reply until it fires or is removed", () => {
   const { ask, event, waiting } = connection();
   ask(OpCode.exists, Code.NONODE, "/absent", true);
   ask(OpCode.getData, Code.NONODE, "/refused", true);
@@ -53,13 +53,13 @@ test("a watch waits from its reply until its event or its removal", () => {
   expect(waiting()).toEqual(["persistent /a"]);
 });
 
-test("watches that are set again after a reconnect wait too", () => {
+test("watches that are restored after a reconnect are tracked too", () => {
   const { ask, waiting } = connection();
   ask(OpCode.setWatches, Code.OK, 0, 0, 1, "/data", 0, 1, "/parent");
   expect(waiting()).toEqual(["data /data", "children /parent"]);
 });
 
-test("a watch on children lists their owners, and paths stay text", () => {
+test("the report of a child watch lists the children's owners, and escapes control characters in paths", () => {
   const owners = new Map([
     ["/q/a", "0x1"],
     ["/q/b", "0x2"],

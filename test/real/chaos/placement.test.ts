@@ -1,4 +1,4 @@
-/** Where faults are placed, against models of commands: each is a list of lines, and retries one whose reply is lost. */
+/** Fault placement, tested on model commands. Each is a list of replies, and retries a request whose reply is lost. */
 import { expect, test } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import type { Category } from "../../../real/chaos/faults.ts";
@@ -16,7 +16,7 @@ type Program = (prng: Prng) => readonly string[];
 const SESSION = "session 1.0 for 2000 ms";
 const reply = (request: string) => `${request}: done, zxid 1:1`;
 
-/** `retried`: the indexes of the lines that the program had to ask for again. */
+/** `retried`: the indexes of the requests that the command had to repeat. */
 function play(lines: readonly string[], schedule: Schedule) {
   const log = new StepLog();
   const struck: Struck[] = [];
@@ -93,11 +93,11 @@ const LATE_BUG: Program = () => [
   ...[...Array(20).fill("setData /jobs"), ...Array(20).fill("create /jobs/job-")].map(reply),
 ];
 
-test("the first run reaches the last kind of write", () => {
+test("the first run already loses the reply to a kind of write that comes last", () => {
   expect(Math.max(...search(LATE_BUG, { runs: 1, faults: ["lost-reply"] }).retried)).toBeGreaterThan(20);
 });
 
-test("a span keeps faults among the first writes, and counts the points beyond it", () => {
+test("--span keeps faults among the first writes, and counts the points beyond it", () => {
   const { placer, retried } = search(LATE_BUG, { span: 8, faults: ["lost-reply"] });
   expect(Math.max(...retried)).toBe(8);
   expect(placer.points).toEqual({ within: 9, beyond: 32 });
@@ -114,7 +114,7 @@ const LOCK: Program = () => [
 const categoriesOf = ({ placer, schedules }: ReturnType<typeof search>) =>
   new Set(schedules.flatMap(({ faults }) => faults.flatMap(({ fault }) => placer.categoryOf(fault) ?? [])));
 
-test("20 runs have every category, in records that a schedule file accepts", () => {
+test("20 runs use every fault category, and their schedules are valid schedule files", () => {
   const result = search(LOCK);
   expect(categoriesOf(result)).toEqual(new Set(CATEGORIES));
   const schema = plannedSchema({
@@ -127,7 +127,7 @@ test("20 runs have every category, in records that a schedule file accepts", () 
   expect(search(LOCK).schedules).toEqual(result.schedules);
 });
 
-test.each(CATEGORIES)("--faults %s places that in every run, and nothing else", (category) => {
+test.each(CATEGORIES)("--faults %s places that fault in every run, and no other", (category) => {
   const result = search(LOCK, { faults: [category], runs: 5 });
   expect(categoriesOf(result)).toEqual(new Set([category]));
   for (const { faults, containerCheck } of result.schedules) {
@@ -154,14 +154,14 @@ test("an outage outlasts the session timeout, finds a holder inside, and holds c
   ]);
 });
 
-test("kinds have no ids, and include the recovery from a fault", () => {
+test("the names of kinds of fault point omit ids, and include points in the recovery from a fault", () => {
   const { coverage } = search(LOCK).placer;
   expect(coverage["reply to delete /lock/_c_*-lock-*"]!["lost-reply"]).toBeGreaterThan(0);
   const recoveries = Object.entries(coverage).filter(([kind]) => kind.startsWith("after lost-reply, "));
   expect(recoveries.some(([, faults]) => faults["lost-reply"]! > 0)).toBe(true);
 });
 
-test("a handshake is only repeated or delayed, since a program may give up if it cannot connect", () => {
+test("a handshake only gets a lost reply or latency, since a program may give up if it cannot connect", () => {
   expect(Object.keys(search(LOCK, { runs: 1 }).placer.coverage["reply to connect"]!)).toEqual([
     "lost-reply",
     "latency",
@@ -173,7 +173,7 @@ test("no reply of a SASL exchange is lost", () => {
   expect(retried).toEqual(new Set([0, 2]));
 });
 
-test("a fault that did not act is not counted", () => {
+test("a fault that had no effect is not counted as tried", () => {
   const placer = new Placer(play(LOCK(new Prng(1)), { ...DEFAULTS, faults: [] }), 1, {
     runs: 1,
     span: Infinity,
@@ -193,7 +193,7 @@ test("a service that only holds its session gets faults while it is idle", () =>
   expect(placer.next(1).faults).toEqual([{ when: { at: 1000 }, fault: { kind: "expire", host: "client1" } }]);
 });
 
-test("clients contend only for a node that both use", () => {
+test("clients count as contending only if they use the same node", () => {
   const log = new StepLog();
   for (const client of ["client1", "client2"])
     for (const line of [SESSION, reply("getData /zookeeper/config"), reply(`create /${client}`)])

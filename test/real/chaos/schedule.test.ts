@@ -14,7 +14,7 @@ function read(text: string | Buffer, given = {}, others = 0) {
 }
 const one = (fault: unknown, when: unknown = { at: 0 }) => JSON.stringify([{ when, fault }]);
 
-test("a file without the newer settings keeps Apache's container check, and is no service", () => {
+test("a schedule file without containerCheck or duration keeps Apache's container interval, and runs no service", () => {
   expect(read('{ "version": 1, "faults": [] }')).toEqual({ ...DEFAULTS, faults: [] });
   const schedule = { ...DEFAULTS, duration: 5, containerCheck: 20, faults: [] };
   expect(read(formatSchedule(schedule))).toEqual(schedule);
@@ -26,7 +26,7 @@ test("a fault may name a command of --with", () => {
   expect(read(text, {}, 1).faults).toHaveLength(1);
 });
 
-test("files may be edited by hand, and options override them", () => {
+test("a hand-edited schedule file is accepted, and options override its settings", () => {
   const text = `\uFEFF// note\r\n{ "clients": 1, "faults": ${one({ kind: "crash", host: "client2", down: "forever" })}, }`;
   for (const saved of [text, Buffer.from(text, "utf16le")])
     expect(read(saved, { clients: 2 })).toMatchObject({ clients: 2, faults: [{ fault: { down: Infinity } }] });

@@ -40,19 +40,19 @@ test("shrinking keeps the faults that are needed, despite one lucky run", async 
   expect(result).toEqual({ faults: needed, isDone: true });
 });
 
-test("an overlap is tied to the first holder, whichever client that is", async () => {
+test("shrinking aims the fault behind an overlap at the first lock holder, whichever client that is", async () => {
   const failed = failedWith([{ when: { at: 300 }, fault: { kind: "expire", host: "client2" } }], undefined, "s");
   expect((await shrunk(failed, (some) => some.length > 0)).faults).toEqual([
     { when: { process: "any", nth: 1, logs: "enters s" }, fault: { kind: "expire", host: "holder" } },
   ]);
 });
 
-test("at the time limit, the best schedule so far stays", async () => {
+test("at the time limit, shrinking keeps the smallest schedule so far", async () => {
   const result = await shrunk(failedWith(faults, faults.slice(0, 4)), () => true, 0);
   expect(result).toEqual({ faults: faults.slice(0, 4), isDone: false });
 });
 
-test("if one run uses up the time, it is the last fault that does more than delay", async () => {
+test("with time for only one run, shrinking tries the last fault that is not just latency", async () => {
   const slow = (): Planned => ({
     when: { at: 0 },
     fault: { kind: "slow", from: "server1", to: "server2", by: 2, lasts: 9 },
@@ -62,7 +62,7 @@ test("if one run uses up the time, it is the last fault that does more than dela
   expect(result.faults).toEqual([cut]);
 });
 
-test("a trigger no longer counts the retry of a fault that is removed", async () => {
+test("when shrinking removes a fault, later triggers no longer count the retry that it caused", async () => {
   const lost = (nth: number): Planned => ({
     when: { says: "create /t-", to: "client1", nth },
     fault: { kind: "cut", from: "client1", to: "servers", how: "reset" },
@@ -74,7 +74,7 @@ test("a trigger no longer counts the retry of a fault that is removed", async ()
   expect(result.faults).toEqual([lost(2)]);
 });
 
-test("a trial of a hang waits twice as long as any run has needed, and a session timeout", () => {
+test("while shrinking a hang, a run times out after twice the longest run so far plus a session timeout", () => {
   const hung = { schedule: { ...DEFAULTS, faults }, pace: { silence: 300, total: 60_000 } };
   expect(hangLimitsFor(hung, { silence: 500, total: 4000 })).toEqual({ silence: 3000, total: 10_000 });
   expect(hangLimitsFor(hung, undefined)).toEqual({ silence: 2600, total: Infinity });

@@ -27,13 +27,13 @@ test.each([
   ["between two scans", []],
   ["after the session was empty", [STRANGERS]],
   ["after its leader had left", [[...STRANGERS, row(11, 1, 10, 10)]]],
-])("a stranger that gets the command's id %s is not a descendant", (_name, tables) => {
+])("an unrelated process that reuses the command's pid %s is not a descendant", (_name, tables) => {
   const descendants = new Descendants(10);
   for (const table of [[...STRANGERS, ROOT], ...tables]) descendants.groupsIn(table);
   expect(descendants.groupsIn([...STRANGERS, row(10, 1, 10, 10, "late"), row(12, 10, 12, 10)])).toEqual([]);
 });
 
-test("this process is in the table, by /proc and by ps", () => {
+test("the process table lists this process, whether read from /proc or from ps", () => {
   const [own, byPs] = [processTable()!, readPs()].map((table) => table.find(({ pid }) => pid === process.pid));
   expect(own).toMatchObject({ parent: process.ppid });
   expect(byPs).toMatchObject({ parent: process.ppid, group: own!.group });

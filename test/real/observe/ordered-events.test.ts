@@ -1,4 +1,4 @@
-/** What real servers told is held against itself: the judge of `vivarium replay --real` can say no. */
+/** The checks of `vivarium replay --real` find violations in the events of real servers. */
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -13,13 +13,13 @@ import { ClientHistory } from "../../../sim/workload/history.ts";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-testimony-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-/** Facts as processes told them: `at` is when, their order is that in which they came in. */
+/** The facts are listed in order of arrival; `at` is when each happened. */
 function violationsIn(
   ...facts: readonly (readonly [at: number, host: string, name: FactName, a: number, b?: number])[]
 ) {
   const events = new OrderedEvents();
   for (const [at, host, name, a, b = 0] of facts) events.add(at, (listener) => listener.fact(host, name, a, b));
-  const blamed: string[] = [];
+  const violations: string[] = [];
   const history = new ClientHistory(
     () => 0,
     () => 0,
@@ -30,14 +30,14 @@ function violationsIn(
     logs: new Logs(root),
     began: 100,
     tip: 0,
-    report: (invariant, what) => void blamed.push(`${invariant}: ${what}`),
+    report: (invariant, what) => void violations.push(`${invariant}: ${what}`),
   });
-  return blamed;
+  return violations;
 }
 
 const EPOCH = 0x1_0000_0000;
 
-test("two leaders of one epoch are found, and trees that differ after the same transaction", () => {
+test("the checks report two leaders in one epoch, and digests that differ after the same txn", () => {
   expect(violationsIn([1, "server1", "established", 1], [2, "server2", "established", 1])).toEqual([
     "I2: server2 leads epoch 1, which server1 has led",
   ]);
@@ -46,14 +46,14 @@ test("two leaders of one epoch are found, and trees that differ after the same t
   ]);
 });
 
-test("what came in late is heard when it was decided", () => {
+test("events are checked in the order of their timestamps, not of their arrival", () => {
   expect(violationsIn([5, "server1", "proposed", EPOCH + 1], [1, "server1", "established", 1])).toEqual([]);
   expect(violationsIn([1, "server1", "proposed", EPOCH + 1], [5, "server1", "established", 1])).toEqual([
     "I1: server1 proposed 1:1, but that epoch has no leader yet",
   ]);
 });
 
-test("a slower scenario takes longer in everything, and is the same in all else", () => {
+test("slowing a scenario scales all its times and changes nothing else", () => {
   const quick = scenario({
     config: { tickTime: 100, snapCount: 7, purgeInterval: 0 },
     ensemble: { syncLimit: 5, maxTimeToWaitForEpoch: -1 },

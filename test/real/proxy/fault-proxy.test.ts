@@ -1,4 +1,4 @@
-/** The network of `vivarium replay --real`: what goes wrong with it, seen by sockets at both ends. */
+/** The fault proxy, as seen by the sockets at both ends. */
 import net from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { FaultProxy } from "../../../real/proxy/fault-proxy.ts";
@@ -8,7 +8,7 @@ import { Writer } from "../../../core/jute/writer.ts";
 import { readGreeting, writeGreeting } from "../../../core/protocol/election-messages.ts";
 import { until } from "../../support/until.ts";
 
-/** One end of a connection and what it has heard. */
+/** One end of a connection, and the data that it has received. */
 class End {
   readonly socket: net.Socket;
   heard: Buffer = Buffer.alloc(0);
@@ -59,7 +59,7 @@ async function connected(): Promise<[client: End, server: End]> {
   return [client, other];
 }
 
-test("nothing passes while a way is blocked, as often as it was blocked, and then all of it; the way back is open", async () => {
+test("a blocked direction delivers its data only after all blocks are lifted; the other direction stays open", async () => {
   const [client, other] = await connected();
   proxy.block("client1", "server1");
   proxy.block("client1", "server1");
@@ -75,17 +75,17 @@ test("nothing passes while a way is blocked, as often as it was blocked, and the
   await until("it is mended", () => other.text === "onetwo");
 });
 
-test("while a way is blocked not even the end of a connection is told", async () => {
+test("a blocked direction also holds back the close of a connection", async () => {
   const [client, other] = await connected();
   proxy.block("client1", "server1");
   client.socket.destroy();
   await until("its own socket closes", () => client.closed);
   other.socket.write("still there?");
   proxy.heal();
-  await until("it is told after all", () => other.closed);
+  await until("the close arrives", () => other.closed);
 });
 
-test("a connection breaks for both, or for one of them until the other speaks", async () => {
+test("a cut resets both ends; a half cut resets one, and the other when it next sends", async () => {
   const [client, other] = await connected();
   expect(proxy.cut("server1", "client1")).toBe(1);
   await until("both see it", () => client.closed && other.closed);
@@ -97,7 +97,7 @@ test("a connection breaks for both, or for one of them until the other speaks", 
   await until("the other learns when it speaks", () => unaware.closed);
 });
 
-test("a host that is not there, or refuses, turns connections down; those that stand go on", async () => {
+test("an absent or refusing host refuses new connections, and existing ones continue", async () => {
   const [client, other] = await connected();
   const end = proxy.refuse({ host: "server1", port: "client", how: "refused" });
   const refused = dial();
@@ -109,11 +109,11 @@ test("a host that is not there, or refuses, turns connections down; those that s
   await connected();
   proxy.setPresent("server1", false);
   const absent = dial();
-  await until("nobody is there", () => absent.closed);
+  await until("the connection is refused", () => absent.closed);
   expect(absent.error).toBe("ECONNREFUSED");
 });
 
-test("what is slow or narrow comes late, and in order", async () => {
+test("a slow or bandwidth-limited link delivers late, but in order", async () => {
   const [client, other] = await connected();
   const [endSlow, endNarrow] = [
     proxy.impair("client1", "server1", { by: 40_000 }),
@@ -127,11 +127,11 @@ test("what is slow or narrow comes late, and in order", async () => {
   client.socket.write("b");
   await until("all of it has come", () => other.heard.length === 10_001);
   expect(other.text).toBe(`${"a".repeat(10_000)}b`);
-  // 40 ms on its way, and 100 for so many bytes. In how many pieces they are read is up to the reader.
+  // 40 ms of latency, and 100 ms for the bandwidth. The number of chunks depends on the reader.
   expect(performance.now() - began).toBeGreaterThanOrEqual(139);
 });
 
-test("a byte can arrive as another", async () => {
+test("garble corrupts a byte in transit", async () => {
   const [client, other] = await connected();
   proxy.garble("client1", "server1", 1);
   client.socket.write("abc");
@@ -139,7 +139,7 @@ test("a byte can arrive as another", async () => {
   expect([...other.heard]).toEqual([0x61, 0x62 ^ 0xff, 0x63]);
 });
 
-test("who reads along hears a message before anything can happen to it, and can have it lost", async () => {
+test("a tap sees a message before it is forwarded, and can drop it with a cut", async () => {
   const [client, other] = await connected();
   const heard: string[] = [];
   const end = proxy.overhear((from, to, bytes, start, stop) => {
@@ -156,7 +156,7 @@ test("who reads along hears a message before anything can happen to it, and can 
   expect(heard.length).toBe(1);
 });
 
-test("who greets on an election port is called back through the proxy", async () => {
+test("the address in an election greeting is rewritten, so that the callback goes through the proxy", async () => {
   const there = { from: "server2", to: "server1", port: "election", target } as const;
   const back = { from: "server1", to: "server2", port: "election", target } as const;
   const [at, callback] = [await proxy.open(there), await proxy.open(back)];
@@ -165,7 +165,7 @@ test("who greets on an election port is called back through the proxy", async ()
   const bytes = Buffer.from(greeting.bytes.subarray(0, greeting.length));
   const socket = net.connect({ port: at, host: "127.0.0.1", noDelay: true });
   ends.push(new End(socket));
-  // In two pieces, the second with what follows.
+  // Send it in two chunks, the second with the bytes that follow it.
   socket.write(bytes.subarray(0, 15));
   socket.write(Buffer.concat([bytes.subarray(15), Buffer.from("more")]));
   const heard = await until("all of it", () => accepted.find(({ text }) => text.endsWith("more"))?.heard);

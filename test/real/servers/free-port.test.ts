@@ -1,4 +1,4 @@
-/** Ports of servers that are down: nobody else is given them. */
+/** The port of a server that is down is not handed out again. */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
@@ -12,12 +12,12 @@ const ASKS = `import(${JSON.stringify(MODULE)}).then(async ({ freePort }) => {
   parentPort.postMessage(ports);
 })`;
 
-test("threads of one process are given different ports, though nobody listens there", async () => {
+test("threads of one process get different ports, even while the ports are unbound", async () => {
   const threads = [1, 2, 3].map(() => new Worker(ASKS, { eval: true }));
   const given = await Promise.all(threads.map(async (thread) => (await once(thread, "message"))[0] as number[]));
   expect(new Set(given.flat()).size).toBe(150);
   const gone = threads.map((thread) => once(thread, "exit"));
-  // What they hold does not keep them.
+  // A thread's reserved block must not keep it alive.
   for (const thread of threads) thread.postMessage("end");
   await Promise.all(gone);
 });

@@ -1,4 +1,4 @@
-/** One test, with simulated servers and with real ones: whoever wrote it need not know which. */
+/** `simulate` with real servers: the same test bodies work as with simulated ones. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { once } from "node:events";
@@ -11,15 +11,15 @@ import { lostReplyAndCrashes } from "../../support/lost-reply-and-crashes.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
-test("answers are lost, servers and processes die: simulated ones", async () => {
+test("a test with a lost reply and crashes passes on simulated servers", async () => {
   await simulate({ runs: 5, faults: [] }, lostReplyAndCrashes);
 });
 
-test("and real ones", async () => {
+test("a test with a lost reply and crashes passes on real servers", async () => {
   await simulate({ real: "vivarium", faults: [] }, lostReplyAndCrashes);
 }, 60_000);
 
-test("processes call each other beside real servers, through the same faults", () =>
+test("real servers: HTTP between processes works, and partitions and crashes affect it", () =>
   simulate({ real: "vivarium", servers: 1, faults: [] }, async (world) => {
     const listen = () => once(http.createServer((_, response) => response.end("up")).listen(80), "listening");
     const api = world.process("api", listen);
@@ -32,7 +32,7 @@ test("processes call each other beside real servers, through the same faults", (
     await expect(fetch("http://api/")).rejects.toThrow("fetch failed");
   }));
 
-test("what goes wrong with real servers is a story too", async () => {
+test("real servers: a violation is reported with a timeline", async () => {
   const failed = simulate({ name: "naive", real: "vivarium", faults: [] }, (world) => {
     const lock = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
@@ -59,7 +59,7 @@ test("what goes wrong with real servers is a story too", async () => {
   expect(message).toMatch(/partition \{(ann|bob)\}/i);
 }, 60_000);
 
-test("whoever asks for servers that there are not is told what there is", async () => {
+test("an invalid VIVARIUM_REAL or VIVARIUM_APACHE is refused, with the valid values", async () => {
   const nothing = (): void => {};
   vi.stubEnv("VIVARIUM_REAL", "yes");
   await expect(simulate({}, nothing)).rejects.toThrow(
@@ -72,7 +72,7 @@ test("whoever asks for servers that there are not is told what there is", async 
   );
 });
 
-test("what servers have is not forgotten while they are down, and a process may die before it begins", async () => {
+test("real servers: the tree stays readable while all are down, and a process can be killed before it starts", async () => {
   const failed = simulate({ real: "vivarium", faults: [] }, async (world) => {
     let isThere = false;
     always(world, "/left stays", () => !isThere || world.tree("/left").has("/left"));
@@ -92,7 +92,7 @@ test("what servers have is not forgotten while they are down, and a process may 
   await expect(failed).rejects.toThrow("no orphans below /: /left is still there");
 }, 60_000);
 
-test("a fault for somebody who is not there strikes nobody, and is no test", async () => {
+test("real servers: a fault for an unknown host fails the test", async () => {
   const fault = { kind: "pause", host: "an", lasts: 5 } as const;
   const failed = simulate({ real: "vivarium", servers: 1, faults: [{ when: { at: 5 }, fault }] }, (world) => {
     world.process("ann", ({ sleep }) => sleep(50));
@@ -100,7 +100,7 @@ test("a fault for somebody who is not there strikes nobody, and is no test", asy
   await expect(failed).rejects.toThrow("there is no an; there are server1, ann");
 }, 60_000);
 
-test("what killed tests have left behind is removed, and nothing else", () => {
+test("a new run directory removes those left by killed test processes, and no others", () => {
   const own = makeRunDirectory();
   const { pid: gone } = spawnSync(process.execPath, ["--version"]);
   const left = own.replace(`-${process.pid}-`, `-${gone}-`);
@@ -111,12 +111,12 @@ test("what killed tests have left behind is removed, and nothing else", () => {
   for (const directory of [own, next]) rmSync(directory, { recursive: true });
 });
 
-test("what another one of several workers lives through is not lived through here", async () => {
+test("shards: a shard skips the seeds of the others", async () => {
   vi.stubEnv("VIVARIUM_SHARD", "2/2");
   await simulate({ real: "vivarium" }, () => expect.unreachable());
 });
 
-test("servers that cannot start say why", async () => {
+test("real servers: a server that cannot start fails the test with its error output", async () => {
   vi.stubEnv("NODE_OPTIONS", "--nonsense");
   const failed = simulate({ real: "vivarium" }, () => {});
   await expect(failed).rejects.toThrow(/^server\d ended \(exit code 9\): .*--nonsense is not allowed/);

@@ -20,7 +20,7 @@ test("a long crash loop keeps its fault and its first error, and the armed fault
   expect(message).toMatch(
     /1 client, 1\sfault\..*are reset.* {2}iPhone: throws ZooKeeperError: CONNECTIONLOSS.*omitted/s,
   );
-  expect(message).not.toMatch(/IPhone|Everybody/);
+  expect(message).not.toMatch(/IPhone|Liveness/);
 });
 
 test("console output is in the timeline, and is printed only by the runs of the search", async () => {

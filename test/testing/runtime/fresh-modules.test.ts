@@ -77,7 +77,7 @@ test("a function gets fresh modules from load, or from require with freshModules
     }
   }));
 
-test("a script runs until nothing keeps it alive", () =>
+test("a process started from a script runs until it has no timers or connections left", () =>
   simulate(ONCE, async (world) => {
     const script = write(
       "script.cjs",

@@ -34,7 +34,7 @@ test("a directory is empty in each run, survives restarts, and is removed", asyn
   expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual(["", [false, false]]);
 });
 
-test("reading the file of an earlier run is named with its line; logs and files that are written first are not", async () => {
+test("a run that reads an earlier run's file gets a warning with the line; log files and files it wrote first do not", async () => {
   const file = (name: string) => path.join(folder, name);
   const marker = () => fs.existsSync(file("migrated")) || fs.writeFileSync(file("migrated"), "");
   expect(await warningsOf(ann(marker), 2)).toMatch(
@@ -87,7 +87,7 @@ test("a shared logger that opened its file in an earlier run writes to that file
   expect([fs.readFileSync(log, "utf8"), fs.readFileSync(orders, "utf8")]).toEqual(["line\n".repeat(3), "order\n"]);
 });
 
-test("what the body resets is not left over", async () => {
+test("a file that the test body resets is not reported as left over from an earlier run", async () => {
   const work = path.join(folder, "work");
   const file = path.join(work, "state");
   const body = (world: World) => {
@@ -99,7 +99,7 @@ test("what the body resets is not left over", async () => {
   expect(await warningsOf(body, 2)).toBe("");
 });
 
-test("under vitest, the file calls at a module's top level count, and strict holds in a shard", async () => {
+test("under vitest, file calls at a module's top level are checked too, and strict applies in a shard", async () => {
   const [module, marker] = [path.join(folder, "top.mjs"), JSON.stringify(path.join(folder, "top"))];
   fs.writeFileSync(module, `import fs from "node:fs"; if (!fs.existsSync(${marker})) fs.writeFileSync(${marker}, "");`);
   vi.stubEnv("VIVARIUM_SHARD", "1/2");
@@ -128,7 +128,7 @@ test.each(["crash", "pause"] as const)("a process changes no file after a %s", (
 test.each([
   ["down", (world: World) => world.crash("bob", 2000)],
   ["paused", (world: World) => world.pause("bob", 2000)],
-])("a promise through which a process goes on while it is %s is named", async (state, stop) => {
+])("a shared promise that resumes a process while it is %s is reported", async (state, stop) => {
   const body =
     (
       wait: (
@@ -177,7 +177,7 @@ test("state that outlives a run is noticed when the first seed is repeated", asy
   expect(warnings.join()).toContain("Seed 1 behaved differently when repeated");
 });
 
-test("the timer of an earlier run is named", async () => {
+test("a timer left by an earlier run is reported", async () => {
   let timer: NodeJS.Timeout | undefined;
   const main = () => void (timer?.refresh() ?? (timer = setTimeout(() => {}, 10)));
   expect(await warningsOf(ann(main), 2)).toMatch(
@@ -235,6 +235,6 @@ test("each process has its own undici, whose global dispatcher applies to fetch"
     });
   }));
 
-test("a missing internal of Node is an error", () => {
+test("patching fails with an error if Node lacks an expected internal function", () => {
   expect(() => wrap({}, "_storeHeader", () => {})).toThrow(/does not support Node v\d+.*_storeHeader/);
 });

@@ -1,4 +1,4 @@
-/** Ordinary code, and clients that nobody made for a simulation, find a simulated platform under Node's own names. */
+/** Unmodified code and client libraries get the simulated platform through Node's usual APIs. */
 import crypto from "node:crypto";
 import dns from "node:dns";
 import { once } from "node:events";
@@ -21,7 +21,7 @@ import { zookeeper } from "../../support/node-zookeeper-client.ts";
 type Fill = (into: Uint16Array, done: (error: Error | null, filled: Uint16Array) => void) => void;
 const FEW = { runs: 5, faults: [] };
 
-test("node-zookeeper-client talks to the simulated ensemble as it is", async () => {
+test("node-zookeeper-client connects to the simulated ensemble unmodified", async () => {
   await simulate(FEW, async (world) => {
     const created = world.process("ann", async () => {
       const zk = zookeeper.createClient("zk1.example.com:2181,server2", { sessionTimeout: 1000 });
@@ -43,7 +43,7 @@ test("node-zookeeper-client talks to the simulated ensemble as it is", async () 
   });
 }, 20_000);
 
-test("the package's own client on Node does, through every fault that clients have to live with", async () => {
+test("the package's Node client works in a simulation under all client faults", async () => {
   await simulate({ runs: 10 }, (world) => {
     world.process("ann", async () => {
       const zk = await connect("localhost:2181,server2:2181,server3:2181", { connectTimeout: 60_000 });
@@ -53,7 +53,7 @@ test("the package's own client on Node does, through every fault that clients ha
   });
 }, 20_000);
 
-test("a process loses its sessions, whatever client has opened them", async () => {
+test("expire() ends a process's sessions, whichever client library opened them", async () => {
   await simulate(FEW, async (world) => {
     const states: string[] = [];
     const ann = world.process("ann", async () => {
@@ -68,7 +68,7 @@ test("a process loses its sessions, whatever client has opened them", async () =
   });
 });
 
-test("a client that a module keeps for everybody is no other process's or run's", async () => {
+test("using a client that another process or run opened fails the test", async () => {
   const SHARED = "this client was opened by another process or run";
   const opens: readonly ((environment: Environment) => Promise<ZooKeeper>)[] = [
     (environment) => environment.connect(),
@@ -86,7 +86,7 @@ test("a client that a module keeps for everybody is no other process's or run's"
   }
 });
 
-test("process.exit ends the simulated process that calls it, and nobody else", async () => {
+test("process.exit ends only the simulated process that calls it", async () => {
   await simulate(FEW, async (world) => {
     const codes: number[] = [];
     const ann = world.process(
@@ -100,14 +100,14 @@ test("process.exit ends the simulated process that calls it, and nobody else", a
     );
     await ann.done;
     expect(codes).toEqual([1, 0]);
-    // Nobody has closed the session.
+    // The exit did not close the session.
     expect([...world.tree().keys()]).toContain("/2");
   });
   const run = simulate({ ...FEW, shrinkFor: 0 }, (world) => void world.process("ann", () => process.exit(3)));
   await expect(run).rejects.toThrow(/^ann fails: Error: process\.exit\(3\)/);
 });
 
-test("each start of a process has an id and listeners of its own, and they hear what nobody catches", async () => {
+test("each start of a process has its own pid and listeners, which receive its unhandled rejections", async () => {
   const listeners = (): number => process.listenerCount("unhandledRejection") + process.listenerCount("SIGTERM");
   const before = listeners();
   const pids = new Set([process.pid]);
@@ -133,7 +133,7 @@ test("each start of a process has an id and listeners of its own, and they hear 
   expect(listeners()).toBe(before);
 });
 
-test("who listens for exceptions hears of every kind, and ends by what it throws itself", async () => {
+test("an uncaughtException listener gets rejections, timer errors and microtask errors; if it throws, the process fails", async () => {
   const heard: unknown[] = [];
   const run = simulate({ ...FEW, runs: 1, shrinkFor: 0 }, (world) => {
     world.process("ann", async ({ sleep }) => {
@@ -159,11 +159,11 @@ test("who listens for exceptions hears of every kind, and ends by what it throws
     ["second", "uncaughtException"],
     ["third", "uncaughtException"],
   ];
-  // It was lived through again for the story.
+  // The run was repeated to record the timeline.
   expect(heard).toEqual([...once, ...once]);
 });
 
-test("sockets fail as Node's do", async () => {
+test("sockets: a refused connection and an unknown host give Node's errors", async () => {
   await simulate(FEW, async (world) => {
     const ends = world.process("ann", async () => {
       const endOf = (host: string, port: number): Promise<unknown> =>
@@ -184,9 +184,9 @@ test("sockets fail as Node's do", async () => {
   });
 });
 
-test("and say at the end whether there was an error", async () => {
+test("sockets: the close event says whether there was an error", async () => {
   await simulate(FEW, async (world) => {
-    const told = world.process("ann", async () => {
+    const events = world.process("ann", async () => {
       const closeOf = (port: number): Promise<unknown> =>
         new Promise((resolve) => {
           const socket = net.connect(port, "server1", () => void socket.destroy());
@@ -196,18 +196,18 @@ test("and say at the end whether there was an error", async () => {
         });
       return [await closeOf(2181), await closeOf(80)];
     });
-    expect(await told.done).toEqual([[false], ["error", true]]);
+    expect(await events.done).toEqual([[false], ["error", true]]);
   });
 });
 
-test("and hear the answer to what they end with", async () => {
+test("sockets: the reply to a four-letter word arrives after end()", async () => {
   await simulate(FEW, async (world) => {
     const ann = world.process("ann", () => text(net.connect(2181, "server1").end("srvr")));
     expect(await ann.done).toMatch(/^Zookeeper version: .*\n[^]*Node count: \d+\n$/);
   });
 });
 
-test("but whoever opens a session and ends is gone at once", async () => {
+test("sockets: end() after a ZooKeeper connect request closes the connection at once", async () => {
   await simulate(FEW, async (world) => {
     const ann = world.process("ann", async () => {
       // A ConnectRequest of 45 bytes, with a timeout and 16 bytes of password.
@@ -223,7 +223,7 @@ test("but whoever opens a session and ends is gone at once", async () => {
   });
 });
 
-test("and can be connected again, and given up by a signal", async () => {
+test("sockets: a closed socket can connect again, and an abort signal destroys a socket", async () => {
   await simulate(FEW, async (world) => {
     const ann = world.process("ann", async () => {
       const socket = new net.Socket();
@@ -243,7 +243,7 @@ test("and can be connected again, and given up by a signal", async () => {
   });
 });
 
-test("and what an earlier connection waited for does not end the next one", async () => {
+test("sockets: the pending close of an earlier connection does not close the next one", async () => {
   await simulate(FEW, async (world) => {
     const ann = world.process("ann", async () => {
       const socket = net.connect(2181, "server1");
@@ -261,7 +261,7 @@ test("and what an earlier connection waited for does not end the next one", asyn
   });
 });
 
-test("and are made with or without new, but not of other classes, whose methods would be a real socket's", async () => {
+test("sockets: net.Socket works with or without new, and subclasses are refused", async () => {
   class Talker extends net.Socket {}
   await simulate(FEW, () => {
     const bare = (net.Socket as unknown as () => net.Socket)();
@@ -277,7 +277,7 @@ test("and are made with or without new, but not of other classes, whose methods 
   expect(new net.Socket()).not.toBeInstanceOf(Talker);
 });
 
-test("chance is the seed's, whichever of Node's functions is asked", async () => {
+test("the random functions of node:crypto are determined by the seed", async () => {
   const draw = async (): Promise<unknown> => {
     const filled = await promisify(crypto.randomFill as Fill)(new Uint16Array(3));
     const drawn = await new Promise((resolve) => crypto.randomInt(5, 9000, (_, its) => resolve(its)));
@@ -293,7 +293,7 @@ test("chance is the seed's, whichever of Node's functions is asked", async () =>
   await simulate(FEW, () => expect(() => crypto.randomInt(3, 3)).toThrow(RangeError));
 });
 
-test("a timer that was cleared stays so, and what is no time is none", async () => {
+test("timers: refresh() does not revive a cleared timer, and a NaN delay is treated as in Node", async () => {
   await simulate(FEW, async (world) => {
     let fired = 0;
     const timer = setTimeout(() => fired++, 10);
@@ -318,11 +318,11 @@ test("an interval may clear itself, and the clocks agree", async () => {
     expect(fired).toBe(1);
     expect(performance.timeOrigin + performance.now()).toBe(Date.now());
   });
-  // What compares values asks for this.
+  // Equality helpers check this.
   expect(new Date().constructor).toBe(Date);
 });
 
-test("names have addresses, whoever is asked, and no other records", async () => {
+test("dns: hosts have A records with every resolver, and no other records", async () => {
   await simulate(FEW, async () => {
     const { Resolver, resolve, resolveSrv } = dns.promises;
     expect(await resolve("server1")).toEqual(["10.0.0.1"]);
@@ -332,7 +332,7 @@ test("names have addresses, whoever is asked, and no other records", async () =>
   });
 });
 
-test("names, time and hosts are those of the simulation", async () => {
+test("hrtime, DNS aliases and the host name come from the simulation", async () => {
   await simulate({ ...FEW, names: { "zk1.example.com": "server1" } }, async (world) => {
     const seen = world.process("ann", async () => {
       const before = process.hrtime.bigint();
@@ -344,7 +344,7 @@ test("names, time and hosts are those of the simulation", async () => {
   });
 });
 
-test("what node:timers/promises does takes simulated time, and ends when its signal aborts", async () => {
+test("node:timers/promises uses virtual time, and rejects when its signal aborts", async () => {
   await simulate(FEW, async (world) => {
     const began = world.now;
     await timers.scheduler.wait(1000);
@@ -353,7 +353,7 @@ test("what node:timers/promises does takes simulated time, and ends when its sig
     for await (const tick of timers.setInterval(100, "tick")) {
       expect(tick).toBe("tick");
       if (ticks.push(world.now - began) === 3) break;
-      // Two are due when this is over.
+      // Longer than the interval, so that the next tick is overdue.
       if (ticks.length === 1) await sleep(150);
     }
     expect(ticks).toEqual([1100, 1250, 1300]);
@@ -368,7 +368,7 @@ test("what node:timers/promises does takes simulated time, and ends when its sig
   });
 });
 
-test("a name can come to mean another server", async () => {
+test("world.rename points a DNS name at another server", async () => {
   await simulate({ ...FEW, names: { zk: "server1" } }, async (world) => {
     const ann = world.process("ann", async ({ connect }) => {
       const servers: unknown[] = [];
@@ -386,7 +386,7 @@ test("a name can come to mean another server", async () => {
   });
 });
 
-test("a timer that was cleared does not fire, also where both were due at once", async () => {
+test("timers: a cleared timer does not fire, even if it was due together with the one that cleared it", async () => {
   await simulate({ ...FEW, runs: 1 }, (world) => {
     const ann = world.process("ann", async () => {
       const fired: string[] = [];
@@ -399,7 +399,7 @@ test("a timer that was cleared does not fire, also where both were due at once",
       setImmediate(() => clearImmediate(immediates[0]));
       immediates.push(setImmediate(() => void fired.push("immediate")));
       both(10);
-      // Whoever stood still finds everything due.
+      // After the pause, all timers are due at once.
       ann.pause(500);
       await sleep(1000);
       expect(fired).toEqual([]);
@@ -407,7 +407,7 @@ test("a timer that was cleared does not fire, also where both were due at once",
   });
 });
 
-test("what a callback leaves to process.nextTick comes before promises", async () => {
+test("process.nextTick callbacks run before promise callbacks", async () => {
   await simulate({ ...FEW, runs: 1 }, (world) => {
     world.process("ann", async () => {
       const order: string[] = [];
@@ -421,7 +421,7 @@ test("what a callback leaves to process.nextTick comes before promises", async (
   });
 });
 
-test("a socket that ended closes when the other side can have heard of it", async () => {
+test("sockets: after end() during a partition, close waits until the partition heals", async () => {
   await simulate({ ...FEW, runs: 1 }, (world) => {
     world.process("ann", async () => {
       const socket = net.connect(2181, "server1");
@@ -435,7 +435,7 @@ test("a socket that ended closes when the other side can have heard of it", asyn
   });
 });
 
-test("what waits for a connection that never comes is told", async () => {
+test("sockets: a write before a failed connect gets an error", async () => {
   await simulate({ ...FEW, runs: 1 }, (world) => {
     world.process("ann", async () => {
       const socket = net.connect(80, "server1").on("error", () => {});
@@ -445,7 +445,7 @@ test("what waits for a connection that never comes is told", async () => {
   });
 });
 
-test("names are looked up as Node does it, also by a function of the caller's own", async () => {
+test("dns.lookup and a socket's lookup option behave as in Node", async () => {
   await simulate({ ...FEW, runs: 1 }, (world) => {
     world.process("ann", async () => {
       expect(await promisify(dns.lookup)("server2")).toEqual({ address: "10.0.0.2", family: 4 });
@@ -464,7 +464,7 @@ test("names are looked up as Node does it, also by a function of the caller's ow
   });
 });
 
-test("nobody leaves the simulation by TLS or HTTP", async () => {
+test("TLS and HTTP clients cannot reach a real port from a simulation", async () => {
   const real = net.createServer((socket) => void socket.end("HTTP/1.0 200 OK\r\n\r\n"));
   real.listen(0, "127.0.0.1");
   await once(real, "listening");
@@ -481,7 +481,7 @@ test("nobody leaves the simulation by TLS or HTTP", async () => {
   real.close();
 });
 
-test("whoever waits in a loop for the clock is told that it stands still", async () => {
+test("a busy-wait on the clock fails the test instead of hanging", async () => {
   const run = simulate({ ...FEW, runs: 1, shrinkFor: 0 }, (world) => {
     world.process("ann", () => {
       const began = Date.now();

@@ -42,7 +42,7 @@ test("each process has its own ports, address, host name and environment", () =>
     for (const n of [4, 5]) expect(await world.process(`client${n}`, call).done).toContain(`10.0.1.${n}`);
   }));
 
-test("a loopback port is private, and a port is taken once", () =>
+test("a loopback port is private to its process, and cannot be bound twice", () =>
   simulate(TWICE, async (world) => {
     const server = http.createServer((_, response) => response.end("up")).listen(80, "127.0.0.1");
     expect(await get("http://localhost/")).toBe("up");
@@ -64,7 +64,7 @@ test("TCP has half-close and backpressure", () =>
     expect((await buffer(socket.end(Buffer.alloc(500_000)))).length).toBe(sent * 10_000 + 500_000);
   }));
 
-test("fetch has bodies, redirects and gzip, and meets the faults", () =>
+test("fetch supports bodies, redirects and gzip, and is affected by faults", () =>
   simulate({ ...TWICE, faultPeriod: 1000 }, async (world) => {
     await serve(world, "api", (request, response) => {
       if (request.url === "/old") response.writeHead(307, { location: "/" }).end();
@@ -157,7 +157,7 @@ test("files, zlib, crypto and import() take no virtual time, and finish in call 
     while (world.now === began) await fs.promises.access(file);
   }));
 
-test("what would leave the simulation fails the test, even if the error is caught", async () => {
+test("an attempt to leave the simulation fails the test, even if the error is caught", async () => {
   let connections = 0;
   const server = net.createServer(() => connections++).listen(0, "127.0.0.1");
   const udp = dgram.createSocket("udp4").bind(0, "127.0.0.1");

@@ -90,7 +90,7 @@ test("after a generated SIGTERM a process restarts, however it ends, and is kill
   expect(stopped.size).toBe(2);
 });
 
-test("with only the kind stop, no process is stopped", async () => {
+test("if faults allows stop but not crash, no process gets SIGTERM", async () => {
   const main = ({ run, sleep }: Environment) => (assert.equal(run, 1), sleep(2000));
   const { faultsByKind } = await simulate({ runs: 10, faults: ["stop"] }, (world) => world.process("ann", main));
   expect(Object.keys(faultsByKind)).toEqual(["stop"]);
@@ -107,9 +107,9 @@ test("an empty container is removed, unless the test sets the interval or writes
     };
     world.process("ann", main);
   };
-  const calm = { runs: 3, faults: ["drift"], shrinkFor: 0 };
-  expect(await messageOf(simulate(calm, body))).toContain("the parent is gone");
-  await simulate({ ...calm, config: { containerCheckInterval: 60_000 } }, body);
+  const mild = { runs: 3, faults: ["drift"], shrinkFor: 0 };
+  expect(await messageOf(simulate(mild, body))).toContain("the parent is gone");
+  await simulate({ ...mild, config: { containerCheckInterval: 60_000 } }, body);
   await simulate(ONCE, body);
 });
 
@@ -125,7 +125,7 @@ test("all servers are down for longer than a session in some run", async () => {
   expect(longest).toBeGreaterThan(2000);
 });
 
-test("a process that starts late is a target, and one that starts after the faults is named", async () => {
+test("a process that starts late still gets faults, and one that starts after the fault period gets a warning", async () => {
   const startAt = (time: number) =>
     simulate({ ...DEFAULTS, runs: 20, faults: ["cut"], strict: true }, async (world) => {
       world.process("ann", () => {});
@@ -168,13 +168,13 @@ test("an exhaustive search also crashes inside writeFile", async () => {
   expect(await messageOf(run)).toMatch(/^ann fails: SyntaxError.*ends inside writeFileSync/s);
 });
 
-test("every pair of a short process is tried, also those at its last point", async () => {
+test("a short process gets every fault at every point, including its last point", async () => {
   const main = async ({ connect }: Environment) => (await connect({ retry: true })).exists("/");
   const { faultPoints } = await simulate({ runs: 20 }, (world) => world.process("ann", main, { restartAfter: 100 }));
   expect(faultPoints.untried.filter((pair) => pair.includes("exists"))).toEqual([]);
 });
 
-test("runs bounds an exhaustive search, which then says what it left", async () => {
+test("runs limits an exhaustive search, which then reports the untried faults", async () => {
   vi.spyOn(console, "warn").mockReturnValue();
   const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4 }, (world) => saver(world, true));
   expect([runs, faultPoints.tried]).toEqual([4, 3]);
@@ -211,7 +211,7 @@ test("a fault can be armed at a point by hand", () =>
     });
   }));
 
-test("kinds of point have no ids", () => {
+test("the names of kinds of fault point omit ids", () => {
   expect(kindOfText("create /a/_c_0b7e5f6a-1c2d-4e3f-8a9b-0c1d2e3f4a5b-lock-0000000012")).toBe("create /a/_c_*-lock-*");
   expect(kindOfText("GET /feed/deadbeef01/facade")).toBe("GET /feed/*/facade");
 });

@@ -1,6 +1,6 @@
 /**
- * One session that goes from server to server all the time, and looks at every reply's header: whatever server it comes
- * to, the zxid never goes back, and what it wrote elsewhere is there.
+ * A session that keeps moving between servers. On each, the zxid in reply headers must never decrease, and its earlier
+ * writes must be visible.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { type Answer, RawClient, type Session } from "../../interop/support/raw-client.ts";
@@ -13,7 +13,7 @@ const CLOSE_TRIES = 50;
 const RETRY_DELAY = 20;
 const STAY = 60;
 
-export class Wanderer {
+export class RoamingSession {
   readonly #ports: readonly number[];
   readonly #all: Ledger;
   readonly #name: string;
@@ -26,7 +26,7 @@ export class Wanderer {
   #paused = false;
   #idle = false;
   #loop: Promise<void> = Promise.resolve();
-  /** How often it came to a server. */
+  /** How many connections it has made. */
   visits = 0;
 
   constructor(name: string, ports: readonly number[], all: Ledger, timeout: number) {
@@ -34,7 +34,7 @@ export class Wanderer {
     this.#ports = ports;
     this.#all = all;
     this.#timeout = timeout;
-    this.#loop = this.#wander();
+    this.#loop = this.#roam();
   }
 
   pause(): void {
@@ -63,7 +63,7 @@ export class Wanderer {
     }
   }
 
-  async #wander(): Promise<void> {
+  async #roam(): Promise<void> {
     for (let turn = 0; this.#running; turn++) {
       this.#idle = this.#paused;
       while (this.#paused) await delay(5);
@@ -83,7 +83,7 @@ export class Wanderer {
     const resume = this.#session === undefined ? undefined : { ...this.#session, lastZxidSeen: this.#zxid };
     const connecting = RawClient.connect(port, this.#timeout, resume);
     const client = await this.#within(connecting);
-    // It may still come, and is not wanted any more.
+    // If the connection succeeds late, drop it.
     if (client === undefined)
       connecting.then(
         (late) => late.drop(),
@@ -93,7 +93,7 @@ export class Wanderer {
     return client;
   }
 
-  /** Undefined when it fails or takes too long. An expired session is a problem: nobody lets it lie so long. */
+  /** Undefined on failure or timeout. An expiry is a problem, since the session is never idle for that long. */
   async #within<T>(promise: Promise<T>): Promise<T | undefined> {
     const controller = new AbortController();
     const late = delay(OP_TIMEOUT, undefined, { signal: controller.signal }).catch(() => undefined);

@@ -1,6 +1,6 @@
 /**
- * The one who behaves: a session with nodes of its own, under a password of its own, that checks every answer against
- * what it knows it has done. It must never notice what others send.
+ * A well-behaved session with password-protected nodes of its own. It checks every reply, and must never be affected by
+ * the hostile connections.
  */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { RawAcl } from "../../../core/protocol/data.ts";
@@ -10,10 +10,10 @@ import type { ServerBench } from "../../support/server-bench.ts";
 const MINE: readonly RawAcl[] = [{ perms: 31, scheme: "auth", id: "" }];
 const HOME = "/home";
 
-export class Citizen {
+export class WellBehavedClient {
   readonly #client: RawClient;
   readonly #prng: Prng;
-  /** What must be below {@link HOME}. */
+  /** The expected nodes below {@link HOME}. */
   readonly #nodes = new Map<string, string>();
   #sequence = 1;
   #acts = 0;
@@ -41,11 +41,11 @@ export class Citizen {
     this.#expect(client.created(`${HOME}/s`, data, flags, MINE) === `${HOME}/${name}`, "a sequence number was taken");
     this.#sequence++;
     this.#nodes.set(name, data);
-    this.#heard(1, name);
+    this.#expectEvent(1, name);
     const [oldest] = [...this.#nodes.keys()].filter((key) => key !== "door");
     this.#expect(client.setData(`${HOME}/${oldest}`, `${data}!`, 0).err === 0, "a write was refused");
     this.#nodes.set(oldest!, `${data}!`);
-    this.#heard(3, oldest!);
+    this.#expectEvent(3, oldest!);
     this.#expect(client.dataOf(`${HOME}/${oldest}`) === `${data}!`, "its data changed");
     if (this.#nodes.size > 4 || oldest === name) this.#remove(oldest!);
     else if (this.#prng.chance(1, 2)) this.#remove(name);
@@ -60,10 +60,10 @@ export class Citizen {
   #remove(name: string): void {
     this.#expect(this.#client.delete(`${HOME}/${name}`).err === 0, "a delete was refused");
     this.#nodes.delete(name);
-    this.#heard(2, name);
+    this.#expectEvent(2, name);
   }
 
-  #heard(type: number, name: string): void {
+  #expectEvent(type: number, name: string): void {
     const events = this.#client.takeEvents();
     const right = events.length === 1 && events[0]!.type === type && events[0]!.path === `${HOME}/${name}`;
     this.#expect(right, `it heard ${JSON.stringify(events)} of ${name}`);
