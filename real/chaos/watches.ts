@@ -1,5 +1,5 @@
 /** The watches that wait on each client connection, read from the traffic. The servers' `wchc` omits watches on children. */
-import { Reader } from "../../core/jute/reader.ts";
+import type { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
