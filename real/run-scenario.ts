@@ -56,7 +56,7 @@ export interface RealOptions {
 export interface RealReport {
   /** The first violation. */
   readonly violation: Violation | undefined;
-  readonly story: Omit<Timeline, "report">;
+  readonly timeline: Omit<Timeline, "report">;
   readonly log: EventLog;
   /** How often each invariant's premise occurred. */
   readonly premises: ReadonlyMap<string, number>;
@@ -265,7 +265,7 @@ class RealRun {
     const violation = this.#violation;
     return {
       violation,
-      story: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
+      timeline: buildTimeline(this.#scenario, eventLog, { violation, end }, this.#options),
       log: eventLog,
       premises: checked.premises,
       marks: marks.seen,

@@ -37,7 +37,7 @@ class Interrupted extends Error {}
 export async function replayForReal(
   replay: RealReplay,
   print: (text: string) => void,
-  show: (story: Omit<Timeline, "report">) => Promise<void>,
+  show: (timeline: Omit<Timeline, "report">) => Promise<void>,
 ): Promise<number> {
   const { scenario } = replay;
   print(["Replayed with real processes.", ...differencesOf(scenario), ...formatIneffective(scenario), ""].join("\n"));
@@ -46,7 +46,7 @@ export async function replayForReal(
   for (const signal of SIGNALS) process.once(signal, interrupt);
   try {
     const report = await runOnRealServers(scenario, { ...replay, signal: interrupted.signal });
-    await show(report.story);
+    await show(report.timeline);
     for (const line of remarksOn(replay, report)) print(line);
     const hosts = { servers: serversOf(scenario), clients: clientsOf(scenario) };
     await writePage(replay.page, () => ({ recording: recordRun({ ...hosts, ...report }) }), print);

@@ -24,7 +24,7 @@ export interface Rendered {
     readonly servers: readonly string[];
     readonly clients: readonly string[];
     readonly log: EventLog;
-    readonly story: Omit<Timeline, "report">;
+    readonly timeline: Omit<Timeline, "report">;
     readonly violation: Violation;
   };
 }
@@ -106,8 +106,8 @@ export class Trace {
         : []),
     ];
     const played = scenario({ name, voters: servers.length, calmAt: Infinity });
-    const story = { ...buildTimeline(played, log, { violation, end: "" }, { full: true }), opening };
-    return { timeline: `${formatTimeline(story)}\n`, page: { servers, clients, log, story, violation } };
+    const timeline = { ...buildTimeline(played, log, { violation, end: "" }, { full: true }), opening };
+    return { timeline: `${formatTimeline(timeline)}\n`, page: { servers, clients, log, timeline, violation } };
   }
 
   #truncate(): void {

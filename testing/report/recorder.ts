@@ -106,7 +106,7 @@ type Ending = Pick<Outcome, "violation" | "faults">;
 
 /** `end` summarizes the size of the run. */
 export function formatRun(name: string, world: World, eventLog: EventLog, outcome: Ending, end: string): string {
-  return formatTimeline(runOf(name, world, eventLog, outcome, end).story);
+  return formatTimeline(runOf(name, world, eventLog, outcome, end).timeline);
 }
 
 /** Writes the run page and returns a line about it. It never throws, since that would hide the failure itself. */
@@ -154,9 +154,9 @@ function runOf(
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
   const ending = { violation: worded, end, missed, struck: struck.length };
-  const story = {
+  const timeline = {
     ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
     names: [...world.clients, TEST],
   };
-  return { servers: world.servers, clients: world.clients, log: eventLog, story, violation: worded };
+  return { servers: world.servers, clients: world.clients, log: eventLog, timeline, violation: worded };
 }

@@ -21,13 +21,13 @@ export interface Run {
   readonly clients: readonly string[];
   readonly standalone?: boolean;
   readonly log: EventLog;
-  readonly story: Omit<Timeline, "report">;
+  readonly timeline: Omit<Timeline, "report">;
   readonly violation: Violation | undefined;
   /** Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
 }
 
-export function recordRun({ servers, clients, standalone = false, log, story, violation, probe }: Run): Recording {
+export function recordRun({ servers, clients, standalone = false, log, timeline, violation, probe }: Run): Recording {
   const events = log.events();
   const { history, truth } = log;
   const operations = new Operations(history, truth.payloads, log.reusedZxids());
@@ -50,12 +50,12 @@ export function recordRun({ servers, clients, standalone = false, log, story, vi
   );
   for (const item of items) if (item.end !== undefined) item.end = Math.min(item.end, last);
   const recording = {
-    title: story.opening[0]!,
+    title: timeline.opening[0]!,
     lanes,
     items,
     states,
-    timeline: story.lines.map(({ at, text }) => ({ at, text })),
-    verdict: [...story.verdict.slice(violation ? 1 : 0), ...story.opening.slice(1)],
+    timeline: timeline.lines.map(({ at, text }) => ({ at, text })),
+    verdict: [...timeline.verdict.slice(violation ? 1 : 0), ...timeline.opening.slice(1)],
   };
   if (violation === undefined) return recording;
 

@@ -12,7 +12,7 @@ import { timelineOf } from "../../sim/replay/timeline-of.ts";
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;
-  const story = timelineOf(scenario, {
+  const timeline = timelineOf(scenario, {
     mutants,
     full: true,
     listeners: [log],
@@ -21,14 +21,14 @@ export function recordScenario(scenario: Scenario, mutants: Mutants): Required<P
       probe = new Probe(world, truth);
     },
   });
-  const { violation, hash } = story.report;
+  const { violation, hash } = timeline.report;
   const hosts = {
     servers: serversOf(scenario),
     clients: clientsOf(scenario),
     standalone: scenario.standalone === true,
   };
   return {
-    recording: { ...recordRun({ ...hosts, log, story, violation, probe }), hash: hash.toString(16) },
+    recording: { ...recordRun({ ...hosts, log, timeline, violation, probe }), hash: hash.toString(16) },
     experiment: { scenario: writeScenario(scenario), mutants: [...mutants] },
   };
 }
