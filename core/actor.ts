@@ -1,12 +1,13 @@
 /**
- * The boundary of every actor: what can happen to it ({@link Actor}) and what it may ask for ({@link Context}).
+ * The interface between an actor and its host: the events that it receives ({@link Actor}) and the effects that it may
+ * request ({@link Context}).
  *
- * A server is one actor, a client session is one actor. Two hosts run them: `sim` and `net`. Nothing crosses but
- * bytes, instants and outcomes. The numbered host contract is in docs/internals/core.md; `test/net/host/contract.test.ts` holds
- * both hosts to it.
+ * A server is one actor, and so is a client session. Two hosts run them: `sim` and `net`. Only bytes, times and
+ * outcomes cross the interface. The host contract is in docs/internals/core.md; `test/net/host/contract.test.ts` checks
+ * both hosts against it.
  */
 declare const brand: unique symbol;
-/** A nominal type: a `T` that only the code which makes it may make. */
+/** A nominal type: a `T` that a plain `T` cannot be assigned to. */
 export type Brand<T, Name extends string> = T & { readonly [brand]: Name };
 
 /** Names one connection. Given by the host (through the outbox), never reused within one run of an actor. */
@@ -33,7 +34,7 @@ export type Port = "client" | "secureClient" | "quorum" | "election" | "admin";
 export type CloseCause =
   /** The other side finished or closed. */
   | "peer"
-  /** Nobody listens there. */
+  /** Nothing listens on that port. */
   | "refused"
   /** No route, no such host, or the attempt timed out. */
   | "unreachable"
@@ -42,7 +43,7 @@ export type CloseCause =
   /** This actor closed it. */
   | "local";
 
-/** `denied`: the process has not the right to do that. */
+/** `denied`: the process lacks the permission. */
 export type DiskError = "missing" | "full" | "denied" | "io";
 /** A file in a directory listing. */
 export interface FileEntry {
@@ -59,7 +60,7 @@ export type DiskOutcome =
   | { readonly kind: "read"; readonly bytes: Uint8Array; readonly endOfFile: boolean }
   | { readonly kind: "failed"; readonly error: DiskError; readonly detail: string };
 
-/** What can happen to an actor. Names are past tense: the world has already moved. */
+/** The events that an actor receives. */
 export interface Actor {
   /** The first event of a run. */
   onStarted(cx: Context): void;
@@ -67,30 +68,30 @@ export interface Actor {
   onAccepted(cx: Context, conn: ConnId, port: Port, from: Address, subject?: string): void;
   /** A {@link Context.connect} succeeded. */
   onConnected(cx: Context, conn: ConnId): void;
-  /** `bytes` is lent for this call only. Copy what must outlive it. */
+  /** `bytes` is borrowed for this call only. Copy what must outlive it. */
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): void;
   /** Everything sent on `conn` has been handed to the network, after {@link Context.queued} had passed the high-water mark. */
   onDrained(cx: Context, conn: ConnId): void;
   /**
-   * The last event of a connection. Also comes, with cause "local", after the actor's own `close`. `detail`: what the
-   * system says about it, for people.
+   * The last event of a connection. Also comes, with cause "local", after the actor's own `close`. `detail` is the
+   * system's error message.
    */
   onClosed(cx: Context, conn: ConnId, cause: CloseCause, detail?: string): void;
   /** A disk operation finished. */
   onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): void;
   /** The time that `deadline` returned has come. */
   onDeadline(cx: Context): void;
-  /** The host wants the process to end (SIGTERM). The actor finishes what it owes and calls {@link Context.halt}. */
+  /** The host wants the process to end (SIGTERM). The actor finishes pending work and calls {@link Context.halt}. */
   onStopRequested(cx: Context): void;
   /** The next instant at which `onDeadline` is wanted; Infinity when none is. */
   deadline(): Millis;
 }
 
-/** What an actor may ask for, and the time at which it is asking. Names are imperative. Valid during one event only. */
+/** The effects that an actor may request, and the current time. Valid during one event only. */
 export interface Context {
   /** Monotonic; constant during one event. */
   readonly now: Millis;
-  /** Wall clock since 1970; may jump. Only ever written into stat times and shown to people. */
+  /** Wall clock since 1970; may jump. Used only for stat times and for display. */
   readonly wall: Millis;
 
   /** Starts to connect. `onConnected` or `onClosed` follows. */
@@ -145,7 +146,7 @@ export interface Context {
  * also count when the event is later dropped. A host that does not care gives {@link NO_FACTS}.
  */
 export interface Facts {
-  /** A line for people. `level` follows the usual meaning; `fields` are printed as they are. */
+  /** A log line. `fields` are printed as they are. */
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: Readonly<Record<string, unknown>>): void;
   /** The txn was handed to the log (not yet durable). */
   logged(zxid: number): void;
@@ -160,23 +161,23 @@ export interface Facts {
   /** Recovery ended; the server may serve. */
   recovered(zxid: number, digest: number): void;
 
-  /** A server of an ensemble changed what it is. `epoch` is the epoch it does it in: 0 while it looks for a leader. */
+  /** A member's role changed. `epoch` is 0 while it looks for a leader. */
   role(role: RoleName, epoch: number): void;
   /** An election ended here, with this vote. */
   elected(leader: number, epoch: number): void;
   /** acceptedEpoch is durable: no leader of an earlier epoch will be accepted any more. */
   promised(epoch: number): void;
-  /** currentEpoch is durable: the history of this epoch's leader is this server's. */
+  /** currentEpoch is durable: this server has adopted the history of this epoch's leader. */
   adopted(epoch: number): void;
   /** A quorum has acknowledged NEWLEADER: this server leads `epoch`, and its history up to `zxid` is committed. */
   established(epoch: number, zxid: number): void;
-  /** A learner was told how it will be brought up to date (its side). `zxid` is the packet's. */
+  /** On a learner: the leader has chosen DIFF, TRUNC or SNAP. `zxid` is that packet's. */
   synced(how: SyncMode, zxid: number): void;
   /** A leader proposed a txn. */
   proposed(zxid: number): void;
-  /** A learner acknowledged a txn, or (counter 0) NEWLEADER: said when the packet is handed over. */
+  /** A learner sent the ACK of a txn, or (counter 0) of NEWLEADER. */
   acknowledged(zxid: number): void;
-  /** A leader found a quorum for a txn (its side), or a learner was told so. */
+  /** A leader has a quorum for a txn, or a learner received its COMMIT. */
   committed(zxid: number): void;
   /** A configuration took effect here. */
   activated(version: number): void;

@@ -1,7 +1,6 @@
 /**
- * What a server's actor needs to know, parsed and validated by a host (net/config/file.ts), frozen here. Field names
- * are zoo.cfg's keys where those are words; the comment gives the key where the name differs. Times are milliseconds,
- * sizes bytes.
+ * A server's configuration, after a host has parsed and validated it (net/config/file.ts). A field has the name of its
+ * zoo.cfg key, or its comment gives the key. Times are milliseconds and sizes are bytes.
  */
 import type { Millis } from "./actor.ts";
 import type { Sizes } from "./limits.ts";
@@ -92,14 +91,14 @@ export interface ServerConfig {
   readonly fourLetterWords: readonly string[];
   /** `readonlymode.enabled`: `isro` is answered too, whatever the whitelist. */
   readonly readOnlyModeEnabled: boolean;
-  /** What a host knows and four-letter words print. */
+  /** Facts about the host, which four-letter words print. */
   readonly description: ServerDescription;
   readonly sizes?: Sizes;
   /** Undefined: a standalone server. */
   readonly ensemble: EnsembleConfig | undefined;
 }
 
-/** What a server of an ensemble needs beside that. Limits in ticks are ZooKeeper's; times are milliseconds. */
+/** The additional configuration of an ensemble member. Limits are in ticks, as in ZooKeeper; times are milliseconds. */
 export interface EnsembleConfig {
   /** The members as the configuration files give them, in the form of a dynamic configuration. */
   readonly members: string;
@@ -107,7 +106,7 @@ export interface EnsembleConfig {
   readonly proposedMembers: string | undefined;
   /** The name of the static configuration file in the volume `conf`; undefined: configurations are kept in memory only. */
   readonly configFile: string | undefined;
-  /** The directory of that file as it is spelled for people and for the next start; only ever written into the file. */
+  /** That file's directory as the operator wrote it. Used only in paths that are written into the file. */
   readonly configDirectory: string | undefined;
   readonly peerType: "participant" | "observer";
   /** Ticks a learner may take to connect and to be brought up to date. */
@@ -236,7 +235,7 @@ export interface ServerDescription {
   readonly environment: readonly (readonly [string, string])[];
   /** For `mntr`, as of now; undefined where the host cannot tell. */
   readonly fileDescriptors?: () => readonly [open: number, max: number] | undefined;
-  /** Clients that came to no TLS connection, for `mntr`. */
+  /** Failed TLS handshakes of clients, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;
   /** Of the whole process, for `mntr`: lines that standard output did not take, and connections without a descriptor. */

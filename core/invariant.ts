@@ -1,4 +1,6 @@
-/** Broken only by a bug of ours. The host treats it as a crash; on in production. */
+/**
+ * An assertion failed, which is a bug in Vivarium. Assertions are on in production; the host treats this as a crash.
+ */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }

@@ -25,7 +25,7 @@ export const BACKLOG_UNREAD_MAX: number = 60_000;
 export const CLOSE_GRACE_MAX: number = 1000;
 /** A connection is not read while its reads that wait behind a write are expected to return more than this. */
 const PARKED_REPLY_BYTES = 256 * 1024;
-/** With more than this unsent, it is closed over reads that cannot wait: a write behind them is under way. */
+/** With more than this unsent, a connection is closed if it has reads that cannot wait because a write follows them. */
 export const REPLY_QUEUE_MAX_BYTES: number = 128 * 1024 * 1024;
 /** Work in one turn for each of small requests, large requests and watch events. A unit is a byte of a reply. */
 export const TURN_WORK: number = 1024 * 1024;
@@ -48,8 +48,8 @@ export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
 /** Bytes of requests that may wait, unparsed, on a connection that is held; then the host is asked to pause it. */
 export const HELD_INPUT_BYTES: number = 512 * 1024;
 /**
- * Characters of all that a connection has proved of itself; who tries to prove more has failed to. A learner sends them to
- * its leader with every write, where a packet has a bound of its own: beyond that the learner would be cut off.
+ * The total characters of a connection's authenticated ids; an auth request beyond it fails. A learner forwards the ids
+ * with every write, and the leader would disconnect it over a packet that is too long.
  */
 export const CLIENT_IDS_LENGTH: number = 64 * 1024;
 /** Nodes written to a snapshot per event, so that no event takes longer than a few milliseconds. */
@@ -63,9 +63,9 @@ export const SNAPSHOT_CHUNK_BYTES: number = 512 * 1024;
 export const COMPRESSED_CHUNK_BYTES: number = 128 * 1024;
 /** A lower `commitLogCount` is raised to this (Java: ZKDatabase.DEFAULT_COMMIT_LOG_COUNT). */
 const COMMITTED_TXNS_MIN = 500;
-/** How often a server whose disk was full looks whether there is room again. */
+/** How often a server whose disk was full checks for free space. */
 export const DISK_RETRY_INTERVAL: number = 1000;
-/** What that look writes, and so the least room it wants to find. */
+/** The size of that check's test write. */
 export const DISK_PROBE_BYTES: number = 1024 * 1024;
 /**
  * Connections to the election port without a greeting: beyond it the oldest is closed. Also servers that no configuration
@@ -74,11 +74,11 @@ export const DISK_PROBE_BYTES: number = 1024 * 1024;
 export const ELECTION_UNKNOWN_MAX: number = 64;
 /** Connections to the quorum port that are kept for a server that may be about to lead. */
 export const EARLY_LEARNERS_MAX: number = 64;
-/** For so many milliseconds each. */
+/** How long each is kept. */
 export const EARLY_LEARNER_HOLD: number = 1000;
 /**
- * Attempts of a learner to connect to the leader it was told, before it looks for another. Java makes 5, 100 ms apart,
- * but knows of the leader no sooner than the leader does; we may know 200 ms earlier than a leader that is Java's.
+ * A learner's attempts to connect to the elected leader before it starts another election. Java makes 5, 100 ms apart.
+ * A Vivarium learner needs more, because it may finish the election 200 ms before an Apache leader does.
  */
 export const LEADER_CONNECT_TRIES: number = 10;
 /** Beyond this much logged and not durable, a learner reads no more of what its leader sends until all of it is. */

@@ -1,7 +1,7 @@
 /**
- * The one {@link Context}: it keeps what an actor asks for during one event and hands it over, in order, when the
- * handler has returned. Both hosts use it, so an event is atomic in both: a handler that throws leaves no effects.
- * What an effect does is the sink's business. No Java counterpart: there the effects are calls in the middle of things.
+ * The implementation of {@link Context}. It buffers the effects that an actor requests during one event, and passes
+ * them to an {@link EffectSink} in order when the handler has returned. Both hosts use it, so an event is atomic in
+ * both: a handler that throws leaves no effects. Java has no counterpart, and performs effects as it goes.
  *
  * Slots and the byte arena are reused, so an event allocates nothing in the steady state.
  */
@@ -9,10 +9,10 @@ import type { Address, ConnId, Context, DirectoryName, DiskOp, Facts, FileName, 
 import { copyBytes } from "./base/bytes.ts";
 import { invariant } from "./invariant.ts";
 
-/** Bytes on one connection above which a host owes the actor an `onDrained` once they are with the network. */
+/** Once more than this is queued on a connection, the host calls `onDrained` when it has all been sent. */
 export const QUEUED_HIGH_WATER: number = 256 * 1024;
 
-/** Where effects go when an event is over. `bytes` is lent for the call only. No call may run an event. */
+/** Where effects go when an event is over. `bytes` is borrowed for the call only. No call may run an event. */
 export interface EffectSink {
   connect(conn: ConnId, to: Address): void;
   send(conn: ConnId, bytes: Uint8Array, start: number, end: number): void;
@@ -82,7 +82,7 @@ export class Outbox implements Context {
   #halt: { readonly code: number; readonly reason: string } | undefined;
   #lastConn = 0;
   #lastOp = 0;
-  /** Sends of this event per connection, up to slot `#tallied`; brought up to date when somebody asks. */
+  /** This event's bytes for each connection, up to slot `#tallied`. Updated lazily by {@link queued}. */
   readonly #tally: Map<ConnId, number> = new Map();
   #tallied = 0;
 

@@ -1,7 +1,4 @@
-/**
- * Access lists: who may, what a list must look like, and what of it is shown (Java: ZooKeeperServer.checkACL and
- * PrepRequestProcessor.fixupACL).
- */
+/** Checks, validates and masks ACLs (Java: ZooKeeperServer.checkACL and PrepRequestProcessor.fixupACL). */
 import { Code } from "../protocol/codes.ts";
 import type { Acl, Id, RawAcl } from "../protocol/data.ts";
 import { OPEN_ACL_UNSAFE, Perms } from "../protocol/data.ts";
@@ -11,11 +8,11 @@ import type { AuthProviders } from "./providers.ts";
 /** More than a packet of the default size can list; `auth` entries could multiply far beyond it. */
 const ENTRIES_MAX = 100_000;
 
-/** What takes more comparisons is found out once for each connection. */
+/** The result of a check with more comparisons than this is cached for each connection. */
 const COMPARISONS_FEW = 64;
 
-/** Who has proved nothing: may what the world may. */
-export const NOBODY: readonly Id[] = [];
+/** The ids of an unauthenticated client, which has only the permissions of `world:anyone`. */
+export const NO_IDS: readonly Id[] = [];
 
 /** Whether a connection with `ids` has any of the bits `perm` on a node with the list `acl`. An empty list allows. */
 export function checkAcl(
@@ -46,7 +43,7 @@ function isOpen({ perms, scheme, id }: RawAcl): boolean {
   return perms === Perms.ALL && scheme === "world" && id === "anyone";
 }
 
-/** Whether an entry gives the whole world one of the bits `perm`. Nearly every list's answer, so it comes first. */
+/** Whether `world:anyone` has one of the bits `perm`. This decides nearly every check, so it comes first. */
 function anyoneMay(acl: readonly Acl[], perm: number): boolean {
   for (const entry of acl) {
     if ((entry.perms & perm) !== 0 && entry.id === "anyone" && entry.scheme === "world") return true;
@@ -55,8 +52,8 @@ function anyoneMay(acl: readonly Acl[], perm: number): boolean {
 }
 
 /**
- * The list to store for a list a client sent: duplicates dropped, `auth` replaced by the sender's ids, everything else
- * as given. Or the code to answer: INVALIDACL, or MARSHALLINGERROR where Java stumbles over a null id.
+ * The ACL to store for one that a client sent: duplicates are dropped, and `auth` is replaced by the sender's ids. Or
+ * the error code: INVALIDACL, or MARSHALLINGERROR where Java throws on a null id.
  */
 export function fixupAcl(
   providers: AuthProviders,
@@ -64,7 +61,7 @@ export function fixupAcl(
   ids: readonly Id[],
 ): readonly Acl[] | typeof Code.INVALIDACL | typeof Code.MARSHALLINGERROR {
   if (acl === null || acl.length === 0) return Code.INVALIDACL;
-  // What nearly every create carries; one list for all of them is also what interning compares fastest.
+  // Nearly every create has this ACL. One shared array is also the fastest to intern.
   if (acl.length === 1 && isOpen(acl[0]!)) return OPEN_ACL_UNSAFE;
   const own = ids.filter((id) => providers.authenticates(id.scheme));
   const fixed: Acl[] = [];
@@ -84,7 +81,7 @@ export function fixupAcl(
   return fixed;
 }
 
-/** The list as shown to those without ADMIN: digests are hidden, so that nobody can try passwords on them. */
+/** The ACL as shown to clients without ADMIN: digests are hidden, to prevent offline password guessing. */
 export function maskDigestIds(acl: readonly Acl[]): readonly Acl[] {
   if (!acl.some((entry) => entry.scheme === "digest")) return acl;
   return acl.map((entry) => {

@@ -1,6 +1,6 @@
 /**
- * X.500 names as text (RFC 2253), as far as the `x509` scheme needs them: is it one, and are two the same. Not a full
- * reader: no attribute values in BER are decoded, and case in values counts.
+ * Validates and compares X.500 names (RFC 2253) for the `x509` scheme. Not a full parser: BER attribute values are not
+ * decoded, and values are case-sensitive.
  */
 
 /** The keywords Java's X500Principal knows; any other attribute is given as an OID. */

@@ -1,7 +1,6 @@
 /**
- * The authentication schemes: who a connection is, and which ids in ACLs mean it (Java: ProviderRegistry and
- * the AuthenticationProviders). One table of small records, one per scheme. `world`, `auth` and `super` are no schemes:
- * acl.ts gives them their meaning.
+ * The authentication schemes: which ids a connection has, and which ACL entries match them (Java: ProviderRegistry and
+ * the AuthenticationProviders). `world`, `auth` and `super` have no provider: acl.ts handles them.
  */
 import type { Address } from "../actor.ts";
 import { base64 } from "../base/base64.ts";
@@ -13,7 +12,7 @@ import { canonicalName } from "./distinguished-names.ts";
 import { hostAddress, inRange, parseIp, parseIpRange } from "./ip-addresses.ts";
 import { Verdicts } from "./verdicts.ts";
 
-/** The id beside the real one that makes a connection pass every check. */
+/** A connection with an id of this scheme passes every ACL check. */
 export const SUPER_SCHEME = "super";
 
 export type AuthResult =
@@ -39,7 +38,7 @@ const NOTHING_NEW: AuthResult = { kind: "ok", add: [] };
 export class AuthProviders {
   readonly #providers: ReadonlyMap<string, Provider>;
   readonly #config: AuthConfig;
-  /** What these providers have found, for acl.ts. */
+  /** Cached results of slow ACL checks, for acl.ts. */
   readonly verdicts: Verdicts = new Verdicts();
 
   constructor(config: AuthConfig) {
@@ -74,11 +73,11 @@ export class AuthProviders {
     return this.#providers.get(scheme)?.authenticates ?? false;
   }
 
-  /** What every connection has from the start. */
+  /** The ids that every connection starts with. */
   connectionIds(remote: Address): Id[] {
     return [{ scheme: "ip", id: hostAddress(remote) }];
   }
-  /** What a verified client certificate adds. `subjectDn` in RFC 2253 form. */
+  /** The ids that a verified client certificate adds. `subjectDn` is in RFC 2253 form. */
   x509Ids(subjectDn: string): Id[] {
     const ids: Id[] = this.has("x509") ? [{ scheme: "x509", id: subjectDn }] : [];
     if (ids.length > 0 && this.#config.x509SuperUser === subjectDn) ids.push({ scheme: SUPER_SCHEME, id: subjectDn });
@@ -95,7 +94,7 @@ export class AuthProviders {
     const { enforcedSchemes } = this.#config;
     return enforcedSchemes.length === 0 || ids.some(({ scheme }) => enforcedSchemes.includes(scheme));
   }
-  /** Enforced schemes nobody can satisfy: a server with any must not start. */
+  /** Enforced schemes that have no provider. A server with any must not start. */
   unknownEnforcedSchemes(): string[] {
     return this.#config.enforcedSchemes.filter((scheme) => !this.has(scheme));
   }
@@ -150,7 +149,7 @@ function digestProvider(config: AuthConfig): Provider {
   };
 }
 
-/** The packet proves nothing: what counts is the certificate the connection came with. */
+/** The auth packet is ignored: the ids come from the connection's certificate. */
 function x509Provider(config: AuthConfig): Provider {
   return {
     authenticates: true,
@@ -176,7 +175,7 @@ function saslProvider(config: AuthConfig): Provider {
   };
 }
 
-/** Not about who the client is but about which ensemble it wants; adds no id. */
+/** Checks which ensemble the client means to reach. Adds no id. */
 function ensembleProvider(config: AuthConfig): Provider {
   return {
     authenticates: false,

@@ -1,22 +1,21 @@
 /**
- * What was found of access lists that take long to go through. One frame can ask sixty thousand times whether its connection
- * may read a node, a list can have as many entries, and a connection hundreds of ids. Nothing but speed depends on what is
- * remembered here.
+ * A cache of slow ACL checks. One multiRead can check a node sixty thousand times, an ACL can have as many entries, and
+ * a connection hundreds of ids. Only speed depends on this cache.
  */
 import type { Acl, Id } from "../protocol/data.ts";
 
-/** By a connection's ids and by list: both are another array when anything in them is another. */
+/** Keyed by the identity of the ids and the ACL: both arrays are replaced, never changed. */
 export class Verdicts {
   readonly #known = new WeakMap<readonly Id[], WeakMap<readonly Acl[], Map<number, boolean>>>();
 
-  /** What `judge` says of these, or said. */
-  of(ids: readonly Id[], acl: readonly Acl[], perm: number, judge: () => boolean): boolean {
+  /** The cached result of `check` for these arguments. */
+  of(ids: readonly Id[], acl: readonly Acl[], perm: number, check: () => boolean): boolean {
     let byList = this.#known.get(ids);
     if (byList === undefined) this.#known.set(ids, (byList = new WeakMap()));
     let byPerm = byList.get(acl);
     if (byPerm === undefined) byList.set(acl, (byPerm = new Map()));
     let verdict = byPerm.get(perm);
-    if (verdict === undefined) byPerm.set(perm, (verdict = judge()));
+    if (verdict === undefined) byPerm.set(perm, (verdict = check()));
     return verdict;
   }
 }

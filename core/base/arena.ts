@@ -5,7 +5,7 @@
  */
 import { copyBytes } from "./bytes.ts";
 
-// Larger ones would come from fresh pages every time.
+// Larger chunks would come from fresh memory pages every time.
 const CHUNK_FIRST = 1024;
 const CHUNK_MAX = 64 * 1024;
 const EMPTY = new Uint8Array(0);

@@ -89,7 +89,7 @@ export class Buckets<K> {
     return expired;
   }
 
-  /** Every bucket with its rounded deadline, soonest first: for people (four-letter word `dump`). */
+  /** Every bucket with its rounded deadline, soonest first, for the four-letter word `dump`. */
   entries(): (readonly [at: Millis, keys: ReadonlySet<K>])[] {
     return [...this.#buckets.values()]
       .sort((a, b) => a.at - b.at)

@@ -1,6 +1,6 @@
 /**
- * The two sums the disk format wants (Java: java.util.zip.Adler32 and CRC32). Both are running: the sum of two pieces
- * is the sum of the second, started from that of the first. They are on the path of every write.
+ * The two checksums of the disk format (Java: java.util.zip.Adler32 and CRC32). Both can be computed piece by piece.
+ * Every write passes through them, so they are tuned for speed.
  */
 export const ADLER_BASE = 65521;
 /** The longest run after which neither half can have passed 2^32, whatever the bytes. */

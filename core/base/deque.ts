@@ -1,6 +1,6 @@
 /**
- * A first-in first-out queue over a ring buffer. `Array.prototype.shift` is linear for long arrays; queues here are
- * shifted once per request. It does not bound itself: its owner knows what the bound is and what passing it means.
+ * A first-in first-out queue over a ring buffer. `Array.prototype.shift` is linear for long arrays, and queues here are
+ * shifted once per request. It is unbounded: its owner enforces a limit.
  */
 const CAPACITY_MIN = 16;
 /** An emptied ring larger than this is given back, so that one burst does not hold its memory for ever. */
@@ -60,7 +60,7 @@ export class Deque<T> {
   }
 }
 
-/** Filled one by one, for an array that never had holes is the faster one. */
+/** Filled one by one, because V8 is faster with an array that never had holes. */
 function freePlaces(count: number): undefined[] {
   const places: undefined[] = [];
   for (let i = 0; i < count; i++) places.push(undefined);

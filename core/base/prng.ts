@@ -1,6 +1,6 @@
 /**
- * The one source of chance: xoshiro128** seeded through splitmix32, in 32-bit integer operations only, so that a seed
- * gives the same run on every engine. Nothing here is fit for secrets.
+ * The only source of randomness: xoshiro128** seeded through splitmix32. It uses only 32-bit integer operations, so
+ * that a seed gives the same run on every engine. Not for secrets.
  */
 import { invariant } from "../invariant.ts";
 
@@ -9,7 +9,7 @@ const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 export class Prng {
-  /** Who this generator is, apart from how far it has got; forks derive from it. */
+  /** The seed, from which forks are derived. */
   readonly #seedLow: number;
   readonly #seedHigh: number;
   #a: number;
@@ -50,7 +50,8 @@ export class Prng {
   below(n: number): number {
     invariant(Number.isInteger(n) && n >= 1 && n <= TWO_32, "a choice has between 1 and 2^32 outcomes");
     let drawn = this.next();
-    // The last 2^32 mod n are unfair. They are fewer than n, so that nearly nobody has to know how many.
+    // The top 2^32 mod n values would bias the result. They are fewer than n, so the first test nearly always saves the
+    // `%`.
     while (drawn >= TWO_32 - n && drawn >= TWO_32 - (TWO_32 % n)) drawn = this.next();
     // The remainder, exact for such numbers; `%` would take three times as long.
     return drawn - Math.floor(drawn / n) * n;
@@ -71,8 +72,8 @@ export class Prng {
   }
 
   /**
-   * An independent stream. It depends on this generator's seed and the label, not on how much was drawn before: a new
-   * fork or draw somewhere does not reshuffle the others. The same label gives the same stream: number what repeats.
+   * An independent stream. It depends on this generator's seed and the label, not on earlier draws, so a new fork or
+   * draw does not change the other streams. The same label gives the same stream: put a counter in labels that repeat.
    */
   fork(label: string): Prng {
     let low = (FNV_OFFSET ^ this.#seedLow) | 0;

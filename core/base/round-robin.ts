@@ -1,6 +1,6 @@
 /**
- * A budget of work for each turn of the event loop, and the queue of those that found it spent. Work that has begun is
- * finished, so a turn exceeds its budget by at most one piece.
+ * A budget of work for each turn of the event loop, and a queue of the items that wait for the next turn. Work that has
+ * begun is finished, so a turn exceeds its budget by at most one piece.
  */
 
 /** No share is smaller than this part of a turn: each share ends with a write to a socket. */

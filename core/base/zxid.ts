@@ -30,7 +30,7 @@ export function nextZxid(zxid: Zxid): Zxid {
 export function zxidHex(zxid: Zxid): string {
   return zxid < 0 ? BigInt.asUintN(64, BigInt(zxid)).toString(16) : zxid.toString(16);
 }
-/** `0x…` for people and four-letter words. */
+/** `0x…` for logs and four-letter words. */
 export function formatZxid(zxid: Zxid): string {
   return `0x${zxidHex(zxid)}`;
 }

@@ -14,7 +14,7 @@ export interface AbortSignalLike {
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** A signal of the client's own. Not an `AbortController`: not every host of core has one. */
+/** An abort signal that the client triggers itself. Not every host of core has `AbortController`. */
 export class Withdrawal implements AbortSignalLike {
   aborted = false;
   reason: unknown;
@@ -26,7 +26,7 @@ export class Withdrawal implements AbortSignalLike {
   removeEventListener(_type: "abort", listener: () => void): void {
     this.#listeners.delete(listener);
   }
-  /** The first time counts. */
+  /** Only the first call has an effect. */
   abort(reason: unknown): void {
     if (this.aborted) return;
     this.aborted = true;
@@ -63,7 +63,7 @@ export class Aborts {
 
   /** Wraps `inner` so that it is rejected with the signal's reason if `signal` aborts first. */
   completion<T>(signal: AbortSignalLike, inner: Completion<T>): Completion<T> {
-    // A reason is whatever the application gave; only here does a completion carry what is not a ZooKeeperError.
+    // The application chooses the reason, so this is the only rejection that may not be a ZooKeeperError.
     const stop = this.on(signal, () => inner.reject(signal.reason as ZooKeeperError));
     return {
       resolve(value) {

@@ -1,11 +1,11 @@
 /**
- * When to try the next server. Waits are random, so that the clients of a server that died do not come back all at once,
- * and grow until a connection has lasted, so that servers in trouble are left in peace.
+ * The delay before the next connection attempt. It is random, so that the clients of a dead server do not reconnect all
+ * at once. It grows until a connection lasts, so that overloaded servers can recover.
  */
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 
-/** Enough to spread the clients of one server, while there are others. */
+/** Enough to spread one server's clients over the other servers. */
 const FIRST_MAX: Millis = 100;
 
 export class Backoff {

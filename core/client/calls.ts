@@ -22,14 +22,14 @@ export interface Completion<T> {
 export interface Call {
   readonly operation: Operation<unknown>;
   readonly completion: Completion<unknown>;
-  /** The server was not asked to set its watch, for a persistent one on the path hears of the same. */
+  /** No watch was requested from the server, because a persistent watch on the path reports the same changes. */
   readonly covered: boolean;
   /** When it was sent, once it has been. */
   since: Millis;
   xid: Xid;
-  /** The whole frame, the xid still open, while there is no connection to send it on. */
+  /** The encoded request without its xid, while there is no connection. */
   frame: Uint8Array | undefined;
-  /** Failed attempts to connect that it outlives: each server gets one chance. */
+  /** How many more failed connection attempts the call waits for: one for each server. */
   attemptsLeft: number;
 }
 
@@ -44,7 +44,7 @@ export class Calls {
     this.#lastXid = lastXid;
   }
 
-  /** Numbers a call that is being sent. `xid` is for those which do not count. */
+  /** Numbers a call that is being sent. Pass `xid` for a request with a reserved xid. */
   sent(call: Call, xid: Xid = this.nextXid()): Xid {
     call.xid = xid;
     this.#inFlight.push(call);

@@ -1,10 +1,9 @@
 /**
- * One client session as an actor: calls go in through {@link Client.submit}, results leave through their completions,
- * states and watch events through a {@link ClientSink} (Java: ZooKeeper and ClientCnxn). It owns the connection, its
- * time-outs and who is next to be tried; what is asked and answered is in operations.ts, promises are zookeeper.ts's.
+ * One client session as an actor (Java: ZooKeeper and ClientCnxn). Calls enter through {@link Client.submit}, results
+ * leave through their completions, and states and watch events through a {@link ClientSink}. This file has the
+ * connection, its timeouts and reconnection; requests and replies are in operations.ts, and promises in zookeeper.ts.
  *
- * Nothing the application gave is lost silently: a call is settled exactly once, and a watch hears of the change, of
- * its removal, or of the end of the session.
+ * A call is settled exactly once. A watch always gets an event: for the change, its removal, or the end of the session.
  */
 import type { Actor, Address, ConnId, Context, Millis } from "../actor.ts";
 import { SESSION_NONE, formatSession } from "../base/ids.ts";
@@ -46,7 +45,7 @@ export interface ClientSink {
   watchFired(listener: WatchListener, event: WatchEvent): void;
 }
 
-/** What is so in one role only is in that role's variant. */
+/** The state of the connection. */
 type Role =
   | { readonly kind: "new" }
   | { readonly kind: "waiting"; readonly until: Millis }
@@ -82,16 +81,16 @@ export class Client implements Actor {
   #role: Role = { kind: "new" };
   #state: ClientState = "connecting";
   #session: SessionKey;
-  /** No server with a quorum has ever heard of the session: it is a read-only server's own, and ends with it. */
+  /** The session is new or local to a read-only server: no server with a quorum knows it. */
   #provisional: boolean;
-  /** Of replies to the application. */
+  /** The highest zxid in a reply to the application. */
   #lastZxid: Zxid;
-  /** Of whatever else a server has said. */
-  #toldZxid: Zxid = ZXID_ZERO;
+  /** The highest zxid in a watch event or a reply to setWatches. */
+  #eventZxid: Zxid = ZXID_ZERO;
   /** Infinity once there has been a connection. */
   #giveUpAt: Millis = Infinity;
   #everConnected = false;
-  /** What became of the last attempt or connection. */
+  /** Why the last attempt or connection failed. */
   #lastFailure: string | undefined;
   #closing: Completion<void>[] | undefined;
   #closeBy: Millis = Infinity;
@@ -133,7 +132,7 @@ export class Client implements Actor {
   }
   /** The highest zxid seen. Unlike Java's, it includes watch events, so a reported change is visible on any server. */
   get lastZxidSeen(): Zxid {
-    return newer(this.#toldZxid, this.#lastZxid);
+    return newer(this.#eventZxid, this.#lastZxid);
   }
   /** Copies of the credentials from `addCredentials` that a server has accepted. */
   get addedCredentials(): Credentials[] {
@@ -372,7 +371,9 @@ export class Client implements Actor {
     this.#onSessionReady(cx, role, login.readOnly);
   }
 
-  /** Credentials go first, so that watches and requests find them; watches before requests, so that none is late. */
+  /**
+   * Credentials are sent first, since watches and requests need them. Watches precede requests, so no event is late.
+   */
   #onSessionReady(cx: Context, { conn, server }: Connection, readOnly: boolean): void {
     this.#role = { kind: "connected", conn, server };
     const again = this.#everConnected;
@@ -390,7 +391,7 @@ export class Client implements Actor {
     }
     if (readOnly) this.#search.start(cx);
     this.#setState(readOnly ? "connectedReadOnly" : "connected", undefined);
-    if (again) this.#watching.tellOfGap();
+    if (again) this.#watching.notifyGap();
     if (this.#closing !== undefined) this.#sendClose(cx);
   }
 
@@ -406,8 +407,8 @@ export class Client implements Actor {
     const call = this.#calls.answered(xid);
     if (call === undefined) return this.#lose(cx, "replies are out of order");
     if (Number.isSafeInteger(zxid)) {
-      // What changed while watches are being set again has to be told of those that still wait for it.
-      if (call.xid === Xids.setWatches) this.#toldZxid = newer(this.#toldZxid, zxid);
+      // Later setWatches requests must still report the changes made since the last zxid that the application saw.
+      if (call.xid === Xids.setWatches) this.#eventZxid = newer(this.#eventZxid, zxid);
       else this.#lastZxid = newer(this.#lastZxid, zxid);
     }
     this.#settle(cx, call, err, owned);
@@ -425,7 +426,7 @@ export class Client implements Actor {
         completion.reject(new ZooKeeperError(err, operation.path, detail));
       }
       if (call.xid === Xids.setWatches) this.#lose(cx, "the server did not set the watches again");
-      // A read-only server cannot end a session, and leaves that to time.
+      // A read-only server cannot close a session, so the session is left to expire.
       if (operation.type === OpCode.closeSession) this.#endClosed(cx);
       return;
     }
@@ -446,7 +447,7 @@ export class Client implements Actor {
     const disturbed = this.#watching.wasSet(operation, nodeMissing, wanted, covered);
     if (disturbed !== undefined) this.#setAgain(cx, disturbed, this.#watching.batches(disturbed));
     else if (!wanted && operation.type === OpCode.addWatch) {
-      this.#watching.wasSetInVain(operation.path!, this.#watchServer(cx));
+      this.#watching.removeAborted(operation.path!, this.#watchServer(cx));
     } else if (operation.watch?.kind === "child") {
       // Not before its reply: had the call failed, the server would report a missing node as deleted.
       const path = this.#root.toServer(operation.path!);
@@ -454,13 +455,13 @@ export class Client implements Actor {
     }
   }
 
-  /** Nothing says which version a server has. Where nothing had to be set again, that costs one request. */
+  /** Sets a path's watches again. The server's version is unknown, so on 3.9 this costs one needless request. */
   #setAgain(cx: Context, serverPath: string, batches: readonly SetWatchesBatch[]): void {
     const seen = this.#lastZxid;
     const reject = (): void => this.#renewals.settled();
     const resolve = (): void => {
       this.#renewals.settled();
-      if (this.lastZxidSeen > seen) this.#watching.tellOfGap(serverPath);
+      if (this.lastZxidSeen > seen) this.#watching.notifyGap(serverPath);
     };
     for (const batch of batches) {
       this.#renewals.sent(serverPath, batch);
@@ -468,11 +469,11 @@ export class Client implements Actor {
     }
   }
 
-  /** Its zxid must not count where watches are set again: other notifications of the same change may be lost. */
+  /** An event's zxid is not used for setWatches, because other events of the same change may have been lost. */
   #onNotification(cx: Context, zxid: Zxid): void {
     const { type, path } = readWatcherEvent(this.#reader);
     if (this.#reader.failed || path === null) return this.#lose(cx, "a notification does not decode");
-    if (Number.isSafeInteger(zxid)) this.#toldZxid = newer(this.#toldZxid, zxid);
+    if (Number.isSafeInteger(zxid)) this.#eventZxid = newer(this.#eventZxid, zxid);
     if (!this.#renewals.isRepeated(type, path, zxid > 0)) this.#watching.notified(type, path, zxid);
   }
 
@@ -487,12 +488,12 @@ export class Client implements Actor {
     this.#sink.stateChanged(state, error);
   }
 
-  /** There is no connection (any more). `closed`: the host knows. */
+  /** The connection or the attempt has failed. `closed`: the host has already closed it. */
   #lose(cx: Context, why: string, closed: boolean = false): void {
     const role = this.#role;
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
-    this.#hangUp(cx, closed);
+    this.#disconnect(cx, closed);
     this.#role = { kind: "waiting", until: this.#backoff.next(cx.now) };
     this.#lastFailure = why;
     this.#calls.failInFlight(Code.CONNECTIONLOSS, why);
@@ -503,11 +504,11 @@ export class Client implements Actor {
   #moveTo(cx: Context, server: Address): void {
     if (this.#role.kind !== "connected") return;
     this.#hosts.prefer(server);
-    // Not at once: behind its name there may be others, and one that has no quorum.
+    // With a backoff: the name may resolve to several servers, some without a quorum.
     this.#lose(cx, "another server has a quorum");
   }
 
-  #hangUp(cx: Context, closed: boolean): void {
+  #disconnect(cx: Context, closed: boolean): void {
     const role = this.#role;
     if (!closed && (role.kind === "connected" || role.kind === "connecting" || role.kind === "handshaking")) {
       cx.close(role.conn);
@@ -523,14 +524,14 @@ export class Client implements Actor {
   }
 
   #end(cx: Context, state: ClientState, errno: number, detail: string | undefined): void {
-    this.#hangUp(cx, false);
+    this.#disconnect(cx, false);
     const error = new ZooKeeperError(errno, undefined, detail);
     this.#role = { kind: "ended" };
     this.#calls.failInFlight(errno, detail);
     this.#calls.failUnsent(errno, detail);
     this.#credentials.fail(error);
     this.#setState(state, error);
-    this.#watching.tellOfEnd();
+    this.#watching.notifyEnd();
     for (const completion of this.#closing ?? []) completion.resolve();
     this.#closing = undefined;
     if (this.#haltWhenEnded) cx.halt(0, "stop requested");
@@ -552,7 +553,7 @@ export class Client implements Actor {
       this.#packets.number(this.#calls.sent(call, xid));
       return this.#transmit(cx, role.conn, packet);
     }
-    // Encoded now, because what the data is should not depend on when the connection comes.
+    // Encoded now, because the caller may change its buffers before there is a connection.
     call.frame = packet.take();
     this.#calls.postpone(call);
   }

@@ -1,20 +1,20 @@
 /**
- * What the application has proved itself with. Servers know it per connection, so everything is sent again on each new
- * one (Java: ClientCnxn's authInfo). Auth replies all bear one xid: their order tells which they answer.
+ * The application's credentials. Servers keep them per connection, so all are sent again on each new one (Java:
+ * ClientCnxn's authInfo). All auth replies have the same xid, so they are matched by order.
  */
 import type { Completion } from "./calls.ts";
 import type { Credentials } from "./config.ts";
 import type { ZooKeeperError } from "./errors.ts";
 
 interface Entry extends Credentials {
-  /** Who waits to hear that it was accepted. Survives a lost connection, because the entry is sent again. */
+  /** The calls that wait for acceptance. They survive a lost connection, because the entry is sent again. */
   waiting: Completion<void>[];
   accepted: boolean;
 }
 
 export class CredentialStore {
   readonly #entries: Entry[] = [];
-  /** Replies on this connection: the entries before this one. */
+  /** The number of entries that the server has answered on this connection. */
   #answered = 0;
   readonly #initialCount: number;
 
@@ -44,7 +44,7 @@ export class CredentialStore {
     return this.#entries;
   }
 
-  /** False: nothing was asked. */
+  /** The server accepted the next entry. False if none was waiting for a reply. */
   accepted(): boolean {
     const entry = this.#entries[this.#answered];
     if (entry === undefined) return false;

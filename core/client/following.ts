@@ -1,9 +1,8 @@
 /**
- * A node's state as an asynchronous iteration, over one-shot watches: what most users of watches want, without the
- * event that is missed between one watch and the next.
+ * A node's state as an async iterator, built on one-shot watches.
  *
- * A read and its watch are one request, so that every change after the read is told; and a read is made when the next
- * state is asked for, so that it is never older than the question. States in between are skipped, as with any watch.
+ * A read and its watch are one request, so no change after the read is missed. The read is made when the consumer asks
+ * for the next state, so its result is never older than that. States in between are skipped, as with any watch.
  */
 import { Withdrawal } from "./aborting.ts";
 import type { AbortSignalLike } from "./aborting.ts";
@@ -11,7 +10,7 @@ import { isZooKeeperError } from "./errors.ts";
 import { isFinal } from "./events.ts";
 import type { ClientState, WatchListener } from "./events.ts";
 
-/** What is followed, and with what. */
+/** How to read and watch one node. */
 export interface Followed<T> {
   /** null: there is no such node. The request that reads sets the watch. Rejects with the signal's reason once it aborts. */
   readonly read: (options: { readonly watch: WatchListener; readonly signal: AbortSignalLike }) => Promise<T | null>;
@@ -20,15 +19,15 @@ export interface Followed<T> {
   readonly clientState: () => ClientState;
   /** The watch is not wanted any more. */
   readonly forget: (watch: WatchListener) => void;
-  /** The application's. */
+  /** The application's signal. */
   readonly signal: AbortSignalLike | undefined;
-  /** Calls `f` when the signal aborts. Returns what stops it. */
+  /** Calls `f` when the signal aborts. Returns a function that unsubscribes. */
   readonly onAbort: (f: () => void) => () => void;
 }
 
 /**
- * Ends when the client is closed; throws when its session has expired, when the application aborts, and for every error
- * but a lost connection, over which it waits.
+ * Ends when the client is closed, and waits out a lost connection. Throws when the session has expired, when the
+ * application aborts, and for any other error.
  */
 export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null, undefined> {
   let changed = true;
@@ -38,7 +37,7 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
     changed = true;
     wake();
   };
-  /** A read may wait for a connection for long. */
+  /** Aborts a read, which may wait long for a connection. */
   const withdrawal = new Withdrawal();
   const withdraw = (reason: unknown): void => {
     withdrawal.abort(reason);
@@ -62,7 +61,7 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
           if (stopped) return undefined;
           if (withdrawal.aborted) throw error;
           if (isOver(error, followed.clientState())) return undefined;
-          if (!isPassing(error, followed.clientState())) throw error;
+          if (!isTransient(error, followed.clientState())) throw error;
           // The next read waits for a connection.
           changed = true;
           continue;
@@ -81,7 +80,7 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
   const iteration = states();
   return {
     next: () => iteration.next(),
-    // A generator would keep this waiting for the next change.
+    // A plain generator would not return before the next change.
     return: () => {
       stopped = true;
       withdraw(undefined);
@@ -98,6 +97,6 @@ function isOver(error: unknown, state: ClientState): boolean {
   return isZooKeeperError(error, "SESSIONEXPIRED") && state !== "expired";
 }
 
-function isPassing(error: unknown, state: ClientState): boolean {
+function isTransient(error: unknown, state: ClientState): boolean {
   return !isFinal(state) && isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT");
 }

@@ -1,20 +1,20 @@
 /**
- * Length-prefixed frames out of chunks of any size. A frame that lies whole in a chunk is handed on where it lies; only
- * one that was cut is gathered, in a buffer of its own.
+ * Splits chunks of any size into length-prefixed frames. A frame within one chunk is not copied; a frame that spans
+ * chunks is gathered in a buffer of its own.
  */
 const LENGTH_BYTES = 4;
-/** A length is only a claim: memory follows what really arrives. */
+/** A length prefix may be wrong, so the buffer grows only as bytes arrive. */
 const CAPACITY_FIRST = 64 * 1024;
 
 /**
- * `bytes[start..end)` is one frame's payload; with `owned` it is the handler's to keep, otherwise lent for this call.
+ * `bytes[start..end)` is one frame's payload; with `owned` it is the handler's to keep, otherwise borrowed for this call.
  * Return false to drop the rest.
  */
 export type FrameHandler = (bytes: Uint8Array, start: number, end: number, owned: boolean) => boolean;
 
 export class FrameReader {
   readonly #lengthMax: number;
-  /** Length prefix of the frame that was cut, as far as it has arrived. */
+  /** The length prefix of an incomplete frame, as far as it has arrived. */
   readonly #prefix = new Uint8Array(LENGTH_BYTES);
   #prefixHave = 0;
   /** -1 while the prefix is incomplete. */
@@ -27,7 +27,7 @@ export class FrameReader {
     this.#lengthMax = lengthMax;
   }
 
-  /** Forgets a frame that was cut. */
+  /** Drops an incomplete frame. */
   reset(): void {
     this.#prefixHave = 0;
     this.#wanted = -1;

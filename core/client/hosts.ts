@@ -62,7 +62,7 @@ function portOf(digits: string | undefined, server: string): number {
   return port;
 }
 
-/** Goes round the servers in an order of its own, so that clients with one connect string spread out. */
+/** Cycles through the servers in a shuffled order, so that clients with one connect string spread out. */
 export class HostList {
   readonly #prng: Prng;
   #servers: Address[] = [];
@@ -95,12 +95,12 @@ export class HostList {
     return server;
   }
 
-  /** The one whose turn comes after `server`'s; a server is never told apart from its double. */
+  /** The server after the first occurrence of `server`. */
   after(server: Address): Address {
     return this.#servers[(this.#servers.indexOf(server) + 1) % this.#servers.length]!;
   }
 
-  /** Makes it the turn of `server`. */
+  /** Makes `server` the next one. */
   prefer(server: Address): void {
     const at = this.#servers.indexOf(server);
     if (at >= 0) this.#next = at;

@@ -364,7 +364,7 @@ export function reconfig(options: ReconfigOptions): Operation<NodeData> {
   };
   return {
     type: OpCode.reconfig,
-    // Whose ACL decides who may do this.
+    // This node's ACL authorizes a reconfig.
     path: CONFIG_NODE,
     write: (w) => writeReconfigRequest(w, request),
     read: readNodeData,
@@ -450,7 +450,7 @@ export function requireVersion(version: number, path: string): void {
   if (version !== (version | 0)) throw badArguments("a version must be a 32-bit integer", path);
 }
 
-/** That it can be written; whether it is good, the server says. */
+/** Checks only that the ACL can be encoded. The server validates it. */
 function requireAcl(acl: readonly Acl[], path: string): void {
   const good = Array.isArray(acl) && acl.every((entry) => Number.isInteger(entry.perms) && isIdentity(entry));
   if (!good) throw badArguments("an ACL must be an array of { perms, scheme, id }", path);

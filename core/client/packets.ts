@@ -1,4 +1,4 @@
-/** What a client sends, as packets: length first, then header and body. */
+/** Encodes the client's packets: length, header and body. */
 import type { Millis } from "../actor.ts";
 import { SESSION_NONE } from "../base/ids.ts";
 import type { Xid } from "../base/ids.ts";
@@ -12,7 +12,7 @@ import type { Chroot } from "./paths.ts";
 
 export const PASSWORD_NONE: Uint8Array = new Uint8Array(16);
 export const PING: Uint8Array = pingPacket();
-/** Of the length that a packet begins with, and that does not count itself. */
+/** The size of the length prefix, which does not count itself. */
 export const LENGTH_BYTES = 4;
 /** Where a request has its xid. */
 const XID_AT = LENGTH_BYTES;
@@ -50,7 +50,7 @@ export class PacketWriter {
     return this.#end();
   }
 
-  /** Its xid is still open: see {@link number}. */
+  /** The xid is filled in later by {@link number}. */
   request(operation: Operation<unknown>, root: Chroot, covered: boolean = false): Writer {
     const w = this.#begin();
     writeRequestHeader(w, 0, operation.type);
@@ -74,7 +74,7 @@ export class PacketWriter {
   }
 }
 
-/** Gives a request its xid that was written earlier. */
+/** Sets the xid of a request that was encoded earlier. */
 export function numberPacket(packet: Uint8Array, xid: Xid): void {
   new DataView(packet.buffer, packet.byteOffset).setInt32(XID_AT, xid);
 }

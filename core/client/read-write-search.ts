@@ -1,6 +1,6 @@
 /**
- * While connected to a read-only server: asks the others, one after the other and ever more rarely, whether they have
- * a quorum (Java: ClientCnxn.SendThread.pingRwServer). The question is the four-letter word `isro`.
+ * While the client is connected to a read-only server, sends `isro` to the other servers in turn, with a growing delay,
+ * to find one with a quorum (Java: ClientCnxn.SendThread.pingRwServer).
  */
 import type { Address, ConnId, Context, Millis } from "../actor.ts";
 import type { HostList } from "./hosts.ts";
@@ -14,7 +14,7 @@ const ANSWER = ascii("rw");
 export class ReadWriteSearch {
   readonly #hosts: HostList;
   #probe: { readonly conn: ConnId; readonly server: Address; heard: number } | undefined;
-  /** Of the next probe, or the end of the present one's patience; Infinity when not searching. */
+  /** When the next probe starts, or the current one times out. Infinity when not searching. */
   #at: Millis = Infinity;
   #interval = INTERVAL_MIN;
 

@@ -23,7 +23,9 @@ export interface Repeater {
   readonly later: (f: () => void) => void;
 }
 
-/** Connections that one request may lose: it could be what costs them, when its reply is too long for instance. */
+/**
+ * The connection losses that one request may see. It may be their cause, for instance with a reply that is too long.
+ */
 const LOSSES_MAX = 5;
 
 const READS: ReadonlySet<number> = new Set<number>([
@@ -40,7 +42,7 @@ const READS: ReadonlySet<number> = new Set<number>([
   OpCode.addWatch,
 ]);
 /** These leave their zxid on the parent. */
-const COME_AND_GO: ReadonlySet<number> = new Set<number>([
+const CREATES_AND_DELETES: ReadonlySet<number> = new Set<number>([
   OpCode.create,
   OpCode.create2,
   OpCode.createContainer,
@@ -48,7 +50,7 @@ const COME_AND_GO: ReadonlySet<number> = new Set<number>([
   OpCode.delete,
 ]);
 
-/** Submits `operation` until it has an outcome. There is one try for each connection, and so no storm. */
+/** Submits `operation` until it has an outcome, at most once for each connection. */
 export function submitRepeatedly<T>(repeater: Repeater, operation: Operation<T>, completion: Completion<T>): void {
   const { client, submit, later } = repeater;
   const harmless = READS.has(operation.type) || operation.checksOnly === true;
@@ -58,43 +60,45 @@ export function submitRepeatedly<T>(repeater: Repeater, operation: Operation<T>,
   const each: Completion<T> = {
     resolve: (value) => completion.resolve(value),
     reject(error) {
-      const passing = isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT") && !client.over;
+      const isTransient = isZooKeeperError(error, "CONNECTIONLOSS", "REQUESTTIMEOUT") && !client.over;
       if (error.outcomeUnknown) losses++;
-      if (!passing || losses === LOSSES_MAX || each.withdrawn!()) return completion.reject(error);
-      // To look for a trace takes time, in which the caller may have given up.
+      if (!isTransient || losses === LOSSES_MAX || each.withdrawn!()) return completion.reject(error);
+      // The caller may abort while the node's zxid is being checked.
       const again = (): void => {
         if (!each.withdrawn!()) submit(request, each);
       };
       if (harmless || !error.outcomeUnknown) return later(again);
-      later(() => findTrace(repeater, operation, before, (found) => (found ? completion.reject(error) : later(again))));
+      later(() =>
+        checkApplied(repeater, operation, before, (found) => (found ? completion.reject(error) : later(again))),
+      );
     },
     withdrawn: () => completion.withdrawn?.() === true,
   };
   submit(request, each);
 }
 
-/** Tells whether something changed after `before` where `operation` would have left its zxid, or may have. */
-function findTrace(
+/** Reports whether `operation` may have been applied: the zxid that it would set is newer than `before`, or unknown. */
+function checkApplied(
   repeater: Repeater,
   { type, path }: Operation<unknown>,
   before: Zxid,
-  tell: (found: boolean) => void,
+  done: (found: boolean) => void,
 ): void {
-  const onParent = COME_AND_GO.has(type);
+  const onParent = CREATES_AND_DELETES.has(type);
   const place = path === undefined ? undefined : onParent ? parentOf(path) : path;
-  if (place === undefined || !(onParent || type === OpCode.setData)) return tell(true);
-  const reject = (): void => tell(true);
+  if (place === undefined || !(onParent || type === OpCode.setData)) return done(true);
+  const reject = (): void => done(true);
   const look: Completion<Stat | null> = {
-    resolve: (stat) => tell(stat === null || (onParent ? stat.pzxid : stat.mzxid) > before),
+    resolve: (stat) => done(stat === null || (onParent ? stat.pzxid : stat.mzxid) > before),
     reject,
   };
-  // What the leader got on the lost connection, it has decided on when it answers sync; and it takes nothing more from
-  // there, because the session has moved (Java: SessionMovedException).
+  // When sync returns, the leader has decided every request from the lost connection. It accepts no more from there,
+  // because the session has moved (Java: SessionMovedException).
   const resolve = (): void => repeater.later(() => submitRepeatedly(repeater, exists(place), look));
   submitRepeatedly(repeater, sync(place), { resolve, reject });
 }
 
-/** What is sent should not depend on when the connection comes. */
+/** Every retry sends the same bytes, even if the caller changes its buffers. */
 function encodedOnce<T>(operation: Operation<T>): Operation<T> {
   let body: Uint8Array | undefined;
   return {

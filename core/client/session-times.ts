@@ -1,4 +1,4 @@
-/** The instants that follow from a session's timeout and from when the server was last heard of (Java: ClientCnxn). */
+/** The client's ping, read and expiry deadlines, derived from the session timeout (Java: ClientCnxn). */
 import type { Millis } from "../actor.ts";
 import type { ClientConfig } from "./config.ts";
 
@@ -15,9 +15,9 @@ const ATTEMPTS_MIN = 3;
 export class SessionTimes {
   /** The session's, as negotiated. */
   timeout: Millis;
-  /** For one step of connecting, so that every server gets its chance within the session's timeout. */
+  /** The timeout of one step of connecting, so that every server is tried within the session timeout. */
   attempt: Millis = 0;
-  /** How often a connection went without a word from its server for longer than {@link LONG_SILENCE}. */
+  /** How often the server sent nothing for longer than {@link LONG_SILENCE}. */
   silences = 0;
   #serverCount: number;
   /** Silence after which the connection is given up: early enough to reach another server in time. */

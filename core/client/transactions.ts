@@ -1,5 +1,5 @@
 /**
- * Several operations in one request: multi, of which all are done or none, and multiRead, where each stands alone
+ * Several operations in one request: multi, which is atomic, and multiRead, in which each read succeeds or fails alone
  * (Java: Op, Transaction).
  */
 import { Code } from "../protocol/codes.ts";
@@ -49,7 +49,7 @@ export type ReadResult =
 
 /** Builds the request of {@link ZooKeeper.multi}, for {@link Client.submit}. Throws `BADARGUMENTS`. */
 export function multi(writes: readonly WriteOperation[]): Operation<WriteResult[]> {
-  // The array is the caller's again before the reply is read.
+  // Copied, because the caller may change the array before the reply is read.
   const operations = [...writes];
   const encoders = operations.map(encoderOf);
   return {

@@ -1,7 +1,6 @@
 /**
- * The watches a client holds: servers forget them with the connection, so this is the registry from which they are set
- * again, and what turns a server's one event into calls of every listener concerned (Java: ZKWatchManager). Paths are
- * server paths, the chroot included.
+ * The registry of a client's watches (Java: ZKWatchManager). It maps a server's event to its listeners, and lists the
+ * watches to set again after a reconnect. Paths are server paths, including the chroot.
  */
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType as WatcherTypes } from "../protocol/requests.ts";
@@ -28,7 +27,7 @@ export interface SetWatchesBatch {
 export interface RemovalPlan {
   /** Lists from which the listener (or every listener) goes. Empty: there is no such watch. */
   readonly kinds: readonly WatchKind[];
-  /** What to ask of the server, as types of a RemoveWatches request: often nothing, because others still listen. */
+  /** The types of the RemoveWatches requests to send. Often none, because other listeners remain. */
   readonly serverTypes: readonly number[];
   /** The lists that stay, if one-shot watches among them may have relied on a persistent one that the server removes. */
   readonly toSetAgain: readonly WatchKind[];
@@ -64,33 +63,33 @@ export class WatchRegistry {
     else if (present !== listener) list.set(path, new Set([present, listener]));
   }
 
-  /** Who is to hear of an event; one-shot watches that it uses up are gone afterwards. Each listener once. */
-  takeConcerned(type: number, path: string): Iterable<WatchListener> {
-    const concerned = new Set<WatchListener>();
+  /** The listeners of an event, each once. Removes the one-shot watches that it triggers. */
+  takeListeners(type: number, path: string): Iterable<WatchListener> {
+    const triggered = new Set<WatchListener>();
     const lists = this.#lists;
     switch (type) {
       case EventType.nodeCreated:
       case EventType.nodeDataChanged:
-        take(lists.data, path, concerned);
-        take(lists.exist, path, concerned);
+        take(lists.data, path, triggered);
+        take(lists.exist, path, triggered);
         break;
       case EventType.nodeChildrenChanged:
-        take(lists.child, path, concerned);
+        take(lists.child, path, triggered);
         break;
       case EventType.nodeDeleted:
-        take(lists.data, path, concerned);
-        take(lists.exist, path, concerned);
-        take(lists.child, path, concerned);
+        take(lists.data, path, triggered);
+        take(lists.exist, path, triggered);
+        take(lists.child, path, triggered);
         break;
     }
-    addAll(lists.persistent.get(path), concerned);
-    // Child events come for the sake of other watches; recursive ones are told by the child's own events.
+    addAll(lists.persistent.get(path), triggered);
+    // Recursive watches get no child events: the child's own event reports the change.
     if (type !== EventType.nodeChildrenChanged && lists.persistentRecursive.size > 0) {
       for (let at: string | undefined = path; at !== undefined; at = parentOf(at)) {
-        addAll(lists.persistentRecursive.get(at), concerned);
+        addAll(lists.persistentRecursive.get(at), triggered);
       }
     }
-    return concerned;
+    return triggered;
   }
 
   isWatched(path: string): boolean {
@@ -109,19 +108,19 @@ export class WatchRegistry {
   }
 
   /**
-   * Whether the server, for the sake of persistent watches, tells of all that a one-shot one on the path would hear.
-   * `leaving`: the kinds that it has been asked to remove.
+   * Whether persistent watches already report every event of a one-shot watch on the path. `leaving`: the kinds that
+   * the server has been asked to remove.
    */
   covers(kind: WatchKind, path: string, leaving: readonly WatchKind[] = []): boolean {
     const { persistent, persistentRecursive } = this.#lists;
     if (kind === "persistent" || kind === "persistentRecursive") return false;
-    // Of two modes on one path 3.8 keeps the recursive one, which does not hear of children.
+    // Of two modes on one path 3.8 keeps the recursive one, which gets no child events.
     const staysPersistent = persistent.has(path) && !leaving.includes("persistent");
     if (kind === "child") return staysPersistent && !persistentRecursive.has(path);
     return staysPersistent || (persistentRecursive.has(path) && !leaving.includes("persistentRecursive"));
   }
 
-  /** Listeners that may have missed something while they were not watching. `path`: only those there. */
+  /** The listeners of persistent watches, or of those on `path`. */
   persistentListeners(path?: string): Iterable<WatchListener> {
     return this.#listenersOf(["persistent", "persistentRecursive"], path);
   }
@@ -150,8 +149,8 @@ export class WatchRegistry {
     }
     const staying = KINDS.filter((kind) => !emptied(kind));
     const uncovers = serverTypes.length > 0 && staying.some((kind) => !kind.startsWith("persistent"));
-    // 3.8 keeps one mode per path and table: taking a one-shot watch away would take a persistent one with it. A
-    // one-shot watch left behind costs one event that nobody hears.
+    // 3.8 keeps one mode per path and table, so removing a one-shot watch would remove a persistent one too. A one-shot
+    // watch that is left behind costs only one ignored event.
     if (emptied("persistent") && emptied("persistentRecursive")) {
       if (emptied("child") && kinds.includes("child")) serverTypes.push(WatcherTypes.children);
       if (emptied("data") && emptied("exist") && (kinds.includes("data") || kinds.includes("exist"))) {
@@ -161,7 +160,7 @@ export class WatchRegistry {
     return { kinds, serverTypes, toSetAgain: uncovers ? staying : [] };
   }
 
-  /** Returns who was removed, by list. */
+  /** Returns the removed listeners with their kinds. */
   remove(path: string, kinds: readonly WatchKind[], listener: WatchListener | undefined): [WatchKind, WatchListener][] {
     const removed: [WatchKind, WatchListener][] = [];
     for (const kind of kinds) {
@@ -181,7 +180,7 @@ export class WatchRegistry {
     return removed;
   }
 
-  /** Everything that is watched, for setting it again. `only`: what is watched at that path. `kinds`: in these lists. */
+  /** The SetWatches requests for all watches, or for those on the path `only` and of the given `kinds`. */
   batches(only?: string, kinds: readonly WatchKind[] = KINDS): SetWatchesBatch[] {
     const batches: SetWatchesBatch[] = [];
     let batch: SetWatchesBatch | undefined;

@@ -1,6 +1,6 @@
 /**
- * Who hears what: between the server's notifications, the registry of watches and the application's listeners (Java:
- * ClientCnxn's EventThread and WatchDeregistration). Events are made here, with the paths that the application knows.
+ * Registers and removes watches, and turns the server's notifications into events for the application's listeners, with
+ * the application's paths (Java: ClientCnxn's EventThread and WatchDeregistration).
  */
 import type { Zxid } from "../base/zxid.ts";
 import { Code } from "../protocol/codes.ts";
@@ -16,7 +16,7 @@ import { WatchRegistry } from "./watches.ts";
 import type { SetWatchesBatch } from "./watches.ts";
 
 export type FireWatch = (listener: WatchListener, event: WatchEvent) => void;
-/** The connected server, where it comes to its watches. */
+/** The watch requests to the connected server. */
 export interface WatchServer {
   /** It has been asked to watch the path, and has not answered yet. */
   mayWatch(path: string): boolean;
@@ -41,7 +41,7 @@ const REMOVED = {
 } as const;
 
 export class Watching {
-  /** As listeners are told it; the client keeps it current. */
+  /** The state that events carry. The client keeps it current. */
   state: ClientState = "connecting";
   readonly #registry: WatchRegistry = new WatchRegistry();
   /** Removals that the server has not answered yet, with the persistent kinds that they take from it. */
@@ -70,7 +70,7 @@ export class Watching {
     return disturbed ? serverPath : undefined;
   }
 
-  /** Whether a persistent watch tells of all that the operation's own would: on 3.8 that would take its place. */
+  /** Whether a persistent watch reports every event of the operation's watch, which on 3.8 would replace it. */
   covers(operation: Operation<unknown>): boolean {
     if (operation.watch === undefined) return false;
     const serverPath = this.#serverPath(operation);
@@ -78,7 +78,7 @@ export class Watching {
   }
 
   /** Removes the persistent watch of an aborted call, unless on 3.8 the path's other watches would go with it. */
-  wasSetInVain(path: string, server: WatchServer): void {
+  removeAborted(path: string, server: WatchServer): void {
     const serverPath = this.#root.toServer(path);
     if (this.#registry.isWatched(serverPath) || server.mayWatch(path)) return;
     server.forget(path, serverPath, WatcherTypes.any, { resolve() {}, reject() {} });
@@ -88,22 +88,22 @@ export class Watching {
   notified(type: number, serverPath: string, zxid: Zxid): void {
     const name = EVENT_NAMES.get(type);
     if (name === undefined) return;
-    const listeners = this.#registry.takeConcerned(type, serverPath);
+    const listeners = this.#registry.takeListeners(type, serverPath);
     this.#fire(listeners, name, this.#root.toClient(serverPath), zxid > 0 ? zxid : undefined);
   }
 
-  /** What is to be set again: on a new connection, or at one path only. */
+  /** The SetWatches requests for a new connection, or for one path. */
   batches(serverPath?: string, kinds?: readonly WatchKind[]): SetWatchesBatch[] {
     return this.#registry.batches(serverPath, kinds);
   }
 
-  /** Watches are set again: what happened in between, persistent ones will never hear. */
-  tellOfGap(serverPath?: string): void {
+  /** Sends persistent watches a `none` event: they may have missed changes before they were set again. */
+  notifyGap(serverPath?: string): void {
     this.#fire(this.#registry.persistentListeners(serverPath), "none", undefined, undefined);
   }
 
   /** The session is over, and with it every watch. */
-  tellOfEnd(): void {
+  notifyEnd(): void {
     this.#fire(this.#registry.takeAll(), "none", undefined, undefined);
   }
 
@@ -115,7 +115,7 @@ export class Watching {
     server: WatchServer | undefined,
     completion: Completion<void>,
   ): void {
-    // What is outside of every chroot is told of by the same path as a node of the application's would be.
+    // The path of the config node may mean the node under the chroot, or the real one outside it.
     let serverPath = this.#root.toServer(path);
     let plan = this.#registry.planRemoval(serverPath, type, listener);
     if (plan.kinds.length === 0 && path === CONFIG_NODE) {
@@ -127,7 +127,7 @@ export class Watching {
     const finish = (refused: ZooKeeperError | undefined): void => {
       const removed = this.#registry.remove(serverPath, kinds, listener);
       for (const [kind, gone] of removed) this.#fire([gone], REMOVED[kind], path, undefined);
-      // The watch may have been used up on the way; then its event has been told.
+      // The watch may have fired meanwhile, and its listener then has the event.
       if (removed.length === 0 && refused !== undefined) completion.reject(refused);
       else completion.resolve();
     };

@@ -331,13 +331,13 @@ export class ZooKeeper {
   close(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (isFinal(this.state)) return resolve();
-      if (!this.over) this.#tellOfClosing();
+      if (!this.over) this.#notifyClosing();
       this.#host.run((cx) => this.#client.close(cx, { resolve, reject }));
     });
   }
 
   /** Each listener once: it may close the client as well. */
-  #tellOfClosing(): void {
+  #notifyClosing(): void {
     for (const listener of this.#closeListeners) {
       this.#closeListeners.delete(listener);
       atOnce(listener);
@@ -386,7 +386,7 @@ export class ZooKeeper {
       try {
         begin(completion);
       } catch (error) {
-        // Also lets go of the signal.
+        // This also unsubscribes from the signal.
         completion.reject(error as ZooKeeperError);
       }
     });
@@ -417,7 +417,7 @@ export class ZooKeeper {
     });
   }
 
-  /** A read of a missing node sets no watch: only `exists` hears of its creation. */
+  /** A read of a missing node sets no watch: only `exists` can watch for its creation. */
   #orMissing<T>(path: string, read: Followed<T>["read"]): Followed<T>["read"] {
     return async (options) => {
       for (;;) {
@@ -433,7 +433,7 @@ export class ZooKeeper {
 
   #onState(state: ClientState): void {
     for (const listener of this.#stateListeners) {
-      // One of those before it may have stopped it.
+      // An earlier listener may have unsubscribed this one.
       later(() => this.#stateListeners.has(listener) && listener(state));
     }
     if (isFinal(state)) this.#host.close();

@@ -15,7 +15,7 @@ import { CALLBACK_WAIT, GREETING_TIMEOUT, NO_BYTES, RETRY_MAX, RETRY_MIN, SILENC
 import { Link, RemotePeer } from "./link.ts";
 
 interface LinksListener {
-  /** `bytes` are lent. `id` is negative for an observer without one. */
+  /** `bytes` are borrowed. `id` is negative for an observer without one. */
   onFrame(cx: Context, id: number, bytes: Uint8Array, start: number, end: number): void;
   /** A link came up or broke, or an attempt failed. */
   onReachabilityChanged(cx: Context): void;

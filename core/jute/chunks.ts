@@ -1,6 +1,6 @@
 /**
- * Bytes that arrive in chunks of any size, looked at where they are lent: only what a chunk leaves over is copied, so
- * that memory grows with what has arrived, never with what a length claims. What the bytes mean is its user's business.
+ * Buffers bytes that arrive in chunks of any size. A chunk is read in place and only its unread rest is copied, so
+ * memory grows with the bytes that have arrived and never with a length prefix.
  */
 import { allocateBytes, copyBytes } from "../base/bytes.ts";
 const EMPTY = new Uint8Array(0);
@@ -10,12 +10,12 @@ const KEEP_CAPACITY = 64 * 1024;
 const KEEP_ROOM = 64;
 
 export class ChunkBuffer {
-  /** Unread bytes are `bytes[at..limit)`; whoever reads them advances `at`. Valid until the next call. */
+  /** Unread bytes are `bytes[at..limit)`; the reader advances `at`. Valid until the next call. */
   bytes: Uint8Array = EMPTY;
   at = 0;
   limit = 0;
-  /** `bytes` is the host's, for this event only. */
-  #lent = false;
+  /** `bytes` belongs to the host, and is valid during this event only. */
+  #borrowed = false;
 
   /** How much is unread. */
   get buffered(): number {
@@ -29,19 +29,19 @@ export class ChunkBuffer {
       this.bytes = chunk;
       this.at = 0;
       this.limit = chunk.length;
-      this.#lent = true;
+      this.#borrowed = true;
       return;
     }
     const needed = left + chunk.length;
-    if (this.#lent || this.limit + chunk.length > this.bytes.length) {
+    if (this.#borrowed || this.limit + chunk.length > this.bytes.length) {
       const larger =
-        this.bytes.length >= needed && !this.#lent ? this.bytes : allocateBytes(Math.max(needed, left * 2));
+        this.bytes.length >= needed && !this.#borrowed ? this.bytes : allocateBytes(Math.max(needed, left * 2));
       if (larger === this.bytes) larger.copyWithin(0, this.at, this.limit);
       else copyBytes(this.bytes, this.at, this.limit, larger, 0);
       this.bytes = larger;
       this.at = 0;
       this.limit = left;
-      this.#lent = false;
+      this.#borrowed = false;
     }
     this.bytes.set(chunk, this.limit);
     this.limit += chunk.length;
@@ -52,7 +52,7 @@ export class ChunkBuffer {
     return this.limit - this.at < 4 ? undefined : this.intAt(this.at);
   }
 
-  /** Of `bytes`; the caller knows that they are there. */
+  /** The int at `bytes[at]`, without a bounds check. */
   intAt(at: number): number {
     const b = this.bytes;
     return (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!;
@@ -63,26 +63,26 @@ export class ChunkBuffer {
     return this.bytes.subarray(this.at, this.limit);
   }
 
-  /** Copies what is left of a lent chunk; lets go of memory that is no longer needed. */
+  /** Copies what is left of a borrowed chunk; lets go of memory that is no longer needed. */
   keep(): void {
     const left = this.limit - this.at;
     if (left === 0) {
-      if (this.#lent || this.bytes.length > KEEP_CAPACITY) this.bytes = EMPTY;
+      if (this.#borrowed || this.bytes.length > KEEP_CAPACITY) this.bytes = EMPTY;
       this.at = this.limit = 0;
-    } else if (this.#lent) {
-      // A copy also where a host lends a kind of Uint8Array whose slice is a view, as Node's Buffer is.
+    } else if (this.#borrowed) {
+      // Not `slice`, which on a Node Buffer returns a view.
       const kept = allocateBytes(left + KEEP_ROOM);
       copyBytes(this.bytes, this.at, this.limit, kept, 0);
       this.bytes = kept;
       this.at = 0;
       this.limit = left;
     }
-    this.#lent = false;
+    this.#borrowed = false;
   }
 
   clear(): void {
     this.bytes = EMPTY;
     this.at = this.limit = 0;
-    this.#lent = false;
+    this.#borrowed = false;
   }
 }

@@ -66,8 +66,8 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
 }
 
 /**
- * The same few thousand paths come again and again. One string for all of them halves the cost of decoding, and maps
- * find it without hashing it anew. Nothing but speed depends on it.
+ * A cache of decoded strings, since the same few thousand paths recur. It halves the cost of decoding, and maps need
+ * not hash the string again. Only speed depends on it.
  */
 const MEMO_LENGTH_MAX = 96;
 const MEMO_SLOTS = 4096;

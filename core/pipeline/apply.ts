@@ -1,6 +1,6 @@
 /**
- * Committed transactions into the tree, and the replies that say so (Java: FinalRequestProcessor). Watch events of a txn
- * are written before its reply: the tree tells the watch table while it changes.
+ * Applies committed txns to the tree and writes their replies (Java: FinalRequestProcessor). A txn's watch events are
+ * written before its reply, because the tree triggers them while it changes.
  */
 import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -27,7 +27,7 @@ export class ApplyStage implements TreeListener {
   readonly #namespaces: NamespaceCounter;
   readonly #replies: Replies;
 
-  /** `pending` is told of what is applied; undefined where there is none (learners), or where others tell it. */
+  /** `pending` is notified of applied txns. It is undefined on learners, and where the caller notifies it. */
   constructor(state: ServerState, pending: PendingChanges | undefined, replies: Replies) {
     this.#state = state;
     this.#pending = pending;
@@ -35,7 +35,7 @@ export class ApplyStage implements TreeListener {
     this.#namespaces = new NamespaceCounter(state.stats.writes, state.tree);
   }
 
-  /** Applies `request.txn`; answers it, unless it is a session's beginning (that reply is not a normal one). */
+  /** Applies `request.txn` and replies. The reply to a createSession is written elsewhere. */
   apply(cx: Context, request: Request): void {
     const { tree, sessions, stats, config, bugs } = this.#state;
     const txn = request.txn!;
@@ -78,7 +78,7 @@ export class ApplyStage implements TreeListener {
     }
   }
 
-  /** sync: everything before it on its way is in the tree. The path is echoed, whatever it is. */
+  /** Answers a sync once all earlier txns are applied. The path is echoed without validation. */
   answerSync(cx: Context, request: Request): void {
     const origin = request.origin!;
     if (origin.closed) return;
@@ -91,8 +91,8 @@ export class ApplyStage implements TreeListener {
   }
 
   /**
-   * Who asks through a server that the session has left gets no reply: the connection ends, and the client finds out
-   * where its session is by coming back (ZOOKEEPER-710).
+   * A request through a server that the session has left gets no reply. The connection is closed, so that the client
+   * reconnects (ZOOKEEPER-710).
    */
   #answer(cx: Context, origin: Origin, request: Request, txn: Txn, result: ApplyResult): void {
     // Of a multi, this is the first error in it.

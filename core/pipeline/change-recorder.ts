@@ -1,6 +1,6 @@
 /**
- * What a validated request will change, noted in the pending state, and the txn that changes it (Java:
- * PrepRequestProcessor.addChangeRecord and what is done before it). Decides nothing: prepare.ts has.
+ * Records the changes of a request in the pending state, and builds its txn (Java: PrepRequestProcessor.addChangeRecord
+ * and its callers). prepare.ts has already validated the request.
  */
 import type { Millis } from "../actor.ts";
 import { ByteArena } from "../base/arena.ts";
@@ -24,11 +24,11 @@ export class ChangeRecorder {
   readonly #arena = new ByteArena();
   readonly ownerOptions: OwnerOptions;
 
-  /** What the sub-operations of the request at hand share. */
+  /** Shared by the sub-operations of the current request. */
   #zxid: Zxid = ZXID_ZERO;
   #time: Millis = 0;
   #session: SessionId = SESSION_NONE;
-  /** Data are views of bytes that nobody else writes to. */
+  /** The request's body is already a private copy, so its data need not be copied again. */
   bodyIsKept = false;
 
   constructor(pending: PendingChanges, config: ServerConfig) {

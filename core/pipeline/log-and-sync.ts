@@ -1,7 +1,6 @@
 /**
- * Transactions onto disk, and on to the next stage once they are durable, in order (Java: SyncRequestProcessor). Group
- * commit: one sync at a time; what arrives meanwhile shares the next. Nothing that promises durability leaves this
- * stage before the sync that covers it has completed.
+ * Logs txns, and passes them to the next stage in order once they are durable (Java: SyncRequestProcessor). Group
+ * commit: one fsync runs at a time, and the txns that arrive meanwhile share the next.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -12,18 +11,18 @@ import type { TxnSink } from "./prepare.ts";
 import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 
-/** The stage that travels after this one, and what else follows from the log's progress. */
+/** The next stage, which also receives the log's other notifications. */
 export interface LogSink {
-  /** The txn of `request`, or what it waited for, is durable. */
+  /** The txn of `request` is durable. For a barrier, all earlier txns are. */
   onLogged(cx: Context, request: Request): void;
   /** Enough was logged that a snapshot is due (Java: shouldSnapshot). */
   onSnapshotDue(cx: Context): void;
   /**
-   * No room: everything in `lost` was never durable and will not be. Nothing can be logged until the tail is cut off
-   * ({@link TxnLog.abandonTail}), which may find no room either, and is said here as well then.
+   * The disk is full: the requests in `lost` are not durable and never will be. Nothing can be logged until the tail is
+   * truncated ({@link TxnLog.abandonTail}). If that fails for lack of space too, this is called again.
    */
   onLogFull(cx: Context, lost: Iterable<Request>): void;
-  /** What was lost is gone from the disk as well: its zxids may be used again. */
+  /** The lost txns are truncated from the disk, so their zxids may be used again. */
   onLogEmptied(cx: Context): void;
 }
 
@@ -90,7 +89,7 @@ export class LogAndSync implements TxnSink {
       case "durable":
         this.#measureSync();
         this.#release(cx);
-        // What came in during the sync has waited long enough: it goes with the next one at once.
+        // Txns that arrived during the fsync do not wait for flushDelay.
         if (this.#unsynced > 0) this.#sync(cx);
         return true;
       case "full":
@@ -141,7 +140,7 @@ export class LogAndSync implements TxnSink {
     this.#next.onSnapshotDue(cx);
   }
 
-  /** Spread out, so that the servers of an ensemble do not all take theirs at once. */
+  /** Randomized, so that the servers of an ensemble do not all take a snapshot at once. */
   #drawSnapshotThresholds(): void {
     const { snapCount, snapSizeLimit } = this.#state.config;
     const half = Math.floor(snapCount / 2);

@@ -32,12 +32,12 @@ export interface ChangeRecord {
   owner: bigint;
   childCount: number;
   acl: readonly Acl[];
-  /** This and {@link digest} as signed ints: in objects those cost nothing extra. */
+  /** This and {@link digest} are signed ints, which V8 stores without boxing. */
   digestPrefix: number;
   digest: number;
   /** There was no such node before: until {@link PendingChanges.put}, `digest` means nothing. */
   isNew: boolean;
-  /** What was newest for this path before, if that was still pending. */
+  /** The previous record of this path, if it was still pending. */
   previous: ChangeRecord | undefined;
   /** Whether it was {@link PendingChanges.put}, and whether a newer one was since. */
   pending: boolean;
@@ -51,7 +51,7 @@ export class PendingChanges {
   #head = 0;
   #newest = new Map<string, ChangeRecord>();
   #appliedSinceRenewal = 0;
-  /** Those of nodes that have an owner, by owner, in order. */
+  /** The records of nodes that have an owner, by owner, in order. */
   readonly #owned = new Map<bigint, Set<ChangeRecord>>();
   /** Sessions whose end is pending, by zxid. Their ephemerals count as deleted, and have no records for that. */
   readonly #closing = new Map<bigint, Zxid>();
@@ -112,7 +112,7 @@ export class PendingChanges {
 
   /** Makes `record` the newest of its path. Its `digest` is still that of the node before, if there was one. */
   put(record: ChangeRecord): void {
-    // What it was changed from is newest, unless it is new: then a pending delete of the same path may be.
+    // A changed record already points to its predecessor. A new node's predecessor may be a pending delete.
     if (record.isNew) record.previous = this.#newest.get(record.path);
     if (record.previous !== undefined) record.previous.superseded = true;
     record.pending = true;
@@ -169,7 +169,7 @@ export class PendingChanges {
       this.#appliedSinceRenewal++;
       if (!record.superseded) this.#newest.delete(record.path);
       if (record.owner !== 0n) this.#removeOwned(record);
-      // The next one of this path must not keep it alive, nor return to it.
+      // Unlinks applied records, so that they can be collected and a rollback cannot return to them.
       record.previous = undefined;
     }
     if (this.#closing.size > 0) this.#forgetClosed(zxid);

@@ -1,6 +1,6 @@
 /**
- * All or nothing: each sub-operation is validated against the effects of those before it, and the first that fails
- * takes them all back (Java: PrepRequestProcessor, case multi).
+ * Prepares a multi. Each sub-operation is validated against the effects of those before it, and the first that fails
+ * rolls them all back (Java: PrepRequestProcessor, case multi).
  */
 import type { Reader } from "../jute/reader.ts";
 import { Code } from "../protocol/codes.ts";
@@ -10,12 +10,12 @@ import { OpCode } from "../protocol/op-codes.ts";
 import type { MultiTxn, SubTxn } from "../protocol/txns.ts";
 import type { PrepareStage } from "./prepare.ts";
 
-/** The txn, also of a multi that fails; a code only if the body is no multi at all. */
+/** Returns the txn, even for a failed multi. Returns an error code only if the body is malformed. */
 export function prepareMulti(stage: PrepareStage, body: Reader): MultiTxn | number {
   const ops = readMultiRequest(body);
-  // Java stumbles over a null path before it looks at any operation.
+  // Java throws on a null path before it validates any operation.
   if (ops === undefined || ops.some(({ request }) => request.path === null)) return Code.MARSHALLINGERROR;
-  // Since 3.9 also over a null ACL, except in a createTTL (Java: CreateOptions).
+  // Since 3.9 also on a null ACL, except in a createTTL (Java: CreateOptions).
   if (ops.some(({ type, request }) => type !== OpCode.createTTL && "acl" in request && request.acl === null))
     return Code.MARSHALLINGERROR;
   const savepoint = stage.savepoint();

@@ -1,7 +1,7 @@
 /**
- * Requests into transactions: validates each write against the tree plus everything pending, gives it a zxid, and
- * encodes the txn for the log (Java: PrepRequestProcessor). Every write that gets here takes a zxid, valid or not: what
- * fails becomes an error txn. Which error wins is as in Java.
+ * Turns write requests into txns (Java: PrepRequestProcessor). Each is validated against the tree plus the pending
+ * changes, gets a zxid, and is encoded for the log. An invalid write takes a zxid too, and becomes an error txn. The
+ * checks run in Java's order, so that the same error is reported.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -30,7 +30,7 @@ import type { SubTxn, Txn } from "../protocol/txns.ts";
 import { TTL_MAX, writeTxn, writeTxnDigest, writeTxnHeader } from "../protocol/txns.ts";
 import type { AdHash } from "../tree/digest.ts";
 import { DIGEST_VERSION } from "../tree/digest.ts";
-import { OwnerKind, hasHadItsTime, ownerHigh, ownerKindOf, ownerLow, ttlOf } from "../tree/owner.ts";
+import { OwnerKind, isExpired, ownerHigh, ownerKindOf, ownerLow, ttlOf } from "../tree/owner.ts";
 import { CONFIG_PATH, isReserved, parentPath, sequenceSuffix, topPart } from "../tree/paths.ts";
 import { QuotaLog } from "./quota-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
@@ -44,9 +44,9 @@ import type { ServerState } from "./state.ts";
 
 const NO_IDS: readonly Id[] = [];
 
-/** The stage that travels after this one. */
+/** The next stage. */
 export interface TxnSink {
-  /** `payload[0..length)` is the encoded txn, lent for the call. */
+  /** `payload[0..length)` is the encoded txn, borrowed for the call. */
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void;
 }
 
@@ -72,11 +72,11 @@ export class PrepareStage {
   /** The last zxid given. */
   lastZxid: Zxid;
 
-  /** What the sub-operations of the request at hand share. */
+  /** Shared by the sub-operations of the current request. */
   #session: SessionId = SESSION_NONE;
   #owner: unknown = LOCAL_OWNER;
   #ids: readonly Id[] = NO_IDS;
-  /** Bytes that the request at hand may still make of `auth` entries. */
+  /** Bytes that the current request may still add by expanding `auth` ACL entries. */
   #aclRoom = 0;
 
   constructor(state: ServerState, next: TxnSink) {
@@ -87,7 +87,7 @@ export class PrepareStage {
     this.lastZxid = state.tree.lastProcessedZxid;
   }
 
-  /** `body` is lent. */
+  /** `body` is borrowed. */
   prepare(cx: Context, request: Request, body: Reader): void {
     this.#begin(cx, request);
     const txn = this.#derive(cx, request, body);
@@ -95,8 +95,8 @@ export class PrepareStage {
   }
 
   /**
-   * A new session, served by `request.owner` (Java: case createSession). The tracker knows it if it was made here; from
-   * now on it does in any case, so that requests behind this one are not refused.
+   * A new session, served by `request.owner` (Java: case createSession). It is added to the tracker now, so that the
+   * session's next requests are not refused before the txn is applied.
    */
   prepareCreateSession(cx: Context, request: Request, timeOut: number): void {
     this.#begin(cx, request);
@@ -146,7 +146,7 @@ export class PrepareStage {
     this.#next.logTxn(cx, request, w.bytes, w.length);
   }
 
-  /** The txn, or the code of the error that wins. */
+  /** The txn, or the code of the first failed check. */
   #derive(cx: Context, request: Request, body: Reader): Txn | number {
     // A learner may forward any number as the type.
     const type = request.type as WriteOpCode | typeof OpCode.closeSession | typeof OpCode.check;
@@ -185,7 +185,7 @@ export class PrepareStage {
         // As a txn of its own it could be neither applied nor read back (ZOOKEEPER-2623).
         return Code.UNIMPLEMENTED;
       case OpCode.deleteContainer: {
-        // Never meant for clients.
+        // Only the server itself may submit this.
         if (request.origin !== undefined || request.owner !== LOCAL_OWNER) return Code.BADARGUMENTS;
         const { path } = readPathRequest(body);
         return body.failed || path === null ? Code.MARSHALLINGERROR : this.#deleteContainer(path, cx.wall);
@@ -236,7 +236,7 @@ export class PrepareStage {
     const wantsTtl = flags === 5 || flags === 6;
     if (wantsTtl && !extendedTypesEnabled) return Code.UNIMPLEMENTED;
     if (wantsTtl ? ttl < 1 || ttl > TTL_MAX : ttl >= 0) return Code.BADARGUMENTS;
-    // Whatever a learner holds of a local session, nothing can belong to it (Java: checkGlobalSession).
+    // An ephemeral needs a global session (Java: checkGlobalSession).
     const session = this.#checkSession(flags === 1 || flags === 3);
     if (session !== Code.OK) return session;
     if (path === null) return Code.MARSHALLINGERROR;
@@ -275,8 +275,8 @@ export class PrepareStage {
   }
 
   /**
-   * Since the node was found idle a client may have written to it, or put another in its place. Java looks for children and
-   * for an ephemeral only, and deletes what is in use, a persistent node too.
+   * Checks again that the node is idle, since a client may have written or replaced it. Java checks only for children
+   * and for an ephemeral, so it can delete a node that is in use, even a persistent one.
    */
   #deleteContainer(path: string, wall: Millis): SubTxn | number {
     const parent = this.pending.get(parentPath(path));
@@ -292,7 +292,7 @@ export class PrepareStage {
     const kind = ownerKindOf(high, low, ownerOptions);
     const ttl = kind === OwnerKind.ttl ? ttlOf(high, low, ownerOptions) : 0;
     const idleness = { kind, cversion: node.cversion, age: wall - node.mtime, ttl };
-    if (!hasHadItsTime(idleness, this.#state.config.containerMaxNeverUsedInterval)) return Code.BADVERSION;
+    if (!isExpired(idleness, this.#state.config.containerMaxNeverUsedInterval)) return Code.BADVERSION;
     this.#changes.delete(node, parent);
     return { type: OpCode.deleteContainer, path };
   }
@@ -300,7 +300,7 @@ export class PrepareStage {
   setData(path: string | null, data: Uint8Array | null, version: number): SubTxn | number {
     const session = this.#checkSession(false);
     if (session !== Code.OK) return session;
-    // Null is no path here, where elsewhere Java stumbles over it.
+    // Java answers a null path with BADARGUMENTS here, and throws on it elsewhere.
     if (path === null || pathFault(path) !== undefined) return Code.BADARGUMENTS;
     const before = this.pending.get(path);
     if (before === undefined) return Code.NONODE;
@@ -337,7 +337,7 @@ export class PrepareStage {
     return { type: OpCode.check, path, version: (node.version + 1) | 0 };
   }
 
-  /** Deletes what is the session's now, and what pending creates would make so. */
+  /** Deletes the session's ephemerals, including those of pending creates. */
   #closeSession(session: SessionId): Txn | number {
     const { closeSessionTxnEnabled, juteMaxBuffer } = this.#state.config;
     const paths = deleteEphemerals(this.#state.tree, this.pending, session, this.lastZxid, juteMaxBuffer);
@@ -346,9 +346,9 @@ export class PrepareStage {
   }
 
   /**
-   * Whether the client may ask, and ask there (Java: LeaderSessionTracker.checkSession). An id nobody here knows may be
-   * a learner's local session, but none of this server's own, and none that was global. `global`: only what every server
-   * knows will do.
+   * Checks that the session is alive and owned by the requesting server (Java: LeaderSessionTracker.checkSession). An
+   * unknown id may be a learner's local session, unless this server issued it or it was once global. `global`: a local
+   * session is refused.
    */
   #checkSession(global: boolean): number {
     const { sessions, config } = this.#state;
@@ -367,7 +367,7 @@ export class PrepareStage {
     return bugs.sessionNotChecked ? Code.OK : code;
   }
 
-  /** `auth` entries multiply: a small request must not become a txn that no log could be read back with. */
+  /** Limits the expansion of `auth` entries: a small request must not become a txn too long to read back. */
   #fixupAcl(raw: readonly RawAcl[] | null): readonly Acl[] | number {
     const acl = fixupAcl(this.#state.auth, raw, this.#ids);
     if (typeof acl === "number" || !raw!.some(({ scheme }) => scheme === "auth")) return acl;

@@ -1,6 +1,6 @@
 /**
- * Requests that change nothing in the log, answered from the tree as it is (Java: FinalRequestProcessor's read cases).
- * Ordering behind the session's own writes is the caller's business.
+ * Answers reads from the tree (Java: FinalRequestProcessor's read cases). The caller orders them behind the session's
+ * own writes.
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, maskDigestIds } from "../auth/acl.ts";
@@ -42,8 +42,8 @@ import type { ServerState } from "./state.ts";
 import { NamespaceCounter } from "./summary.ts";
 
 /**
- * What is blank, or the root, to Java's trim, which takes every character up to the blank. It looks at none twice: a frame
- * may hold a million.
+ * Matches a path that is empty or `/` after Java's `trim`, which strips every character up to the space. It runs in
+ * linear time, because a frame may hold a million characters.
  */
 // oxlint-disable-next-line no-control-regex
 const BLANK_OR_ROOT = /^[\0-\x20]*(?:\/[\0-\x20]*)?$/;
@@ -81,14 +81,14 @@ export class Reads {
     const zxid = this.#replyZxid();
     // setWatches sends its events before its own reply: nothing of the reply may be written yet.
     const early = type === OpCode.setWatches || type === OpCode.setWatches2 ? this.#setWatches(origin, type, body) : 0;
-    // Events that setWatches catches up on belong to no change.
+    // The events that setWatches triggers are not counted in the metrics of a change.
     if (type === OpCode.setWatches || type === OpCode.setWatches2) this.#state.stats.watchEvents.fill(0);
     const w = this.#replies.begin(cx, origin.conn, type === OpCode.ping ? Xids.ping : xid, zxid, Code.OK);
     const bodyStart = w.length;
     const from = body.offset;
     const err = early !== 0 ? early : this.#writeBody(w, origin, type as ReadOpCode, body);
     if (err !== Code.OK) {
-      // Drops a half-written body. A multiRead that is a multi keeps its terminator, as Apache's answer does.
+      // Drops a half-written body. As in Apache, a multiRead that holds writes still gets the end marker.
       w.length = bodyStart;
       w.patchInt(bodyStart - 4, err);
       if (type === OpCode.multiRead && isMulti(body, from)) writeMultiEnd(w);
@@ -153,7 +153,7 @@ export class Reads {
     if (path.includes("\0")) return Code.BADARGUMENTS;
     const { tree, watches } = this.#state;
     const node = tree.find(path);
-    // Since 3.8.4 and 3.9.2; and it comes first, so that a refusal arms nothing.
+    // Apache checks the ACL since 3.8.4 and 3.9.2. It comes first, so that a refused request sets no watch.
     if (node !== NO_NODE && !this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
     if (watch) watches.addData(path, origin);
     if (node === NO_NODE) return Code.NONODE;
@@ -279,7 +279,7 @@ export class Reads {
     const node = this.#state.tree.find(path);
     if (node === NO_NODE) return Code.NONODE;
     if (!this.#allowed(origin, node, Perms.READ)) return Code.NOAUTH;
-    // Asked under its empty name, the root's other name counts among the children (Java: DataTree.nodes has both).
+    // Apache stores the root under both "" and "/", and counts "/" as a descendant of "" (Java: DataTree.nodes).
     w.int(this.#state.tree.descendantCount(node) + (path === "" ? 1 : 0));
     return Code.OK;
   }
@@ -295,7 +295,7 @@ export class Reads {
   }
 }
 
-/** Whether the body from `from` on is a request of the other kind: writes, well formed. */
+/** Whether the body from `from` on is a well-formed multi of writes. */
 function isMulti(body: Reader, from: number): boolean {
   const again = new Reader(body.bytes, from, body.end, body.lengthMax);
   return readMultiRequest(again) !== undefined;

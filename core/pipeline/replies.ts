@@ -17,7 +17,7 @@ export class Replies {
   readonly #w = new Writer(1024);
   #conn: ConnId = NO_CONN;
   #start = 0;
-  /** Output for these connections goes behind what waits there. */
+  /** Output for these connections is appended to their backlog. */
   readonly backlogs: Map<ConnId, Backlog> = new Map();
   /** For `bugs.eventWaitsForReply`: the events that are sent with each connection's next reply. */
   readonly #held: Map<ConnId, Uint8Array[]> = new Map();
@@ -59,7 +59,7 @@ export class Replies {
     return size;
   }
 
-  /** Bytes gathered and not yet the host's. */
+  /** Bytes that are buffered and not yet sent. */
   get size(): number {
     return this.#w.length;
   }
@@ -88,7 +88,7 @@ export class Replies {
     this.#held.set(conn, [...(this.#held.get(conn) ?? []), event]);
   }
 
-  /** Everything so far is the host's. At the end of every event, and before anything else is said of a connection. */
+  /** Sends the buffered bytes. Called at the end of every event, and before any other effect on a connection. */
   flush(cx: Context): void {
     const w = this.#w;
     if (w.length > 0) this.#send(cx, this.#conn, w.bytes, 0, w.length);

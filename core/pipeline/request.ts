@@ -1,6 +1,6 @@
 /**
- * A request on its way through the stages (Java: org.apache.zookeeper.server.Request). Only what has to wait becomes
- * one: a read that nothing holds up is answered straight from the frame.
+ * A request in the pipeline (Java: org.apache.zookeeper.server.Request). Only a request that has to wait needs one:
+ * other reads are answered straight from the frame.
  */
 import type { ConnId, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -16,7 +16,7 @@ import type { Watcher } from "../watch/watch-table.ts";
 export interface Origin extends Watcher {
   readonly conn: ConnId;
   readonly session: SessionId;
-  /** The ids this connection has proved, ip included. */
+  /** The connection's authenticated ids, including its IP address. */
   readonly ids: readonly Id[];
   /** No reply is wanted any more. */
   readonly closed: boolean;
@@ -24,40 +24,40 @@ export interface Origin extends Watcher {
   replied(xid: number, type: number, zxid: Zxid, latency: Millis): void;
 }
 
-/** Who serves a session whose client is connected to this very server; a learner's sessions are its link's. */
+/** The owner of a session whose client is connected to this server. A learner's link owns that learner's sessions. */
 export const LOCAL_OWNER: unique symbol = Symbol("this server");
 
 const NO_IDS: readonly Id[] = [];
 
 export class Request {
-  /** Undefined for what the server submits itself (expiry, reaping), and for what a learner forwarded. */
+  /** Undefined for the server's own requests (session expiry, container deletion), and for forwarded ones. */
   readonly origin: Origin | undefined;
   readonly session: SessionId;
   readonly xid: number;
   readonly type: number;
   readonly receivedAt: Millis;
-  /** What the client has proved, when it asked. A leader reads those of a learner's client off the learner's packet. */
+  /** The client's ids when it sent the request. For a forwarded request they come from the learner's packet. */
   ids: readonly Id[];
-  /** Who serves the session, by identity: {@link LOCAL_OWNER}, or what stands for a learner. */
+  /** The server that the request came through, compared by identity: {@link LOCAL_OWNER}, or a learner's token. */
   owner: unknown = LOCAL_OWNER;
   /** Given by prepare; a barrier (sync) carries the zxid it waits for. */
   zxid: Zxid = ZXID_ZERO;
   time: Millis = 0;
   /** Undefined for a barrier, and for reads that wait. */
   txn: Txn | undefined = undefined;
-  /** The sum the tree must have after this txn, as prepare predicted it, modulo 2^53; -1 when not predicted. */
+  /** The tree digest that prepare predicted for this txn, modulo 2^53; -1 if there is none. */
   digest = -1;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
   /** Of a read that waits behind a write: about how large its reply will be. */
   replyBytes = 0;
-  /** Its reply has been written, or, of a read that still waits for its turn: it no longer counts as in process. */
+  /** It no longer counts as in process: it was answered, or is a read blocked by backpressure. */
   done = false;
   /** Not to be executed: answered with this code alone. */
   refusal: number = Code.OK;
-  /** The closeSession of a local session: no txn, but a reply in its turn, and the end of the connection. */
+  /** The closeSession of a local session. It has no txn: it is answered in order, and the connection closes. */
   ending = false;
-  /** The session is served elsewhere by now: instead of a reply, the connection ends. */
+  /** The session has moved to another server, so the connection is closed without a reply. */
   moved = false;
 
   constructor(origin: Origin | undefined, session: SessionId, xid: number, type: number, receivedAt: Millis) {

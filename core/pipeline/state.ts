@@ -1,4 +1,4 @@
-/** What the stages of one server share. Each part is owned by its own file; this only names them together. */
+/** The state that the pipeline stages of one server share. */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
 import type { AuthProviders } from "../auth/providers.ts";
@@ -29,12 +29,12 @@ export interface ServerState {
   readonly reconfig?: ReconfigGate;
 }
 
-/** What decides on requests to change the ensemble (Java: PrepRequestProcessor, case reconfig). */
+/** Validates reconfig requests (Java: PrepRequestProcessor, case reconfig). */
 export interface ReconfigGate {
   /**
-   * The reconfig txn that `request` makes (its zxid is given, and is the version), or the code of the first check that
-   * fails. Switch and session were looked at before; permission is last, so nothing may change by this call. `body` is
-   * lent; `stage` shows what is pending.
+   * The reconfig txn for `request`, whose zxid is the new version, or the code of the first failed check. The caller
+   * has checked reconfigEnabled and the session. It checks the ACL afterwards, so this call must change nothing. `body`
+   * is valid during the call only; `stage` has the pending changes.
    */
   prepare(cx: Context, request: Request, body: Reader, stage: PrepareStage): Txn | number;
 }

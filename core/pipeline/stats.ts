@@ -29,7 +29,7 @@ export interface SnapshotInfo {
 const WATCH_SUMMARIES = ["created", "deleted", "changed", "children"].map((kind) => `node_${kind}_watch_count`);
 
 export class ServerStats {
-  // Of the server in its present role: they begin again with the next one
+  // Reset with each new role
 
   startedAt: Millis = 0;
   authFailed = 0;
@@ -44,7 +44,7 @@ export class ServerStats {
   proposalSizeMin = -1;
   proposalSizeMax = -1;
 
-  // Of the process
+  // Kept for the life of the process
 
   /** Requests in the pipeline: received, not yet answered. */
   inProcess = 0;
@@ -76,7 +76,7 @@ export class ServerStats {
     }
   }
 
-  /** A request was answered. `updates`: it was a txn, if only one that says what was wrong with it. */
+  /** A request was answered. `updates`: it became a txn, even an error txn. */
   latency(value: Millis, updates: boolean): void {
     this.latencies.add(value);
     (updates ? this.updateLatency : this.readLatency).add(value);

@@ -91,7 +91,7 @@ export class NamespaceCounter {
   readonly #tree: DataTree;
   readonly #root: NodeRef;
   #top: NodeRef = NO_NODE;
-  /** Tells the node from a later one with the same reference. */
+  /** Distinguishes the node from a later one with the same reference. */
   #czxid = 0;
   #summary: Summary | undefined;
 
@@ -101,7 +101,7 @@ export class NamespaceCounter {
     this.#root = tree.find("/");
   }
 
-  /** `node` is the one at `path`, or NO_NODE if it is not at hand. */
+  /** `node` is the one at `path`, or NO_NODE if the caller has not looked it up. */
   add(path: string, node: NodeRef, bytes: number): void {
     if (node === NO_NODE || node === this.#root) return this.#summaries.of(path)?.add(path.length + bytes);
     const tree = this.#tree;

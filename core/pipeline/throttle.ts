@@ -1,6 +1,6 @@
 /**
- * Holds requests back before the pipeline while too many are inside (Java: RequestThrottler). Off unless
- * request_throttle_max_requests is set. FIFO over all connections.
+ * Queues requests while too many are in the pipeline (Java: RequestThrottler). Off unless request_throttle_max_requests
+ * is set. One FIFO queue for all connections.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -10,9 +10,9 @@ import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 
 export interface ThrottleSink {
-  /** Goes on into the pipeline. */
+  /** The request enters the pipeline. */
   admit(cx: Context, request: Request): void;
-  /** Too late for the client to care: its connection is closed, so that no later request overtakes this one. */
+  /** The request is stale and is dropped. Its connection is closed, so that no later request overtakes it. */
   dropStale(cx: Context, request: Request): void;
   /** Waited too long: answered with `err`, not executed. */
   refuse(cx: Context, request: Request, err: number): void;

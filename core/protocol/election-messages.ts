@@ -1,7 +1,7 @@
 /**
- * What servers of an ensemble say to each other on the election port: a greeting by whoever connected, then framed
- * notifications (Java: QuorumCnxManager.InitialMessage, FastLeaderElection.buildMsg and its WorkerReceiver). Which
- * connection survives and what a notification leads to is election/'s business.
+ * The wire format of the election port: a greeting (handshake) from the connecting server, then framed notifications
+ * (Java: QuorumCnxManager.InitialMessage, FastLeaderElection.buildMsg and its WorkerReceiver). The logic is in
+ * election/.
  */
 import type { Address } from "../actor.ts";
 import { epochOf } from "../base/zxid.ts";
@@ -15,8 +15,8 @@ export const PeerState = { looking: 0, following: 1, leading: 2, observing: 3 } 
 export type PeerState = (typeof PeerState)[keyof typeof PeerState];
 
 /**
- * Java's Long.MIN_VALUE, which is no safe integer but exact all the same: the leader, zxid and peerEpoch that a server
- * votes for which may not vote (Java: FastLeaderElection.getInitId). Smaller than everything else.
+ * Java's Long.MIN_VALUE, which a double holds exactly. A server that may not vote sends it as its leader, zxid and
+ * peerEpoch (Java: FastLeaderElection.getInitId).
  */
 export const LONG_MIN: number = -(2 ** 63);
 /** Longer frames close the connection (Java: QuorumCnxManager.PACKETMAXSIZE). */
@@ -27,11 +27,11 @@ const GREETING_V2 = -65_535;
 const GREETING_ADDRESS_MAX = 2048;
 const NOTIFICATION_VERSION = 2;
 
-/** Who connected. */
+/** The handshake, which identifies the connecting server. */
 export interface Greeting {
   /** "anonymous": an observer that has no id; the acceptor gives it a negative one. */
   readonly id: number | "anonymous";
-  /** Where it can be called back; empty in the oldest form. Text of a stranger: look at it before dialing. */
+  /** Its election addresses; empty in the oldest format. Untrusted: validate them before connecting. */
   readonly addresses: readonly Address[];
   /** How many bytes it took; frames follow. */
   readonly length: number;
@@ -44,7 +44,7 @@ export function writeGreeting(w: Writer, id: number, address: Address): void {
   w.string(address);
 }
 
-/** What a connection begins with, out of all its bytes so far. At most 2068 bytes are looked at. */
+/** Parses the greeting from a connection's bytes so far. Reads at most 2068 bytes. */
 export function readGreeting(bytes: Uint8Array): Greeting | "partial" | "malformed" {
   if (bytes.length < 8) return "partial";
   const r = new Reader(bytes);
@@ -65,7 +65,7 @@ export function readGreeting(bytes: Uint8Array): Greeting | "partial" | "malform
 
 export interface Notification {
   readonly state: PeerState;
-  /** Who is voted for: an id, or {@link LONG_MIN}. */
+  /** The proposed leader: an id, or {@link LONG_MIN}. */
   readonly leader: number;
   /** From -1 on, or {@link LONG_MIN}. */
   readonly zxid: Zxid;
@@ -73,7 +73,7 @@ export interface Notification {
   readonly round: number;
   /** Like zxid. */
   readonly peerEpoch: number;
-  /** Text of the sender's configuration in force; undefined where an old one sends none. Not looked at here. */
+  /** The sender's active configuration, unparsed. Undefined in the old formats. */
   readonly config: string | undefined;
   /** Absent from the messages of Apache's servers and earlier releases. */
   readonly report?: MemberReport;
@@ -89,18 +89,18 @@ export interface MemberReport {
   readonly standing?: Standing;
 }
 
-/** The sender's own data. Its vote may be for another server's. */
+/** The state of the sender's own data. Its vote may describe another server's. */
 export interface Standing {
-  /** Its data is damaged or missing. Then `lastZxid` is what would be left of it. */
+  /** Its data is damaged or missing. Then `lastZxid` is the last zxid that could be salvaged. */
   readonly lacksHistory: boolean;
   readonly lastZxid: Zxid;
-  /** It has found that its files are intact, and of another history than a leader's. */
+  /** Its files are intact, but their history has diverged from a leader's. */
   readonly isOther: boolean;
   /** It has `recoverFromBestCopy`. */
   readonly recoversUnattended: boolean;
   /** Its operator accepts a loss if the best copy goes at least this far; -1 if not. See server/accepted-loss.ts. */
   readonly acceptsLossAfter: Zxid;
-  /** The lineage's id of the epoch in which it serves. 0 if it does not serve, or has no txn to lose. */
+  /** The random id of the epoch in which it serves (storage/lineage.ts). 0 if it does not serve, or has no txn. */
   readonly servedSpanId: number;
 }
 
@@ -141,10 +141,10 @@ function readReport(r: Reader): MemberReport | undefined {
 
 const V0_BYTES = 28;
 const V1_BYTES = 40;
-/** Of one that brings a configuration, without its text. */
+/** The size of a notification with a configuration, without that text. */
 export const NOTIFICATION_BYTES_MIN = 44;
 
-/** With its frame's length. Without a configuration it has the form before there were any (40 bytes). */
+/** Includes the length prefix. Without a configuration, it writes the 40-byte format of version 1. */
 export function writeNotification(w: Writer, n: Notification): void {
   const configLength = n.config === undefined ? 0 : utf8Length(n.config);
   w.int(n.config === undefined ? V1_BYTES : NOTIFICATION_BYTES_MIN + configLength);
@@ -158,7 +158,7 @@ export function writeNotification(w: Writer, n: Notification): void {
   w.string(n.config);
 }
 
-/** `bytes[start..end)` is a frame without its length. Undefined is dropped, as Java does; the connection goes on. */
+/** `bytes[start..end)` is a frame without its length. Undefined if malformed: like Java, the caller ignores it. */
 export function readNotification(bytes: Uint8Array, start = 0, end: number = bytes.length): Notification | undefined {
   const size = end - start;
   if (size < V0_BYTES) return undefined;

@@ -1,6 +1,6 @@
 /**
- * What frames a conversation: the connect exchange, the headers of every later packet, and notifications
- * (zookeeper.jute, module org.apache.zookeeper.proto). Bodies are in requests.ts and responses.ts.
+ * The client protocol's handshake, packet headers and notifications (zookeeper.jute, module
+ * org.apache.zookeeper.proto). Bodies are in requests.ts and responses.ts.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId, Xid } from "../base/ids.ts";
@@ -8,7 +8,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
 
-/** The xids that do not count requests. Servers echo whatever came; only notification and ping are fixed. */
+/** The reserved xids. A server echoes a request's xid, and uses only those of notification and ping itself. */
 export const Xids = { notification: -1, ping: -2, auth: -4, setWatches: -8 } as const;
 
 /** Java: Watcher.Event.EventType. */
@@ -37,7 +37,7 @@ export const KeeperState = {
 export type KeeperState = (typeof KeeperState)[keyof typeof KeeperState];
 
 export interface ConnectRequest {
-  /** Always 0; nobody looks. */
+  /** Always 0, and ignored. */
   readonly protocolVersion: number;
   readonly lastZxidSeen: Zxid;
   /** The wanted session timeout; the server clamps it. */
@@ -139,7 +139,7 @@ export function readReplyHeader(r: Reader): ReplyHeader {
   return { xid: r.int(), zxid: r.zxid(), err: r.int() };
 }
 
-/** Takes the fields apart: one is written per request, and an object for it would be garbage at once. */
+/** Takes separate arguments, to avoid allocating an object for each reply. */
 export function writeReplyHeader(w: Writer, xid: Xid, zxid: Zxid, err: number): void {
   w.int(xid);
   w.long(zxid);
@@ -148,7 +148,7 @@ export function writeReplyHeader(w: Writer, xid: Xid, zxid: Zxid, err: number): 
 
 /** The body of request type `auth`. */
 export interface AuthPacket {
-  /** Always 0; nobody looks. */
+  /** Always 0, and ignored. */
   readonly type: number;
   readonly scheme: string | null;
   /** A view into the packet. */

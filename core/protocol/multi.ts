@@ -1,6 +1,6 @@
 /**
- * multi and multiRead: sub-requests and sub-results behind a header each, closed by a header marked done (Java:
- * MultiOperationRecord, MultiResponse). Nothing outside says how many there are.
+ * The wire format of multi and multiRead. Each sub-request or result has a header, and a header marked done ends the
+ * list; there is no count (Java: MultiOperationRecord, MultiResponse).
  */
 import type { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";
@@ -58,8 +58,8 @@ export interface MultiReadOp {
 }
 
 /**
- * Undefined, and the reader failed, when the bytes are no multi: cut short, or with any sub-request that does not
- * belong in one, reads included. An empty multi is one.
+ * Fails the reader and returns undefined if the multi is truncated or has an op that is not allowed, such as a read. An
+ * empty multi is valid.
  */
 export function readMultiRequest(r: Reader): MultiOp[] | undefined {
   return readUntilDone(r, readMultiOp);
@@ -73,7 +73,7 @@ export function writeMultiRequest(w: Writer, ops: readonly MultiOp[]): void {
   writeMultiEnd(w);
 }
 
-/** Undefined, and the reader failed, when the bytes are no multiRead: cut short, or with anything but reads. */
+/** Fails the reader and returns undefined if the multiRead is truncated or has an op that is not a read. */
 export function readMultiReadRequest(r: Reader): MultiReadOp[] | undefined {
   return readUntilDone(r, (r, type) => {
     if (type !== OpCode.getData && type !== OpCode.getChildren) return undefined;
@@ -89,7 +89,7 @@ export function writeMultiReadRequest(w: Writer, ops: readonly MultiReadOp[]): v
   writeMultiEnd(w);
 }
 
-/** What became of one sub-request. Every kind of create with a Stat answers as create2. */
+/** The result of one sub-request. Every kind of create with a Stat answers as create2. */
 export type MultiResult =
   | { readonly type: typeof OpCode.create; readonly path: string | null }
   | { readonly type: typeof OpCode.create2; readonly path: string | null; readonly stat: Stat }
@@ -102,7 +102,7 @@ export type MultiResult =
   /** In a failed multi every result is an error, with 0 for what came before the one that failed. */
   | { readonly type: typeof OpCode.error; readonly err: number };
 
-/** Undefined, and the reader failed, when the bytes are no response to multi or multiRead. */
+/** Fails the reader and returns undefined if the response is malformed. */
 export function readMultiResponse(r: Reader): MultiResult[] | undefined {
   return readUntilDone(r, readMultiResult);
 }
@@ -115,7 +115,7 @@ export function writeMultiResponse(w: Writer, results: readonly MultiResult[]): 
 /** One result with its header: for a server that writes some results straight from the tree. */
 export function writeMultiResult(w: Writer, result: MultiResult): void {
   if (result.type === OpCode.error) {
-    // The code stands both in the header and behind it.
+    // The code is both in the header and in the body.
     writeMultiHeader(w, result.type, false, result.err);
     return w.int(result.err);
   }
@@ -141,7 +141,7 @@ export function writeMultiResult(w: Writer, result: MultiResult): void {
   }
 }
 
-/** `readOne` gives undefined for a type that has no place there. Each header takes bytes, so the loop ends. */
+/** `readOne` returns undefined for a type that is not allowed. Each header consumes bytes, so the loop ends. */
 function readUntilDone<Type extends number, T>(
   r: Reader,
   readOne: (r: Reader, type: Type) => T | undefined,
@@ -166,15 +166,15 @@ function readMultiOp(r: Reader, type: MultiOp["type"]): MultiOp | undefined {
     case OpCode.create2:
     case OpCode.createContainer: {
       const request = readCreateRequest(r);
-      // Since 3.8.2 flags that are none, or need a time to live, spoil the whole multi.
+      // Since 3.8.2, invalid flags or those of a TTL mode make the whole multi malformed.
       const known = request.flags >= CreateMode.persistent && request.flags <= CreateMode.container;
       return known ? createByFlags(type, request) : undefined;
     }
     case OpCode.createTTL: {
       const { ttl, ...request } = readCreateTtlRequest(r);
       const { flags } = request;
-      const lives = flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
-      return lives ? { type, request: { ...request, ttl } } : createByFlags(OpCode.create, request);
+      const hasTtl = flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
+      return hasTtl ? { type, request: { ...request, ttl } } : createByFlags(OpCode.create, request);
     }
     case OpCode.delete:
       return { type, request: readDeleteRequest(r) };
@@ -189,8 +189,8 @@ function readMultiOp(r: Reader, type: MultiOp["type"]): MultiOp | undefined {
 }
 
 /**
- * Unlike outside a multi, the flags decide what a create is (Java: Op.create): a container's make it one, and a
- * createTTL without a TTL's is a plain create; flags that are none are then left for validation to refuse.
+ * Inside a multi the flags decide the type of a create (Java: Op.create). The container flags make a createContainer,
+ * and a createTTL without a TTL mode is a plain create. Invalid flags are left for validation to refuse.
  */
 function createByFlags(type: CreateOpType, request: CreateRequest): MultiOp {
   return { type: request.flags === CreateMode.container ? OpCode.createContainer : type, request };

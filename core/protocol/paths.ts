@@ -1,6 +1,6 @@
 /**
- * What a path that names a node may look like (Java: PathUtils.validatePath), for servers and clients. Comparison is on
- * UTF-16 code units; nothing is normalised.
+ * Validates node paths, for servers and clients (Java: PathUtils.validatePath). It compares UTF-16 code units, and
+ * normalizes nothing.
  */
 const SLASH = 0x2f;
 const DOT = 0x2e;

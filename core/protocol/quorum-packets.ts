@@ -1,7 +1,6 @@
 /**
- * What servers of an ensemble say to each other on the quorum port (Java: QuorumPacket, LearnerInfo, the byte buffers
- * of Learner and LearnerHandler). There is no length prefix: records follow each other. Who says what when is zab/'s
- * business; the raw snapshot that follows a SNAP is read by storage/.
+ * The wire format of the quorum port (Java: QuorumPacket, LearnerInfo, the byte buffers of Learner and LearnerHandler).
+ * Packets have no length prefix. The protocol is in zab/; the raw snapshot that follows a SNAP is read by storage/.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -35,14 +34,16 @@ export const PacketType = {
   leaderInfo: 17,
   ackEpoch: 18,
   informAndActivate: 19,
-  // Vivarium's own, sent only to servers that have said that they take them.
+  // Vivarium's extensions, sent only to servers that have announced support.
   /** A follower asks to lead the next epoch, for a restore. */
   requestLead: 101,
-  /** The leader's no. The data is the reason, as text. */
+  /** The leader refuses that request. The data is the reason, as text. */
   refuseLead: 102,
   /** The leader's last packet. The zxid field is the id of the next leader. */
   handOver: 103,
-  /** Follows the snapshot of a SNAP that has data: the last txn that it may hold effects of, and the tree's digest then. */
+  /**
+   * Follows the snapshot of a SNAP that has data: the last zxid that the fuzzy snapshot may reflect, and its digest.
+   */
   snapEnd: 104,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
@@ -54,19 +55,19 @@ export function packetName(type: number): string {
   return NAMES.get(type) ?? `type ${type}`;
 }
 
-/** Where a packet has no zxid to tell. */
+/** The zxid field of a packet that has no zxid. */
 export const ZXID_NONE: Zxid = -1 as Zxid;
-/** Of the dialogue between leader and learner, the only one spoken here: others are refused. */
+/** The only supported version of the protocol between leader and learner. */
 export const PROTOCOL_VERSION = 0x10000;
 
 const NO_IDS: readonly Id[] = [];
 const NO_DATA = new Uint8Array(0);
 const TWO_32 = 0x1_0000_0000;
-/** A high half below it makes, with any low half, a safe integer. */
+/** A zxid whose high 32 bits are below this is a safe integer. */
 const HIGH_LIMIT = 0x20_0000;
 /** Type, zxid and the length of data. */
 const HEAD_BYTES = 16;
-/** What a client may prove of itself (CLIENT_IDS_LENGTH in limits.ts, in characters), however short requests have to be. */
+/** Room for a client's ids (CLIENT_IDS_LENGTH in limits.ts, in characters), however low jute.maxbuffer is. */
 const IDS_BYTES = 256 * 1024;
 
 /** authinfo is null, as in every packet but REQUEST. `data[start..end)` is copied; null and empty differ on the wire. */
@@ -130,8 +131,8 @@ export function readRequestHead(r: Reader): RequestHead {
 export type PacketStatus = "packet" | "partial" | "malformed";
 
 /**
- * Packets out of chunks of any size. After "packet" its fields are those of the packet, and `data` is a view that is
- * valid until the next call of anything. After "malformed" nothing more can be read.
+ * Parses packets from chunks of any size. After "packet" the fields describe that packet, and `data` is a view that is
+ * valid until the next method call. After "malformed" nothing more can be read.
  */
 export class PacketStream {
   type = 0;
@@ -144,11 +145,11 @@ export class PacketStream {
   readonly #chunks = new ChunkBuffer();
   readonly #dataMax: number;
   readonly #idsMax: number;
-  /** How far authinfo of a packet that is still partial was looked through, from the packet's begin; 0: not yet. */
+  /** How far an incomplete packet's authinfo has been scanned, from the packet's start; 0 if not yet. */
   #scanned = 0;
   #idsLeft = 0;
 
-  /** More than `dataMax` bytes of data are malformed, and more authinfo than any server lets a connection have. */
+  /** A packet is malformed with more than `dataMax` bytes of data, or more authinfo than a connection may have. */
   constructor(dataMax: number) {
     this.#dataMax = dataMax;
     this.#idsMax = Math.max(dataMax, IDS_BYTES);
@@ -219,7 +220,7 @@ export class PacketStream {
     return "packet";
   }
 
-  /** They are known to be there. */
+  /** {@link #scanIds} has checked the bounds. */
   #readIds(at: number, count: number): Id[] {
     const ids: Id[] = [];
     const r = new Reader(this.#chunks.bytes, at, this.#chunks.limit);
@@ -244,19 +245,17 @@ export class PacketStream {
   }
 }
 
-/** FOLLOWERINFO and OBSERVERINFO: who a learner is. Their zxid is its acceptedEpoch with counter 0. */
+/** FOLLOWERINFO and OBSERVERINFO identify a learner. Their zxid is its acceptedEpoch with counter 0. */
 export interface LearnerInfo {
   readonly serverId: number;
   readonly protocolVersion: number;
-  /** Of the configuration in force there. */
+  /** The version of the learner's active configuration. */
   readonly configVersion: Zxid;
-  /**
-   * It cuts a log as {@link PacketType} TRUNC means it; Apache's servers can leave too much (ZOOKEEPER-2832 and 1549).
-   */
+  /** It truncates exactly at TRUNC's zxid. Apache's servers can keep too much (ZOOKEEPER-2832 and 1549). */
   readonly isVivarium: boolean;
-  /** It takes Vivarium's own packets, and a PING at any time. Absent: no. */
+  /** It accepts Vivarium's extension packets, and a PING at any time. Absent means no. */
   readonly takesExtensions?: boolean;
-  /** It also takes the leader's lineage as the data of DIFF, TRUNC and SNAP, and SNAPEND. Absent: no. */
+  /** It also accepts SNAPEND, and the leader's lineage (storage/lineage.ts) as the data of DIFF, TRUNC and SNAP. */
   readonly takesLineage?: boolean;
 }
 
@@ -275,7 +274,7 @@ export function writeLearnerInfo(w: Writer, info: LearnerInfo): void {
   if (info.takesExtensions === true) w.int(info.takesLineage === true ? EXTENSIONS_WITH_LINEAGE : EXTENSIONS);
 }
 
-/** Undefined for what nobody we speak with says: too short, or an id or a version that is no safe integer from 0 on. */
+/** Undefined if the data is too short, or the id or the version is not a non-negative safe integer. */
 export function readLearnerInfo(data: Uint8Array | null): LearnerInfo | undefined {
   if (data === null || data.length < LEARNER_INFO_BYTES) return undefined;
   const r = new Reader(data);
@@ -333,12 +332,12 @@ export function readSnapEndDigest(data: Uint8Array | null): Digest | undefined {
   return { high: r.int() >>> 0, low: r.int() >>> 0 };
 }
 
-/** NEWLEADER's data is the text of a configuration. Malformed UTF-8 is replaced: the text's reader refuses it then. */
+/** NEWLEADER's data is the text of a configuration. Malformed UTF-8 is replaced, which the parser then refuses. */
 export function readTextData(data: Uint8Array | null): string {
   return data === null ? "" : decodeUtf8(data, 0, data.length);
 }
 
-/** A session that was heard of at a learner. */
+/** A session whose client was active at a learner. */
 export interface Touch {
   readonly id: SessionId;
   readonly timeout: Millis;
@@ -347,8 +346,8 @@ export interface Touch {
 const TOUCH_BYTES = 12;
 
 /**
- * A learner's answer to a PING, never without data: Java's leader would close the connection for that, as it would for more
- * than `dataMax` bytes of it. So there are as many packets as that takes.
+ * A learner's reply to a PING. Java's leader closes the connection if the data is null or longer than `dataMax` bytes,
+ * so the data is never null, and a long list is split into several packets.
  */
 export function writePingReply(w: Writer, zxid: Zxid, touched: readonly Touch[], dataMax: number = Infinity): void {
   const most = Math.max(1, Math.floor(dataMax / TOUCH_BYTES));
@@ -366,7 +365,7 @@ export function writePingReply(w: Writer, zxid: Zxid, touched: readonly Touch[],
   } while (from < touched.length);
 }
 
-/** Undefined when it is not whole. */
+/** Undefined if the list is truncated. */
 export function readTouches(data: Uint8Array | null): Touch[] | undefined {
   if (data === null || data.length % TOUCH_BYTES !== 0) return undefined;
   const touches: Touch[] = [];
@@ -422,7 +421,7 @@ export function writeActivate(w: Writer, zxid: Zxid, designated: number, proposa
   w.int(-1);
 }
 
-/** What both begin with; `proposal` is a view, empty for COMMITANDACTIVATE. */
+/** Reads either packet's data. `proposal` is a view, and empty for COMMITANDACTIVATE. */
 export function readActivate(
   data: Uint8Array | null,
 ): { readonly designated: number; readonly proposal: Uint8Array } | undefined {

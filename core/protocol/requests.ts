@@ -1,6 +1,6 @@
 /**
- * The bodies of requests, in the order of zookeeper.jute. What a client sent is kept as it came: null strings stay
- * null, flags and modes are any int. What is wrong with them is for the processors to say.
+ * The bodies of requests, in the order of zookeeper.jute. Nothing is validated here: null strings stay null, and flags
+ * and modes are any int.
  */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -35,7 +35,7 @@ export interface CreateRequest {
   /** A view into the packet. */
   readonly data: Uint8Array | null;
   readonly acl: readonly RawAcl[] | null;
-  /** A {@link CreateMode}, if the client is right. */
+  /** A {@link CreateMode}, not yet validated. */
   readonly flags: number;
 }
 
@@ -183,7 +183,7 @@ export function writeReconfigRequest(w: Writer, request: ReconfigRequest): void 
 /** checkWatches and removeWatches. */
 export interface WatchTypeRequest {
   readonly path: string | null;
-  /** A {@link WatcherType}, if the client is right. */
+  /** A {@link WatcherType}, not yet validated. */
   readonly type: number;
 }
 
@@ -199,7 +199,7 @@ export function writeWatchTypeRequest(w: Writer, request: WatchTypeRequest): voi
 type Paths = readonly (string | null)[] | null;
 
 export interface SetWatchesRequest {
-  /** What changed after it is told at once. Only its order matters. */
+  /** A watch fires at once if its node changed after this zxid. It is only compared, so it may be inexact. */
   readonly relativeZxid: Zxid;
   readonly dataWatches: Paths;
   readonly existWatches: Paths;
@@ -246,7 +246,7 @@ export function writeSetWatches2Request(w: Writer, request: SetWatches2Request):
 
 export interface AddWatchRequest {
   readonly path: string | null;
-  /** An {@link AddWatchMode}, if the client is right. */
+  /** An {@link AddWatchMode}, not yet validated. */
   readonly mode: number;
 }
 

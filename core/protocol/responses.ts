@@ -1,7 +1,7 @@
 /**
  * The bodies of successful replies, in the order of zookeeper.jute. exists, setData and setACL answer with a bare Stat
- * (data.ts). A server on its hot paths writes node data and children straight from the tree and keeps to these orders
- * by hand; the round trips in the tests hold both together.
+ * (data.ts). For speed, a server writes node data and children straight from the tree; round-trip tests check that it
+ * uses the same format.
  */
 import type { Reader } from "../jute/reader.ts";
 import type { Writer } from "../jute/writer.ts";

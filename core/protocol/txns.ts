@@ -1,7 +1,4 @@
-/**
- * Transactions: what the log, snapshots' replay and the quorum wire carry (zookeeper.jute, module
- * org.apache.zookeeper.txn).
- */
+/** The format of txns in the log and in proposals (zookeeper.jute, module org.apache.zookeeper.txn). */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -115,9 +112,8 @@ export interface TxnEntry {
 }
 
 /**
- * One serialised txn, as in the log and in quorum proposals: the reader must end where the txn ends, for only running
- * out of bytes tells what is absent. Undefined, and the reader failed, if it cannot be one (Java:
- * SerializeUtils.deserializeTxn).
+ * Reads one serialized txn (Java: SerializeUtils.deserializeTxn). The reader must end where the txn ends, because that
+ * is how optional fields are detected. Fails the reader and returns undefined if the txn is malformed.
  */
 export function readTxnEntry(r: Reader): TxnEntry | undefined {
   const header = readTxnHeader(r);
@@ -135,7 +131,7 @@ export function writeTxnEntry(w: Writer, entry: TxnEntry): void {
 
 export function readTxnHeader(r: Reader): TxnHeader {
   const header = { clientId: r.sessionId(), cxid: r.int(), zxid: r.zxid(), time: r.long(), type: r.int() };
-  // The one place where a zxid enters arithmetic from outside: beyond 2^53 its neighbours could not be told apart.
+  // Beyond 2^53, consecutive zxids would be the same number.
   if (!Number.isSafeInteger(header.zxid)) r.fail();
   return header;
 }
@@ -158,7 +154,7 @@ export function writeTxnDigest(w: Writer, digest: TxnDigest): void {
   w.int(digest.low);
 }
 
-/** The record of a txn of the given type; undefined, and the reader failed, if it is none. */
+/** Reads the record of a txn of the given type. Fails the reader and returns undefined if it is malformed. */
 export function readTxn(r: Reader, code: number): Txn | undefined {
   const type = code as Txn["type"];
   switch (type) {
@@ -233,7 +229,7 @@ function readSubTxn(r: Reader, type: SubTxn["type"]): SubTxn | undefined {
         parentCVersion: r.int(),
         ttl: r.long(),
       };
-      // ZooKeeper can be made to log a ttl that it cannot apply: there is no node to make of it.
+      // ZooKeeper can be made to log a ttl that it cannot apply. Such a txn counts as malformed.
       return txn.ttl >= 1 && txn.ttl <= TTL_MAX ? complete(r, txn) : failed(r);
     }
     case OpCode.delete:
@@ -301,8 +297,8 @@ function readCreateTxn(r: Reader, type: CreateTxn["type"]): CreateTxn | undefine
 }
 
 /**
- * The paths of a closeSession, or undefined when the record is absent: what stands there then is nothing, or the twelve
- * bytes of the digest, which are told from a path list by not decoding as one.
+ * The paths of a closeSession, or undefined if the record is absent. Then the entry ends here, or with the twelve bytes
+ * of the digest, which are recognized by not decoding as a list of paths.
  */
 function readPathsToDelete(r: Reader): readonly string[] | undefined {
   if (r.failed || r.remaining === 0) return undefined;
@@ -328,7 +324,7 @@ function readPath(r: Reader): string {
   return path ?? "";
 }
 
-/** A null list protects nothing, as in Java's ReferenceCountedACLCache; a null part of an entry matches nobody. */
+/** A null list allows everything, as in Java's ReferenceCountedACLCache. A null scheme or id matches no client. */
 function readAcl(r: Reader): readonly Acl[] {
   const acl = readAclVector(r);
   if (acl === null) return OPEN_ACL_UNSAFE;

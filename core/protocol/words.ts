@@ -1,6 +1,6 @@
 /**
- * The four-letter words: four bytes instead of a frame length at the beginning of a connection, before it has a session
- * (Java: FourLetterCommands). What they answer is the server's.
+ * Recognizes four-letter words, which a connection may send in place of its first frame length (Java:
+ * FourLetterCommands). The answers are in server/monitoring/.
  */
 
 /** Every word with its four bytes as the int a frame length would be. */

@@ -1,12 +1,12 @@
 /**
- * Who has agreed to something, and whether that is enough in every configuration that has a say: one, or two while a
- * reconfiguration is pending (Java: SyncedLearnerTracker). One is made for every proposal.
+ * The servers that have acknowledged something, and whether they are a quorum of every relevant configuration: one, or
+ * two while a reconfiguration is pending (Java: SyncedLearnerTracker).
  */
 import type { QuorumConfig } from "./config.ts";
 
 export class AckSet {
   #configs: readonly QuorumConfig[];
-  /** Few: a search is cheaper than a Set. Whoever agreed, voters or not, so that a later configuration can count them. */
+  /** An array is faster than a Set for so few. Includes non-voters, since a later configuration may count them. */
   readonly #ids: number[] = [];
   #complete = false;
 
@@ -26,7 +26,7 @@ export class AckSet {
     if (!this.#complete) this.#count();
   }
 
-  /** `id` agrees no more. */
+  /** Withdraws the ACK of `id`. */
   remove(id: number): void {
     const at = this.#ids.indexOf(id);
     if (at < 0) return;
@@ -43,7 +43,7 @@ export class AckSet {
     return this.#ids;
   }
 
-  /** From here on only these have a say. Not copied and not changed. */
+  /** From now on only these configurations need a quorum. The array is not copied and not changed. */
   decideBy(configs: readonly QuorumConfig[]): void {
     this.#configs = configs;
     this.#count();

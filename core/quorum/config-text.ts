@@ -1,8 +1,8 @@
 /**
- * Reads the text of a configuration: zoo.cfg's `server.N` lines, a dynamic file, what other servers send, a client's
- * request (Java: QuorumPeerConfig.parseDynamicConfig, QuorumServer.initializeWithAddressString). Every complaint says
- * what to write instead. Values mean what they mean to Java, with fewer liberties: what is given twice, or could not be
- * told to others, is refused.
+ * Parses an ensemble's configuration from zoo.cfg's `server.N` lines, a dynamic file, another server or a reconfig
+ * request (Java: QuorumPeerConfig.parseDynamicConfig, QuorumServer.initializeWithAddressString). Every error says what
+ * to write instead. It is stricter than Java: it refuses duplicate keys, and values that could not be sent to other
+ * servers.
  */
 import type { Address } from "../actor.ts";
 import { hostAddress } from "../auth/ip-addresses.ts";
@@ -11,7 +11,7 @@ import type { Zxid } from "../base/zxid.ts";
 import type { Member } from "./config.ts";
 
 export interface ConfigError {
-  /** For people: {@link key} and {@link reason}. */
+  /** {@link key} and {@link reason} as one message. */
   readonly error: string;
   /** The entry it is about, as in `server.1`. */
   readonly key: string | undefined;
@@ -46,10 +46,10 @@ export function readConfigText(text: string): ConfigText | ConfigError {
   const draft: Draft = { members: new Map(), groups: new Map(), weights: new Map(), version: undefined };
   for (const line of entriesOf(text)) {
     const equals = line.indexOf("=");
-    if (equals < 0) return configError(undefined, `"${shown(line)}" is not of the form server.N=host:port:port`);
+    if (equals < 0) return configError(undefined, `"${excerpt(line)}" is not of the form server.N=host:port:port`);
     const key = line.slice(0, equals).trim();
     const reason = readEntry(draft, key, line.slice(equals + 1).trim());
-    if (reason !== undefined) return configError(shown(key), reason);
+    if (reason !== undefined) return configError(excerpt(key), reason);
   }
   const { members, groups, weights, version } = draft;
   if (![...members.values()].some((member) => member.role === "participant")) {
@@ -65,12 +65,12 @@ function* entriesOf(text: string): Generator<string> {
   }
 }
 
-/** What is wrong with it, or undefined. */
+/** Returns the error, or undefined. */
 function readEntry(draft: Draft, key: string, value: string): string | undefined {
   if (key === "version") {
     if (draft.version !== undefined) return "is given twice";
     draft.version = parseZxidHex(value);
-    return draft.version === undefined ? `"${shown(value)}" is not a version in hexadecimal` : undefined;
+    return draft.version === undefined ? `"${excerpt(value)}" is not a version in hexadecimal` : undefined;
   }
   const match = ENTRY.exec(key);
   if (match === null) return `is not a membership key; write server.N, group.N, weight.N or version`;
@@ -83,37 +83,38 @@ function readEntry(draft: Draft, key: string, value: string): string | undefined
     draft.members.set(id, member);
   } else if (match[1] === "group") {
     const ids = value.split(":").map((part) => part.trim());
-    if (!ids.every((part) => ID.test(part))) return `"${shown(value)}" is not a list of ids; write e.g. 1:2:3`;
+    if (!ids.every((part) => ID.test(part))) return `"${excerpt(value)}" is not a list of ids; write e.g. 1:2:3`;
     draft.groups.set(id, ids.map(Number));
   } else {
-    if (!WEIGHT.test(value)) return `"${shown(value)}" is not a weight; write a number from 0 on`;
+    if (!WEIGHT.test(value)) return `"${excerpt(value)}" is not a weight; write a number from 0 on`;
     draft.weights.set(id, Number(value));
   }
   return undefined;
 }
 
-/** What stands after `server.N=`; a text says what is wrong with it. */
+/** Parses the value of `server.N=`. Returns a string for an error. */
 export function readMember(id: number, value: string): Member | string {
   const parts = value.split(";");
-  if (parts.length > 2) return `"${shown(value)}" has more than one ";"; write e.g. ${EXAMPLE}:participant;2181`;
+  if (parts.length > 2) return `"${excerpt(value)}" has more than one ";"; write e.g. ${EXAMPLE}:participant;2181`;
   let role: Member["role"] | undefined;
   const places: { readonly host: string; readonly quorumPort: number; readonly electionPort: number }[] = [];
   for (const text of parts[0]!.split("|")) {
     const place = splitHost(text.trim());
-    if (place === undefined) return `"${shown(text.trim())}" is not of the form host:port:port; write e.g. ${EXAMPLE}`;
+    if (place === undefined)
+      return `"${excerpt(text.trim())}" is not of the form host:port:port; write e.g. ${EXAMPLE}`;
     const [quorumPort, electionPort, roleText, ...rest] = place.rest.map((part) => part.trim());
     if (electionPort === undefined || rest.length > 0) {
-      return `"${shown(text.trim())}" must name a host, the quorum port and the election port; write e.g. ${EXAMPLE}`;
+      return `"${excerpt(text.trim())}" must name a host, the quorum port and the election port; write e.g. ${EXAMPLE}`;
     }
     const ports = [readPort(quorumPort!), readPort(electionPort)] as const;
     if (ports[0] === undefined || ports[1] === undefined) {
-      return `"${shown(ports[0] === undefined ? quorumPort! : electionPort)}" is not a port from 1 to 65535`;
+      return `"${excerpt(ports[0] === undefined ? quorumPort! : electionPort)}" is not a port from 1 to 65535`;
     }
     if (ports[0] === ports[1]) return `the quorum port and the election port are both ${ports[0]}; they must differ`;
     if (roleText !== undefined) {
       const named = roleText.toLowerCase();
       if (named !== "participant" && named !== "observer") {
-        return `"${shown(roleText)}" is not a role; write participant or observer`;
+        return `"${excerpt(roleText)}" is not a role; write participant or observer`;
       }
       if (role !== undefined && role !== named) return "has addresses of different roles; write the role once";
       role = named;
@@ -122,7 +123,7 @@ export function readMember(id: number, value: string): Member | string {
   }
   const clientAddress = parts.length === 1 ? undefined : readClientAddress(parts[1]!.trim());
   if (parts.length === 2 && clientAddress === undefined) {
-    return `"${shown(parts[1]!.trim())}" is not a client port or host:port; write e.g. ${EXAMPLE};2181`;
+    return `"${excerpt(parts[1]!.trim())}" is not a client port or host:port; write e.g. ${EXAMPLE};2181`;
   }
   places.sort((a, b) => (a.host === b.host ? a.quorumPort - b.quorumPort : a.host < b.host ? -1 : 1));
   return {
@@ -182,8 +183,8 @@ function checkGroups({ members, groups, weights }: Draft): ConfigError | undefin
   return votes ? undefined : configError(undefined, "every server has weight 0; none could ever lead");
 }
 
-/** Of hostile text only so much, and nothing that a terminal acts upon. */
-function shown(text: string): string {
+/** Shortens untrusted text for a message, and replaces control characters. */
+function excerpt(text: string): string {
   const printable = text.replace(/[^\x20-\x7e]/g, "?");
   return printable.length > 80 ? `${printable.slice(0, 77)}...` : printable;
 }

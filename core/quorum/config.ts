@@ -1,6 +1,6 @@
 /**
- * Who belongs to an ensemble and what a quorum of it is: the dynamic configuration (Java: QuorumMaj,
- * QuorumHierarchical, QuorumPeer.QuorumServer). Reading its text is config-text.ts.
+ * The dynamic configuration: an ensemble's members, and which sets of them are a quorum (Java: QuorumMaj,
+ * QuorumHierarchical, QuorumPeer.QuorumServer). config-text.ts parses it.
  */
 import type { Address } from "../actor.ts";
 import { ZXID_ZERO, zxidHex } from "../base/zxid.ts";
@@ -10,19 +10,19 @@ import { readConfigText } from "./config-text.ts";
 
 export interface Member {
   readonly id: number;
-  /** One or more places, in the order of their hosts' names (Java prints them so). */
+  /** One or more addresses, sorted by host name as Java prints them. */
   readonly quorumAddresses: readonly Address[];
-  /** As many; those at one index are of one host. */
+  /** One for each quorum address, on the same host. */
   readonly electionAddresses: readonly Address[];
   readonly role: "participant" | "observer";
-  /** Where its clients connect; undefined when the static file says so. */
+  /** Undefined if the client port is in the static file. */
   readonly clientAddress: Address | undefined;
 }
 
 const NO_GROUPS: ReadonlyMap<number, readonly number[]> = new Map();
 const NO_WEIGHTS: ReadonlyMap<number, number> = new Map();
 
-/** What was read lately: one text comes from the file, from each leader, and out of the tree. */
+/** A cache, since the same text comes from the file, from each leader, and from the tree. */
 const parsed = new Map<string, QuorumConfig>();
 const PARSED_MAX = 16;
 const PARSED_LENGTH_MAX = 4096;
@@ -35,7 +35,7 @@ export class QuorumConfig {
   readonly members: ReadonlyMap<number, Member>;
   /** Group id to the ids in it; empty: a quorum is a majority. */
   readonly groups: ReadonlyMap<number, readonly number[]>;
-  /** Of every voter where there are groups. May name others: their weight counts in their group, their votes nowhere. */
+  /** With groups, every voter's weight. A non-voter's weight adds to its group's total, but its vote never counts. */
   readonly weights: ReadonlyMap<number, number>;
   /** Ids in ascending order. */
   readonly voters: readonly number[];
@@ -72,7 +72,7 @@ export class QuorumConfig {
     }
   }
 
-  /** Of no ensemble at all: nothing is a quorum of it. */
+  /** Has no members, so no set is a quorum of it. */
   static readonly EMPTY: QuorumConfig = new QuorumConfig(new Map(), ZXID_ZERO);
 
   /** One `key=value` a line, or separated by commas; blank lines and lines that begin with `#` are passed over. */
@@ -99,12 +99,14 @@ export class QuorumConfig {
     return this.groups.size > 0;
   }
 
-  /** A server of weight 0 can never be elected. Without groups it is 1, for strangers too (Java: QuorumMaj.getWeight). */
+  /**
+   * A server of weight 0 is never elected. Without groups it is 1, even for non-members (Java: QuorumMaj.getWeight).
+   */
   weightOf(id: number): number {
     return this.isHierarchical ? (this.weights.get(id) ?? 0) : 1;
   }
 
-  /** `ids` names nobody twice. Who does not vote does not count. */
+  /** `ids` must have no duplicates. Non-voters do not count. */
   containsQuorum(ids: ReadonlySet<number> | readonly number[]): boolean {
     if (this.isHierarchical) return this.#containsGroupQuorum(ids);
     let count = 0;
@@ -138,7 +140,7 @@ export class QuorumConfig {
     return this === other || this.#lines().join("\n") === other.#lines().join("\n");
   }
 
-  /** What is replicated and kept: one entry a line, `version` last, no line feed at the end. */
+  /** The replicated form: one entry per line, `version` last, no line feed at the end. */
   text(): string {
     this.#text ??= [...this.#lines(), `version=${zxidHex(this.version)}`].join("\n");
     return this.#text;

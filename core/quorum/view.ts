@@ -1,6 +1,6 @@
 /**
- * What this server knows of its ensemble: the configuration in force and the newest one proposed (Java: QuorumPeer's
- * quorumVerifier and lastSeenQuorumVerifier). While both differ, whatever needs a quorum needs one of each.
+ * This server's active configuration and the newest proposed one (Java: QuorumPeer's quorumVerifier and
+ * lastSeenQuorumVerifier). While they differ, a decision needs a quorum of each.
  */
 import type { Address } from "../actor.ts";
 import type { Bugs } from "../mutants.ts";
@@ -11,11 +11,11 @@ import type { QuorumConfig } from "./config.ts";
 export class QuorumView {
   readonly myId: number;
   readonly #bugs: Bugs;
-  /** In force. */
+  /** The active configuration. */
   current: QuorumConfig;
   /** The newest one ever proposed to this server: the same object when nothing is pending. */
   lastSeen: QuorumConfig;
-  /** What {@link configs} said last; a new array is made only after a change. */
+  /** The last result of {@link configs}; a new array is made only after a change. */
   #configs: readonly QuorumConfig[] = [];
 
   constructor(myId: number, current: QuorumConfig, lastSeen: QuorumConfig = current, bugs: Bugs = NO_BUGS) {
@@ -29,7 +29,7 @@ export class QuorumView {
     return this.lastSeen.version > this.current.version;
   }
 
-  /** Those that have a say: the one in force, and the proposed one while it is pending. */
+  /** The configurations that need a quorum: the active one, and a pending one. */
   configs(): readonly QuorumConfig[] {
     const known = this.#configs;
     if (this.pending) {
@@ -42,12 +42,12 @@ export class QuorumView {
     return this.#configs;
   }
 
-  /** In either. */
+  /** In either configuration. */
   isVoter(id: number): boolean {
     return this.current.isVoter(id) || this.lastSeen.isVoter(id);
   }
 
-  /** In either. */
+  /** In either configuration. */
   has(id: number): boolean {
     return this.current.has(id) || this.lastSeen.has(id);
   }
@@ -57,13 +57,13 @@ export class QuorumView {
     return this.voters().every((id) => id === this.myId);
   }
 
-  /** Of both, ascending. */
+  /** Of both configurations, ascending. */
   voters(): number[] {
     if (this.current === this.lastSeen) return [...this.current.voters];
     return [...new Set([...this.current.voters, ...this.lastSeen.voters])].sort((a, b) => a - b);
   }
 
-  /** Of both, observers too, ascending. */
+  /** Of both configurations, including observers, ascending. */
   members(): number[] {
     if (this.current === this.lastSeen) return [...this.current.members.keys()];
     return [...new Set([...this.current.members.keys(), ...this.lastSeen.members.keys()])].sort((a, b) => a - b);
@@ -79,7 +79,7 @@ export class QuorumView {
     return this.electionAddressesOf(id)[0];
   }
 
-  /** As the configuration in force has them, else the proposed one; empty for strangers. */
+  /** From the active configuration, else from the proposed one. Empty for a non-member. */
   electionAddressesOf(id: number): readonly Address[] {
     return (this.current.members.get(id) ?? this.lastSeen.members.get(id))?.electionAddresses ?? NOWHERE;
   }
@@ -88,12 +88,12 @@ export class QuorumView {
     return (this.current.members.get(id) ?? this.lastSeen.members.get(id))?.quorumAddresses ?? NOWHERE;
   }
 
-  /** Of both while one is pending. */
+  /** Of both configurations while one is pending. */
   containsQuorum(ids: ReadonlySet<number> | readonly number[]): boolean {
     return this.current.containsQuorum(ids) && (!this.pending || this.lastSeen.containsQuorum(ids));
   }
 
-  /** For something that is to be agreed upon now. */
+  /** An empty set of ACKs for a new proposal. */
   ackSet(): AckSet {
     return new AckSet(this.#bugs.oldQuorumSuffices ? [this.current] : this.configs());
   }

@@ -1,10 +1,10 @@
 /**
- * A member that waits for a leader says why (waiting.ts). If a quorum has lost data, it waits until the loss is accepted:
- * by the operator's command at any voter, or by `recoverFromBestCopy` once every voter is present. Then:
+ * Recovery after a quorum of the voters has lost data. The ensemble waits, and logs why (waiting.ts), until the loss is
+ * accepted: by the operator's command at any voter, or by `recoverFromBestCopy` once every voter is present. Then:
  *
- * 1. If the best copy among the voters is a damaged one, its member salvages it, and votes.
- * 2. The other members without a history vote for the holder of the best copy, never for themselves. That leader counts
- *    them as empty servers, and repairs them. It needs no part in this, so it may be Apache's.
+ * 1. If the best copy of the data is a damaged one, its member salvages it, and votes.
+ * 2. The other members without a history vote for the holder of the best copy, never for themselves. That leader treats
+ * them as empty servers and repairs them. It needs no support for this, so it may be Apache's.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -26,7 +26,7 @@ import { bestCopy, describeWait } from "./waiting.ts";
 
 const LOSS_ACCEPTED = "a loss of data is accepted: going on from the best copy";
 
-/** Voters that start together are heard by then. */
+/** Long enough to hear from voters that start at the same time. */
 const GRACE_MAX: Millis = 3000;
 const CHECK_INTERVAL_MAX: Millis = 500;
 const REMINDER_INTERVAL: Millis = 30_000;
@@ -48,9 +48,7 @@ export class AcceptedLoss {
   checkAt: Millis = Infinity;
   readonly #host: Host;
   readonly #life: Lifecycle;
-  /**
-   * The operator's command is for the best copy of that moment. If its member fails, the others must not go on from less.
-   */
+  /** The operator's command applies to the best copy at that moment. If its member fails, an older copy is not used. */
   #command: { readonly best: Zxid; readonly until: Millis } | undefined;
   #isPolling = false;
   #refusal: Waiting | undefined;
@@ -108,7 +106,11 @@ export class AcceptedLoss {
     // A prospective leader may still need this server.
     if (this.#life.rejoin.reports.hasLeader) return;
     if (waiting?.kind === "config" && this.#isCommanded) this.#life.dropProposedConfig(cx);
-    else this.#goOn(cx, waiting?.kind === "data" && (this.#isCommanded || this.#isUnattended) ? this.#best : undefined);
+    else
+      this.#voteForBestCopy(
+        cx,
+        waiting?.kind === "data" && (this.#isCommanded || this.#isUnattended) ? this.#best : undefined,
+      );
   }
 
   get #copies(): Copy[] {
@@ -142,7 +144,7 @@ export class AcceptedLoss {
     return this.#copies.length === view.voters().length && (this.#best?.zxid !== 0 || config.dbAutocreate);
   }
 
-  #goOn(cx: Context, best: Copy | undefined): void {
+  #voteForBestCopy(cx: Context, best: Copy | undefined): void {
     const { myId, repair } = this.#host;
     if (this.#copies.find(({ id }) => id === myId)?.isIntact !== false) return;
     if (best === undefined || (!best.isIntact && best.id !== myId)) {
@@ -154,7 +156,7 @@ export class AcceptedLoss {
     const cast = repair.proxyVote;
     if (cast?.leader === leader && cast.peerEpoch === peerEpoch && cast.zxid === zxid) return;
     cx.facts.log("error", LOSS_ACCEPTED, { server: leader, zxid: formatZxid(zxid) });
-    this.#life.rejoin.giveUpPromises(cx, this.#epochToAccept, (then, done) => {
+    this.#life.rejoin.acceptEpochAfterLoss(cx, this.#epochToAccept, (then, done) => {
       if (leader === myId)
         return repair.salvage(
           then,

@@ -1,6 +1,6 @@
 /**
- * What a server of an ensemble keeps from role to role: tree, sessions, log, the last committed txns (Java: ZKDatabase,
- * ZOOKEEPER-2678). Between roles it equals what the log on disk holds, so a vote never understates the log.
+ * The data that a member keeps across roles: tree, sessions, log and the last committed txns (Java: ZKDatabase,
+ * ZOOKEEPER-2678). Between roles it equals the log on disk, so a vote never understates the log.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -55,7 +55,7 @@ export class Database {
   }
 
   /**
-   * What is logged but was not committed while the role lasted: memory must not stay behind the log
+   * Applies a txn that was logged but not committed when the role ended, so that memory matches the log
    * (ZOOKEEPER-2845, 4712).
    */
   fastForward(cx: Context, proposal: Proposal): void {

@@ -1,9 +1,9 @@
 /**
- * Who owns ephemerals and is no session any more (Java: ZooKeeperServer.loadData, killSession).
+ * Finds the sessions that no longer exist but still own ephemerals (Java: ZooKeeperServer.loadData, killSession).
  *
- * To a server without extendedTypesEnabled a TTL node is the ephemeral of a session that nobody knows. Java's leader deletes
- * it in its own tree; here that would be a txn, and gone everywhere. Apache's servers often have that setting on their
- * command line, where whoever copies their zoo.cfg does not find it.
+ * Without extendedTypesEnabled, a TTL node looks like the ephemeral of an unknown session. It is kept, with a warning.
+ * Java's leader deletes it from its own tree only, but here a txn would delete it everywhere. Apache's servers often
+ * get that setting on the command line, so a copied zoo.cfg may lack it.
  */
 import type { Context } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";

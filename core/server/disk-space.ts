@@ -1,7 +1,6 @@
 /**
- * What happens after the log's disk was full: writes are refused, reads go on, and every second it is tried whether
- * there is room again. First the tail that could not be written is cut off, then a probe file must fit; only then are
- * writes taken again. Java has no counterpart: it exits.
+ * Recovery from a full log disk. Writes are refused and reads continue. The log's unwritten tail is truncated, and then
+ * a probe file is written every second; once it fits, writes are accepted again. Java exits instead.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
 import { DISK_PROBE_BYTES, DISK_RETRY_INTERVAL } from "../limits.ts";
@@ -9,10 +8,10 @@ import type { ServerStats } from "../pipeline/stats.ts";
 import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { TxnLog } from "../storage/txn-log.ts";
 
-/** Not a name that recovery, purge or Apache's tools take for one of theirs. */
+/** Recovery, purge and Apache's tools ignore this name. */
 const PROBE = "log/version-2/probe.tmp" as FileName;
 
-/** `tail`: it could not be cut off and is still there. */
+/** `tail`: the truncation failed, and will be retried. */
 type Phase = "roomy" | "tail" | "cutting" | "waiting" | "probing";
 
 export class DiskSpace {
@@ -35,7 +34,7 @@ export class DiskSpace {
     return this.#phase !== "roomy";
   }
 
-  /** A commit, or the cutting of its tail, found no room. */
+  /** An fsync of the log, or the truncation of its tail, failed for lack of space. */
   ranOut(cx: Context): void {
     this.#stats.count("disk_full_count");
     if (this.#phase !== "cutting") return this.#cutTail(cx);
@@ -62,7 +61,7 @@ export class DiskSpace {
     }
   }
 
-  /** The log says when that is done, however long it takes, or that there was no room for it. */
+  /** The log reports the result through {@link onLogEmptied} or {@link ranOut}. */
   #cutTail(cx: Context): void {
     this.#phase = "cutting";
     this.#log.abandonTail(cx);

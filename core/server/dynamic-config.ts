@@ -1,13 +1,13 @@
 /**
- * The configuration of the ensemble on this server's disk (Java: QuorumPeerConfig.writeDynamicConfig and
- * editStaticConfig, as QuorumPeer.setLastSeenQuorumVerifier and setQuorumVerifier call them). What is proposed goes to
- * `<configFile>.dynamic.next`; what is in force to `<configFile>.dynamic.<version>`, which the static file then names.
- * Reading all this at the start is the host's business.
+ * Writes the ensemble's configuration to this server's disk (Java: QuorumPeerConfig.writeDynamicConfig and
+ * editStaticConfig, as QuorumPeer.setLastSeenQuorumVerifier and setQuorumVerifier call them). A proposed one goes to
+ * `<configFile>.dynamic.next`, and the active one to `<configFile>.dynamic.<version>`, which the static file then
+ * names. The host reads these files at the start.
  *
- * The protocol does not wait for any of it: a server that comes back without its newest configuration learns it from its
- * log or from the others. So a failure is a line in the log, and an older configuration stays in force on disk, whole.
- * After shrinking an ensemble, leave the removed servers up for a moment. A server that loses power before
- * these files are written asks them once more.
+ * The protocol does not wait for these writes: a server that restarts without its newest configuration learns it from
+ * its log or from the others. So a failure is only logged, and the older files stay intact. After shrinking an
+ * ensemble, leave the removed servers up for a moment: a server that loses power before these files are written
+ * contacts them again.
  */
 import type { Context, DirectoryName, FileName } from "../actor.ts";
 import { ZXID_ZERO, zxidHex } from "../base/zxid.ts";
@@ -21,7 +21,7 @@ import { replaceFile } from "../storage/small-file.ts";
 import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
-/** A static file beyond it is not one. */
+/** The most that is read of a static file. */
 const STATIC_FILE_MAX: number = 1024 * 1024;
 
 interface Job {
@@ -54,7 +54,7 @@ export class DynamicConfigFiles {
     if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
   }
 
-  /** Nothing is on its way to the disk. */
+  /** No write is in progress. */
   get idle(): boolean {
     return this.#job === undefined;
   }
@@ -65,12 +65,12 @@ export class DynamicConfigFiles {
     this.#enqueue(cx, { kind: "propose", config });
   }
 
-  /** `config` is in force here. */
+  /** `config` is now active. */
   activate(cx: Context, config: QuorumConfig): void {
     this.#enqueue(cx, { kind: "activate", config });
   }
 
-  /** A disk that is slower than reconfigurations come gets the newest ones only. */
+  /** If reconfigurations come faster than the disk can write them, only the newest are written. */
   #enqueue(cx: Context, job: Job): void {
     if (this.#configFile === undefined) return;
     this.#waiting = this.#waiting.filter((other) => {
@@ -106,8 +106,8 @@ export class DynamicConfigFiles {
   }
 
   /**
-   * The dynamic file is durable under its name before the static file names it, and that before the proposal goes: a
-   * crash in between leaves a configuration that is whole, and the newer one as proposed.
+   * The dynamic file is durable before the static file names it, and only then is the proposal removed. A crash in
+   * between leaves the old configuration intact, and the new one as proposed.
    */
   *#writeActive(io: DiskIo, config: QuorumConfig): DiskJob {
     const staticName = this.#configFile!;
@@ -115,7 +115,7 @@ export class DynamicConfigFiles {
     yield* replaceFile(io, fileOf(dynamicName), encodeUtf8(`${config.linesForFile().join("\n")}\n`));
     const staticFile = fileOf(staticName);
     const read = yield* io.bytes(io.cx.readAt(staticFile, 0, STATIC_FILE_MAX));
-    // Once: what the administrator wrote (Java: QuorumPeerConfig.backupOldConfig).
+    // Backs up the administrator's original file, once (Java: QuorumPeerConfig.backupOldConfig).
     if (!namesDynamicFile(read.bytes)) yield* replaceFile(io, fileOf(`${staticName}.bak`), read.bytes);
     yield* io.must(io.cx.syncDirectory(DIRECTORY));
     const shown = this.#configDirectory === undefined ? dynamicName : `${this.#configDirectory}/${dynamicName}`;
@@ -131,12 +131,12 @@ function fileOf(name: string): FileName {
   return `${DIRECTORY}/${name}` as FileName;
 }
 
-/** Where the configuration in force is; the version is only in the name. */
+/** The file of the active configuration. The version is only in its name. */
 function dynamicFileName(configFile: string, version: Zxid): string {
   return `${configFile}.dynamic.${zxidHex(version)}`;
 }
 
-/** Where the newest proposed one is, version and all. */
+/** The file of the newest proposed configuration, which includes its version. */
 export function nextFileName(configFile: string): string {
   return `${configFile}.dynamic.next`;
 }

@@ -25,13 +25,13 @@ export class JoinedMembers {
   readonly #view: QuorumView;
   readonly #file: SmallFileWriter;
   readonly #ids = new Set<number>();
-  /** Members whose last election message had no report: Apache's servers, and earlier releases. */
+  /** Members whose last election message had no {@link MemberReport}: Apache's servers, and earlier releases. */
   readonly #withoutReport = new Set<number>();
   /**
-   * The list of a directory that has moved to other addresses. It counts once there is a leader, which can repair those
-   * members. Before that it would keep the empty members of a clone from voting.
+   * The set in a data directory that was copied to an ensemble with other addresses. It counts only once there is a
+   * leader, which can repair those members. Before that it would keep the copy's empty members from voting.
    */
-  #ofSource: readonly number[] = [];
+  #inCopiedData: readonly number[] = [];
   #retryAt: Millis = Infinity;
 
   constructor(view: QuorumView, disk: DiskRunner) {
@@ -62,7 +62,7 @@ export class JoinedMembers {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
     const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
     const listed = isUsable ? (text.match(/\d+/g) ?? []).map(Number) : presumed;
-    if (mayBeClone) this.#ofSource = listed.filter((id) => this.#view.has(id));
+    if (mayBeClone) this.#inCopiedData = listed.filter((id) => this.#view.has(id));
     else for (const id of listed) this.#add(id);
     const loaded = this.#text;
     const error = text === loaded ? undefined : yield* attempt(writeSmallFile(io, JOINED_MEMBERS, loaded));
@@ -82,9 +82,9 @@ export class JoinedMembers {
   onServing(cx: Context, leader: number): void {
     this.add(
       cx,
-      [this.#view.myId, leader, ...this.#withoutReport, ...this.#ofSource].filter((id) => this.#view.isVoter(id)),
+      [this.#view.myId, leader, ...this.#withoutReport, ...this.#inCopiedData].filter((id) => this.#view.isVoter(id)),
     );
-    this.#ofSource = [];
+    this.#inCopiedData = [];
   }
 
   add(cx: Context, ids: readonly number[]): void {
@@ -111,7 +111,7 @@ export class JoinedMembers {
   }
 
   get #text(): string {
-    return `${[...new Set([...this.ids, ...this.#ofSource])].sort((a, b) => a - b).join(" ")}\n`;
+    return `${[...new Set([...this.ids, ...this.#inCopiedData])].sort((a, b) => a - b).join(" ")}\n`;
   }
 
   /** Not fatal: the set stays in memory until a retry succeeds. */

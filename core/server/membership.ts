@@ -1,7 +1,7 @@
 /**
- * Which configuration this server goes by, on disk and in /zookeeper/config, and what a new one makes of it (Java:
- * QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier, processReconfig). With reconfiguration disabled nothing that
- * is heard is stored or activated.
+ * Keeps this server's configuration consistent in memory, on disk and in /zookeeper/config (Java:
+ * QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier, processReconfig). With reconfiguration disabled,
+ * configurations from other servers are ignored.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -16,7 +16,7 @@ import type { DiskIo, DiskJob, DiskRunner } from "../storage/disk-runner.ts";
 import type { DataTree } from "../tree/data-tree.ts";
 import { NO_NODE } from "../tree/data-tree.ts";
 import { CONFIG_PATH } from "../tree/paths.ts";
-import { whatBecomes } from "../zab/reconfig.ts";
+import { roleAfterReconfig } from "../zab/reconfig.ts";
 import type { Role } from "../zab/role.ts";
 import { DynamicConfigFiles } from "./dynamic-config.ts";
 import type { FoundData } from "./own-members.ts";
@@ -29,7 +29,7 @@ const OTHER_CONFIG_IN_DATA =
 
 export class Membership {
   readonly view: QuorumView;
-  /** Why this server cannot take part, as one line for whoever started it. */
+  /** Why this server cannot start, as one line for the operator. */
   readonly failure: string | undefined;
   readonly #enabled: boolean;
   readonly #files: DynamicConfigFiles;
@@ -55,7 +55,7 @@ export class Membership {
     if (!current.has(serverId)) this.failure = `myid is ${serverId}, but there is no line server.${serverId}`;
   }
 
-  /** What it is by the configuration in force: one who was removed goes on following, without a vote. */
+  /** By the active configuration. A removed server keeps following, without a vote. */
   get isObserver(): boolean {
     return this.view.current.members.get(this.view.myId)?.role === "observer";
   }
@@ -71,9 +71,8 @@ export class Membership {
   }
 
   /**
-   * This server's history is that of `tree` from here on: after a start, or because its leader sent it another. A reconfig
-   * of this ensemble that is in it was proposed to this server, whether or not the file that says so became durable before
-   * it, and before NEWLEADER says so: it is the newest seen.
+   * `tree` is now this server's data, after a start or from its leader. If it holds a reconfig of this ensemble, that
+   * counts as proposed, even if the `.next` file was never written and NEWLEADER has not announced it yet.
    */
   onRecovered(cx: Context, tree: DataTree): void {
     const logged = configIn(tree);
@@ -107,8 +106,8 @@ export class Membership {
   }
 
   /**
-   * There is no record in any log for the first configuration, nor for one heard of during an election. A newer one is
-   * pending, and stays: who is sent this tree hears of it in no other way.
+   * Writes the active configuration into the config node, since no txn carries the first one, or one learned in an
+   * election. A newer, pending one in the node stays: a learner that gets this tree has no other way to learn it.
    */
   #initConfigNode(cx: Context, tree: DataTree): void {
     const { current, lastSeen } = this.view;
@@ -123,7 +122,7 @@ export class Membership {
     this.#files.propose(cx, config);
   }
 
-  /** What is pending was never agreed to. The file that has it is written anew, or it would be back with the next start. */
+  /** Drops a pending configuration that was never committed. Its file is rewritten, or it would return on a restart. */
   withdraw(cx: Context): void {
     const { view } = this;
     if (!this.#enabled || !view.pending) return;
@@ -131,7 +130,7 @@ export class Membership {
     this.#files.propose(cx, view.current);
   }
 
-  /** True when what this server does, or whom it follows, is another matter now. */
+  /** Returns true if this server's role or its leader changes. */
   activate(
     cx: Context,
     config: QuorumConfig,
@@ -144,10 +143,10 @@ export class Membership {
     if (!this.#enabled || config.version <= before.version) return false;
     this.#enforce(cx, config, tree);
     cx.facts.log("info", "a new configuration is active", { version: zxidHex(config.version) });
-    return kind !== undefined && whatBecomes(this.view.myId, kind, leader, before, config, designated).ends;
+    return kind !== undefined && roleAfterReconfig(this.view.myId, kind, leader, before, config, designated).ends;
   }
 
-  /** Heard from another server while both look for a leader. True when it has other members. */
+  /** Adopts a configuration from an election message. Returns true if its members differ. */
   adopt(cx: Context, config: QuorumConfig, tree: DataTree): boolean {
     const before = this.view.current;
     if (!this.#enabled || config.version <= before.version) return false;

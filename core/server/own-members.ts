@@ -1,9 +1,10 @@
 /**
- * Whether a configuration in the snapshots and logs continues the one in this server's files. It does if it was proposed
- * here before the files could be written. It does not if the data is a copy, or the operator has changed the members.
+ * Decides whether a configuration in the snapshots and logs, newer than the one in this server's configuration files,
+ * belongs to this ensemble. It does if it was proposed here before the files could be written. It does not if the data
+ * is a copy, or the operator has changed the members.
  *
- * `version-2/ownMembers` tells these apart: the zxid from which on the directory has belonged to this ensemble, and a
- * checksum of each list of members that it has run under since. It exists only with reconfigEnabled.
+ * The file `version-2/ownMembers` distinguishes these cases. It holds the first zxid at which the directory belonged to
+ * this ensemble, and a checksum of each member list since. It exists only with reconfigEnabled.
  */
 import type { Context, FileName } from "../actor.ts";
 import { crc32 } from "../base/checksums.ts";
@@ -18,7 +19,7 @@ import { fileIn, SNAPSHOT_DIRECTORY } from "../storage/files.ts";
 import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from "../storage/small-file.ts";
 
 const OWN_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "ownMembers");
-/** As many fit into a small file. */
+/** As many checksums as fit into a small file. */
 const LISTS_MAX = 24;
 
 export interface FoundData {
@@ -32,7 +33,7 @@ export interface FoundData {
 
 export class OwnMembers {
   readonly #file: SmallFileWriter;
-  /** Infinity while the directory has data, and has not served under the members in this server's files. */
+  /** The first zxid of this ensemble. Infinity while the data has not been served under the configured members. */
   #since = 0;
   #lists: string[] = [];
 
@@ -50,7 +51,7 @@ export class OwnMembers {
     return version >= this.#since;
   }
 
-  /** `own` is what the configuration files say. */
+  /** `own` is the configuration in the files. */
   *load(io: DiskIo, own: QuorumConfig, { isEmpty, logged, wasMember }: FoundData): DiskJob {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, OWN_MEMBERS)));
     const [, since, lists = ""] =
@@ -75,7 +76,7 @@ export class OwnMembers {
     this.#file.store(cx);
   }
 
-  /** Whatever is proposed from `first` on is proposed to this ensemble. */
+  /** Configurations from the zxid `first` on belong to this ensemble. */
   onServing(cx: Context, first: Zxid): void {
     if (this.#since === Infinity) this.#since = first;
     this.#file.store(cx);
@@ -87,7 +88,7 @@ export class OwnMembers {
     this.#file.store(cx);
   }
 
-  /** The first list stays: a container is made anew with its first zoo.cfg. */
+  /** The first list is always kept, because a recreated container starts with its original zoo.cfg. */
   #note(config: QuorumConfig): void {
     if (!this.#lists.includes(checksumOf(config))) this.#lists.push(checksumOf(config));
     if (this.#lists.length > LISTS_MAX) this.#lists.splice(1, 1);

@@ -181,7 +181,7 @@ export class PeerLifecycle {
     this.#parts.port.unserve(cx);
   }
 
-  /** The vote that this server has cast, or the role that it has taken, is void. */
+  /** The data turned out to be lost, so this server's vote or role is invalid. */
   onDataLost(cx: Context): void {
     if (this.isElecting) this.lookForLeader(cx);
     else this.active?.role.abort(cx, "this server has lost its data");
@@ -342,7 +342,9 @@ export class PeerLifecycle {
     else this.#halt(cx);
   }
 
-  /** A log does not show its last commits, so the lineage keeps them. A failure to store it loses no data. */
+  /**
+   * The log does not record which txns are committed, so the lineage file does. A failure to write it loses no data.
+   */
   #halt(cx: Context): void {
     const { lineage, repair, disk } = this.#host;
     const mayStore = !["recovering", "stopped"].includes(this.phase.kind) && !repair.isNeeded && !this.rejoin.isWriting;

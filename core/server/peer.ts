@@ -333,7 +333,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       this.#life.recovered.tree,
     );
     this.#life.election.viewChanged(cx);
-    // A new voter has adopted the history before it got its vote, and begins no other role.
+    // A new voter counts as joined now: it synchronized before it got its vote, and will not start another role.
     const synced = this.role?.describe().learners.flatMap(({ id, synced: isSynced }) => (isSynced ? [id] : [])) ?? [];
     if (this.#life.active?.kind === "serving")
       this.#life.rejoin.joined.add(

@@ -1,13 +1,13 @@
 /**
- * Removes containers that have emptied and TTL nodes whose time is up, by transactions of the server's own (Java:
- * ContainerManager). What is in use again meanwhile stays: prepare looks again.
+ * Deletes empty containers and expired TTL nodes by submitting txns (Java: ContainerManager). prepare checks each node
+ * again, so one that is back in use stays.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
 import { EXPIRIES_PER_TURN, ITEMS_PAUSE } from "../limits.ts";
 import type { ServerState } from "../pipeline/state.ts";
 import type { NodeRef } from "../tree/data-tree.ts";
-import { OwnerKind, hasHadItsTime } from "../tree/owner.ts";
+import { OwnerKind, isExpired } from "../tree/owner.ts";
 
 export class Reaper {
   readonly #state: ServerState;
@@ -18,7 +18,7 @@ export class Reaper {
   #scanAt: Millis = Infinity;
   readonly #candidates = new Deque<string>();
   #nextAt: Millis = Infinity;
-  /** Not before, however often it is checked (containerMaxPerMinute). */
+  /** The earliest time of the next deletion (containerMaxPerMinute). */
   #allowedAt: Millis = -Infinity;
 
   constructor(state: ServerState, now: Millis, submit: (cx: Context, path: string) => void) {
@@ -73,16 +73,16 @@ export class Reaper {
         if (this.#candidates.length > 0) this.#nextAt = Math.max(cx.now, this.#allowedAt);
         return;
       }
-      if (this.#isOver(next.value, cx.wall)) this.#candidates.push(tree.path(next.value));
+      if (this.#isNodeExpired(next.value, cx.wall)) this.#candidates.push(tree.path(next.value));
     }
   }
 
-  #isOver(node: NodeRef, wall: Millis): boolean {
+  #isNodeExpired(node: NodeRef, wall: Millis): boolean {
     const { tree, config } = this.#state;
     const kind = tree.ownerKind(node);
     if (tree.childCount(node) > 0) return false;
     const ttl = kind === OwnerKind.ttl ? tree.ttl(node) : 0;
     const idleness = { kind, cversion: tree.cversion(node), age: wall - tree.mtime(node), ttl };
-    return hasHadItsTime(idleness, config.containerMaxNeverUsedInterval);
+    return isExpired(idleness, config.containerMaxNeverUsedInterval);
   }
 }

@@ -1,7 +1,8 @@
 /**
- * A member that has never adopted an epoch in its directory is new, or has lost its disk. It votes as a new member until
- * another one says that it has joined before. From then on it needs a repair (repair.ts), and follows no leader until it
- * has made up for its promises (lost-promises.ts). A member whose ensemble runs on another history needs a repair too.
+ * Detects that this member has lost its data, and decides when it may take part again. A member whose directory has
+ * never adopted an epoch is new, or has lost its disk. It votes as a new member until another one reports that it has
+ * joined before. Then it needs a repair (repair.ts), and follows no leader until it has rebuilt its acceptedEpoch
+ * (lost-promises.ts). A member whose history has diverged from the ensemble's needs a repair too.
  */
 import type { Context } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
@@ -32,8 +33,10 @@ interface Lifecycle {
 }
 
 /**
- * - `unnoted`: the loss is known in memory only; - `writing`: the note, or the promise, is on its way to the disk;
- * - `asking`: it waits for the other voters' epochs; - `ready`: it may follow a leader.
+ * - `unnoted`: the loss is known in memory only;
+ * - `writing`: the record of the loss, or acceptedEpoch, is being written;
+ * - `asking`: it waits for the other voters' epochs;
+ * - `ready`: it may follow a leader.
  */
 type Phase = "unnoted" | "writing" | "asking" | "ready";
 
@@ -57,14 +60,14 @@ export class Rejoin {
     this.#promises = new LostPromises(host.view);
   }
 
-  /** The epoch of a directory that was seeded with data is no evidence of a promise. */
+  /** An epoch derived from copied-in ("seeded") data does not show that this member ever followed a leader. */
   get hasAdopted(): boolean {
     const { epochs, lineage } = this.#host;
     return epochs.current > 0 && epochs.current !== lineage.seededEpoch;
   }
   /**
-   * With `recoverFromBestCopy`, an empty member does not vote before it has heard every voter, or one with a history. No
-   * operator keeps the order of the starts, and the member that has data to load comes last.
+   * With `recoverFromBestCopy`, an empty member does not vote before it has heard from every voter, or from one with a
+   * history. Members then start in any order, and the one with data to load is the slowest.
    */
   get awaitsVoters(): boolean {
     return this.#awaitsVoters && !this.hasAdopted;
@@ -94,13 +97,13 @@ export class Rejoin {
     this.#phase = "unnoted";
   }
 
-  /** What was found during a role is stored at once, whether or not another server answers. */
+  /** A loss that was found during a role is stored at once, whether or not another server answers. */
   onLooking(cx: Context): void {
     if (this.#phase === "unnoted") this.#advance(cx);
   }
 
   /** For an accepted loss. This server accepts `epoch`, and follows no leader until `then` has called `done`. */
-  giveUpPromises(cx: Context, epoch: number, then: (cx: Context, done: (cx: Context) => void) => void): void {
+  acceptEpochAfterLoss(cx: Context, epoch: number, then: (cx: Context, done: (cx: Context) => void) => void): void {
     const { epochs } = this.#host;
     this.#phase = "writing";
     epochs.setAccepted(cx, epoch, (later, ok) => {
@@ -142,14 +145,14 @@ export class Rejoin {
     if (!hasJoined) return false;
     const isSeeded = this.#host.lineage.seededEpoch !== undefined && !this.#isEmpty;
     repair.beginEmpty(cx, from, n.report !== undefined, isSeeded);
-    // The note would make the next start take intact files for damaged. That start finds the directory seeded again.
+    // A repair note on disk would make the next start treat intact files as damaged. It detects seeded data again.
     this.#phase = isSeeded ? "asking" : "unnoted";
     return true;
   }
 
   /**
-   * A quorum serves in an epoch that this server's history has passed without that leader. This server could otherwise win
-   * the next election, and replace the data that clients are using.
+   * True if a quorum serves in an epoch that this server's history has under another leader, or has skipped. This
+   * server could otherwise win the next election, and replace the data that clients are using.
    */
   #revealsOtherHistory(cx: Context): boolean {
     const { epochs, lineage, repair } = this.#host;
@@ -167,7 +170,7 @@ export class Rejoin {
     if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
   }
 
-  /** Only between roles, when no role can write a note or an epoch. */
+  /** Runs only between roles, so that it cannot race with a role's writes of the repair note or an epoch. */
   #advance(cx: Context): void {
     const { disk, epochs, lineage } = this.#host;
     if (this.#phase === "unnoted") {

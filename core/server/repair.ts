@@ -45,7 +45,7 @@ const REPAIR_OF_OTHER =
   "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 export class Repair implements RoleRepair {
-  /** The note is being removed. No other role may begin meanwhile. */
+  /** The repair note (storage/repair-files.ts) is being removed. No other role may begin meanwhile. */
   isFinishing = false;
   needsSnapshot = false;
   /** Why a repair is needed. */
@@ -151,7 +151,7 @@ export class Repair implements RoleRepair {
   }
 }
 
-/** Of the files beside the note of an unfinished repair. */
+/** The last zxid that can be recovered from the files of an unfinished repair. */
 function* survivingZxid(io: DiskIo, config: ServerConfig): DiskJob<Zxid> {
   const history = yield* attempt(readHistory(io, config, yield* listHistory(io), NO_BUGS));
   if (!(history instanceof StorageError)) return history.tree.lastProcessedZxid;

@@ -3,7 +3,7 @@
  * sessions and nodes. A member makes a new one for each role and after SNAP or TRUNC; a standalone server has one.
  */
 import type { Context, Millis } from "../actor.ts";
-import { checkAcl, NOBODY } from "../auth/acl.ts";
+import { checkAcl, NO_IDS } from "../auth/acl.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatSession } from "../base/ids.ts";
 import { invariant } from "../invariant.ts";
@@ -26,7 +26,7 @@ import { Snapshots } from "./snapshots.ts";
 
 const NO_BODY = new Reader(new Uint8Array(0));
 
-/** Numbers txns: a leader or a standalone server. */
+/** Assigns zxids: a leader or a standalone server. */
 type Proposer = Pick<Role, "submitWrite">;
 
 export class RoleState {
@@ -41,7 +41,7 @@ export class RoleState {
     const { config, limits, auth, stats, replies, bugs } = parts;
     const { tree, sessions } = database;
     const check: ReadCheck = {
-      anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NOBODY, config.skipAcl),
+      anyoneMayRead: (acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, NO_IDS, config.skipAcl),
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
     const watches = new WatchTable(check, bugs);

@@ -1,6 +1,6 @@
 /**
- * A server without an ensemble: recovers, serves clients, keeps its log and snapshots (Java: ZooKeeperServerMain,
- * ZooKeeperServer). Wires the parts together and hands each event to whose it is; decides nothing of the protocol.
+ * A server without an ensemble (Java: ZooKeeperServerMain, ZooKeeperServer). It recovers, serves clients, and keeps its
+ * log and snapshots. This class connects the parts and routes events to them.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { Prng } from "../base/prng.ts";
@@ -69,7 +69,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
   #isRecovering = false;
   #serving: Serving | undefined;
   #stopping = false;
-  /** `draining`: clients are disconnected, and the log and snapshots come to rest. `storing`: nothing is served. */
+  /** `draining`: clients are disconnected, and pending disk writes finish. `storing`: nothing is served. */
   #restore:
     | { readonly phase: "new" | "draining"; readonly request: RestoreRequest }
     | { readonly phase: "storing"; readonly job: RunningJob }
@@ -85,7 +85,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     this.#port = this.#parts.port;
   }
 
-  // What the rest of the server asks
+  // PortServer
 
   get serving(): boolean {
     return this.#serving !== undefined && !this.#stopping && !this.#isDraining;
@@ -290,7 +290,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     role.snapshots.take(cx);
   }
 
-  // The pipeline's end
+  // LogSink
 
   onLogged(cx: Context, request: Request): void {
     const { apply } = this.#serving!;
@@ -312,8 +312,8 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     cx.facts.log("error", "no room for the transaction log: refusing writes until there is, still serving reads");
     for (const request of lost) {
       if (request.type === OpCode.createSession) state.sessions.remove(request.session);
-      // A session that did not end lives on. But what the client asked since was dropped, and replies must not leave
-      // anything out. One that did not begin may have a client already, from when the disk was full before.
+      // After a lost closeSession the session lives on, but its later requests were dropped, so its connection must
+      // close. A lost createSession may be the upgrade of a local session, which also has a connection.
       if (request.type === OpCode.closeSession || request.type === OpCode.createSession) {
         this.#port.onSessionClosed(cx, request);
       }
@@ -328,7 +328,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     this.#serving!.space.onLogEmptied(cx);
   }
 
-  /** What has been accepted is finished, durable and answered; then the process may go. */
+  /** Halts once all accepted writes are durable and answered. */
   #stopWhenIdle(cx: Context): void {
     if (!this.#stopping || this.#isRecovering) return;
     if (this.#serving === undefined || this.#serving.logAndSync.waiting === 0 || this.refusingWrites) {

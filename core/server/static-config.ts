@@ -1,7 +1,7 @@
 /**
- * The static configuration file, once the members have a file of their own (Java: QuorumPeerConfig.editStaticConfig).
- * Java writes it anew from what it understood; here comments and order stay. Bytes are taken one by one, so that it
- * does not matter which encoding a comment is in: what is looked for is ASCII.
+ * Rewrites zoo.cfg to point to a dynamic configuration file (Java: QuorumPeerConfig.editStaticConfig). Java regenerates
+ * the file; here comments and order are kept. It works on bytes, so the encoding of comments does not matter: the keys
+ * are ASCII.
  */
 import { encodeUtf8 } from "../jute/utf8.ts";
 
@@ -12,14 +12,14 @@ const BACKSLASH = 0x5c;
 const MEMBER_KEY = /^(server\.|group|weight|dynamicConfigFile$|peerType$)/;
 const CLIENT_PORT_KEY = /^(clientPort|clientPortAddress)$/;
 
-/** Does it say where the members are, so that it was written by a server before? */
+/** Whether the file already has a `dynamicConfigFile` key. */
 export function namesDynamicFile(bytes: Uint8Array): boolean {
   return entriesOf(bytes).some(({ key }) => key === "dynamicConfigFile");
 }
 
 /**
- * Without members, with `dynamicFile` (a path, as it is to be read) in their place; without the client's port where
- * this server's own entry among the members has it.
+ * Replaces the member lines by `dynamicConfigFile`. With `clientPortMoved`, also drops the client port, which this
+ * server's member line now has.
  */
 export function editStaticConfig(bytes: Uint8Array, dynamicFile: string, clientPortMoved: boolean): Uint8Array {
   const kept: number[] = [];

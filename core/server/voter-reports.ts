@@ -1,4 +1,4 @@
-/** What the other voters last said in the election, for a member that has no leader. */
+/** The other voters' latest election messages, kept while this member has no leader. */
 import type { Zxid } from "../base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
 import type { Notification, Standing } from "../protocol/election-messages.ts";
@@ -8,7 +8,7 @@ import type { QuorumView } from "../quorum/view.ts";
 /** A voter's data, ranked as a vote is. */
 export interface Copy {
   readonly id: number;
-  /** It has all that it ever acknowledged, and votes. Otherwise `zxid` is what would be left of its files. */
+  /** It has every txn that it acknowledged, and votes. Otherwise `zxid` is the last one that could be salvaged. */
   readonly isIntact: boolean;
   readonly isOther?: boolean;
   readonly epoch: number;
@@ -52,7 +52,7 @@ export class VoterReports {
     return this.present.find(([, { state }]) => state === PeerState.following)?.[1].leader;
   }
 
-  /** What a voter that leads says of itself. */
+  /** The notification of a voter that leads. */
   get leader(): Notification | undefined {
     return this.present.find(([, { state }]) => state === PeerState.leading)?.[1];
   }
@@ -72,7 +72,7 @@ export class VoterReports {
     });
   }
 
-  /** The epoch in which a quorum serves, with the id of its span. */
+  /** The epoch in which a quorum serves, with that epoch's random id (storage/lineage.ts). */
   get served(): { readonly epoch: number; readonly spanId: number } | undefined {
     const { present } = this;
     for (const [, { report }] of present) {

@@ -9,7 +9,7 @@ import type { Copy } from "./voter-reports.ts";
 export interface Waiting {
   /**
    * - `quorum`: too few voters are reachable;
-   * - `config`: enough are for the configuration in force, but not for one that was proposed;
+   * - `config`: enough are for the active configuration, but not for a proposed one;
    * - `data`: too few of them have their data;
    * - `repair`: there is a leader, which this member may not follow yet.
    */
@@ -33,7 +33,7 @@ export interface WaitFacts {
 
 const START = "vivarium serve zoo.cfg";
 
-/** Undefined: nothing that is known stands in the way of an election. */
+/** Undefined if nothing known prevents an election. */
 export function describeWait(facts: WaitFacts): Waiting | undefined {
   const { view, copies, hasLeader, lacksPromises, dataDir } = facts;
   const present = copies.map(({ id }) => id);

@@ -1,6 +1,6 @@
 /**
- * How many connections may open or resume a session per time: a token bucket, with the random early refusal of BLUE on
- * top when a freeze time is set (Java: BlueThrottle). Who gets no token is closed on its ConnectRequest.
+ * Limits the rate of connect requests (Java: BlueThrottle). It is a token bucket, plus BLUE's random early drop when a
+ * freeze time is set. A connection that gets no token is closed.
  */
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -8,7 +8,7 @@ import type { ConnectionThrottleConfig } from "../config.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
-/** What a connection asks for; weighted, they cost differently. */
+/** The kind of connect request. With weights enabled, each costs a different number of tokens. */
 export type Admission = "global" | "local" | "renew";
 
 export class ConnectionThrottle {
@@ -35,7 +35,7 @@ export class ConnectionThrottle {
     this.#adjustedAt = now;
   }
 
-  /** Takes the tokens for one connection, or says no. */
+  /** Takes the tokens for one connection. False if it is refused. */
   admit(admission: Admission, now: Millis): boolean {
     if (this.#tokensMax === 0) return true;
     this.#fill(now);
@@ -81,7 +81,7 @@ export class ConnectionThrottle {
   }
 }
 
-/** Nonsense falls back to the defaults, and nothing may cost less than a local session. */
+/** A weight of 0 or less gets its default, and nothing costs less than a local session. */
 function weightsOf(config: ConnectionThrottleConfig): Readonly<Record<Admission, number>> {
   if (!config.weightEnabled) return { global: 1, local: 1, renew: 1 };
   const { globalSessionWeight, localSessionWeight, renewSessionWeight } = config;

@@ -7,7 +7,7 @@ import type { SessionId } from "../base/ids.ts";
 import { formatSession } from "../base/ids.ts";
 import type { SessionTracker } from "./tracker.ts";
 
-/** What has deadlines: a tracker, or its local sessions. */
+/** A session tracker, or its local sessions. */
 export interface SessionDeadlines {
   deadlines(): Iterable<readonly [at: Millis, sessions: readonly SessionId[]]>;
 }
@@ -23,7 +23,7 @@ export function* dumpSessions(sessions: SessionDeadlines, wallOf: (deadline: Mil
   }
 }
 
-/** The same of a learner, which knows no deadlines. */
+/** The form for a learner, which tracks no deadlines. */
 export function* dumpGlobalSessions(sessions: SessionTracker): Iterable<string> {
   const all = [...sessions.committed()].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   yield `Global Sessions(${all.length}):\n`;

@@ -1,12 +1,12 @@
 /**
- * On a leader, the global sessions that ended of late. A learner may still send on what one of them has asked, and where
- * there are local sessions, an id that the leader does not know passes for one of the learner's own. Java's leader has no
- * such memory, and carries it out.
+ * The global sessions that ended recently, kept on a leader. A learner may still forward their requests, and with local
+ * sessions enabled an unknown id would pass for one of that learner's local sessions. Java's leader keeps no such list,
+ * and executes the request.
  */
 import type { SessionId } from "../base/ids.ts";
 
 export class EndedSessions {
-  /** Undefined: nobody asks, and nothing is kept. */
+  /** Undefined until the first {@link turn}: nothing is kept before it. */
   #recent: Set<SessionId> | undefined;
   #before: Set<SessionId> | undefined;
 
@@ -16,7 +16,7 @@ export class EndedSessions {
   has(id: SessionId): boolean {
     return this.#recent?.has(id) === true || this.#before?.has(id) === true;
   }
-  /** From the first time on sessions are kept, each until the next time but one. */
+  /** Starts a new generation. A session is forgotten at the second call after it ended. */
   turn(): void {
     this.#before = this.#recent;
     this.#recent = new Set();

@@ -1,7 +1,7 @@
 /**
- * Sessions that only this server knows: no txn makes or ends them, they own nothing, and they end here when their time
- * is up, on learners too (Java: UpgradeableSessionTracker, the local half). The first ephemeral makes one global:
- * {@link makesEphemeral} tells, SessionTracker.upgrade moves it over.
+ * Local sessions, which only this server knows (Java: UpgradeableSessionTracker, the local half). They have no txns and
+ * no ephemerals, and expire on this server, even a learner. The first ephemeral ({@link makesEphemeral}) makes one
+ * global (SessionTracker.upgrade).
  */
 import type { Millis } from "../actor.ts";
 import { Buckets } from "../base/buckets.ts";
@@ -35,31 +35,31 @@ export class LocalSessions {
   get size(): number {
     return this.#sessions.size;
   }
-  /** Those that nobody has ended, as of now. */
+  /** The sessions that are not closing. */
   living(): readonly SessionId[] {
     return [...this.#sessions.values()].filter(({ closing }) => !closing).map(({ id }) => id);
   }
 
-  /** False when its time is up already. */
+  /** False if the session is closing or has expired. */
   renew(session: TrackedSession, timeout: Millis, now: Millis): boolean {
     if (session.closing) return false;
     this.#deadlines.touch(session, now + timeout);
     return true;
   }
 
-  /** Its client said that it ends: nothing more is taken from it. It stays until {@link remove}. */
+  /** The client sent closeSession, so further requests are refused. It stays until {@link remove}. */
   setClosing(id: SessionId): void {
     const session = this.#sessions.get(id);
     if (session !== undefined) session.closing = true;
   }
 
-  /** Whoever holds it finds it closing. */
+  /** Also marks it as closing, for connections that still refer to it. */
   remove(id: SessionId): void {
     const session = this.take(id);
     if (session !== undefined) session.closing = true;
   }
 
-  /** Takes it out, to live on elsewhere. */
+  /** Removes it for an upgrade to a global session. */
   take(id: SessionId): TrackedSession | undefined {
     const session = this.#sessions.get(id);
     if (session === undefined) return undefined;
@@ -74,7 +74,7 @@ export class LocalSessions {
   postpone(by: Millis): void {
     this.#deadlines.postpone(by);
   }
-  /** Sessions whose time is up, in the order of their deadlines; they are no more. */
+  /** Removes and returns the expired sessions, in the order of their deadlines. */
   takeExpired(now: Millis, max?: number): SessionId[] {
     return this.#deadlines.takeExpired(now, max).map((session) => {
       session.closing = true;
@@ -83,7 +83,7 @@ export class LocalSessions {
     });
   }
 
-  /** Deadlines, soonest first, with the sessions that have them: for people. */
+  /** Deadlines, soonest first, with their sessions, for `dump`. */
   *deadlines(): Iterable<readonly [at: Millis, sessions: readonly SessionId[]]> {
     for (const [at, sessions] of this.#deadlines.entries()) yield [at, Array.from(sessions, ({ id }) => id)];
   }
@@ -98,8 +98,8 @@ export class LocalSessions {
 }
 
 /**
- * Whether a request needs a global session: a create of an ephemeral, also as a part of a multi (ZOOKEEPER-2725). What
- * cannot be decoded does not: it will be refused for that.
+ * Whether a request needs a global session: it creates an ephemeral, possibly in a multi (ZOOKEEPER-2725). A malformed
+ * request does not, since it will be refused.
  */
 export function makesEphemeral(type: number, body: Reader): boolean {
   if (type !== OpCode.create && type !== OpCode.create2 && type !== OpCode.multi) return false;

@@ -1,7 +1,7 @@
 /**
- * The password of a session follows from its id: any server can check it, none has to store it. 16 bytes of
- * java.util.Random, which a mixed ensemble must reproduce exactly (Java: ZooKeeperServer.generatePasswd). No secret in
- * any strict sense; it guards against mistakes.
+ * A session's password is derived from its id, so any server can check it without storing it. It is 16 bytes from
+ * java.util.Random, which a mixed ensemble must reproduce exactly (Java: ZooKeeperServer.generatePasswd). It guards
+ * against mistakes and is not a secret.
  */
 import { SESSION_NONE } from "../base/ids.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -34,7 +34,7 @@ export function sessionPassword(session: SessionId): Uint8Array {
   return password;
 }
 
-/** Whether `password` opens `session`. Nothing opens session 0. */
+/** Whether `password` is that of `session`. Always false for session 0. */
 export function passwordMatches(session: SessionId, password: Uint8Array | null): boolean {
   if (session === SESSION_NONE || password === null || password.length !== PASSWORD_BYTES) return false;
   const expected = sessionPassword(session);

@@ -1,8 +1,8 @@
-/** What is known of one session, as the tracker and local-sessions.ts keep it (Java: SessionTrackerImpl.SessionImpl). */
+/** One session's record in tracker.ts and local-sessions.ts (Java: SessionTrackerImpl.SessionImpl). */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 
-/** One session. Those who hold it may pass it to SessionTracker.renew, which saves a lookup per request. */
+/** A connection keeps this and passes it to SessionTracker.renew, which saves a lookup per request. */
 export interface Session {
   readonly id: SessionId;
   /** The timeout of the createSession txn. Resuming with another one does not change it. */
@@ -11,20 +11,20 @@ export interface Session {
   readonly closing: boolean;
   /** Known to this server only. */
   readonly local: boolean;
-  /** Who serves it: this server, or a learner; compared by identity. */
+  /** The server that its client is connected to: this one, or a learner. Compared by identity. */
   readonly owner: unknown;
 }
 
-/** The same, for those who may change it. */
+/** The mutable form, for the trackers. */
 export interface TrackedSession extends Session {
   timeout: Millis;
   committed: boolean;
   closing: boolean;
   local: boolean;
   owner: unknown;
-  /** The touch table it was last noted in. */
+  /** The number of the last batch of touches for the leader that included it. */
   touchRound: number;
-  /** What its connection had negotiated when it was last touched; 0 before that. */
+  /** The negotiated timeout at its last touch; 0 before that. */
   touchTimeout: Millis;
 }
 

@@ -1,13 +1,12 @@
 /**
- * Which sessions there are, when each expires, and who serves it (Java: SessionTrackerImpl, LeaderSessionTracker,
- * LearnerSessionTracker). Time comes in from outside. Expiry only names the sessions: closing them is a txn, and the
- * caller's. Ephemerals are the tree's, connections the server's.
+ * Tracks the sessions, their deadlines and their owners (Java: SessionTrackerImpl, LeaderSessionTracker,
+ * LearnerSessionTracker). It only reports expired sessions: the caller submits their closeSession txns.
  *
- * A session lives through: created (here only, its txn on the way) → committed (part of snapshots) → closing (refuses
- * requests, its closeSession on the way) → removed.
+ * A session is: created (on this server only, its txn in flight) → committed (included in snapshots) → closing
+ * (requests are refused, its closeSession is in flight) → removed.
  *
- * On a learner nothing expires: what is heard of a session is noted for the leader ({@link SessionTracker.takeTouched}).
- * Sessions that only this server knows are in {@link SessionTracker.local}, and expire wherever they are.
+ * A learner expires no global session, but reports touches to the leader ({@link SessionTracker.takeTouched}). Local
+ * sessions are in {@link SessionTracker.local}, and expire on their own server.
  */
 import type { Millis } from "../actor.ts";
 import { Buckets } from "../base/buckets.ts";
@@ -33,16 +32,16 @@ export function firstSessionId(serverId: ServerId | number, clock: Millis): Sess
   return (id === CONTAINER_OWNER ? id + 1n : id) as SessionId;
 }
 
-/** What a session's client did, as a learner reports it to its leader. */
+/** A client's activity, as a learner reports it to its leader. */
 export interface SessionTouch {
   readonly id: SessionId;
-  /** What its connection negotiated. */
+  /** The negotiated timeout. */
   readonly timeout: Millis;
 }
 
 const NO_TOUCHES: readonly SessionTouch[] = [];
 
-/** Where orphans are looked for: a DataTree. */
+/** The part of a DataTree that {@link SessionTracker.orphans} needs. */
 export interface EphemeralOwners {
   sessionsWithEphemerals(): Iterable<bigint>;
 }
@@ -55,10 +54,10 @@ export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   #deadlines: Buckets<TrackedSession>;
   #nextId: SessionId;
-  /** Deadlines are a leader's to keep; touches are noted for it. */
-  #learning = false;
+  /** A learner keeps no deadlines, and collects touches for the leader. */
+  #isLearner = false;
   #touched: TrackedSession[] = [];
-  /** Counts touch tables: a session whose `touchRound` is another has not been noted yet. */
+  /** Numbers the batches of touches. A session with another `touchRound` is not in the current batch yet. */
   #round = 1;
 
   /**
@@ -74,17 +73,17 @@ export class SessionTracker {
   }
 
   /**
-   * A role begins: whatever was on its way in the last one is forgotten (sessions that were created only here, those
-   * that were closing live on), nobody serves anything yet, and on a leader every session has its full timeout.
+   * Starts a role. Uncommitted sessions are dropped, closing ones are live again, and no session has an owner. On a
+   * leader every session gets its full timeout.
    */
   beginRole(role: "leader" | "learner", now: Millis): void {
-    this.#learning = role === "learner";
+    this.#isLearner = role === "learner";
     this.#deadlines = new Buckets(this.#tickTime);
     this.#forgetTouched();
     this.local.clear();
     this.ended.clear();
     for (const session of this.#sessions.values()) {
-      // Whoever still holds one that was never committed must find it over.
+      // Marked as closing, for connections that still refer to it.
       if (!session.committed) {
         session.closing = true;
         this.#sessions.delete(session.id);
@@ -96,7 +95,7 @@ export class SessionTracker {
     }
   }
 
-  /** Another history takes the place of this one: these are its committed sessions, and there are no others. */
+  /** Replaces all sessions by the committed ones of another history. */
   replaceAll(sessions: Iterable<readonly [id: SessionId, timeout: Millis]>, now: Millis): void {
     for (const session of this.#sessions.values()) session.closing = true;
     this.#sessions.clear();
@@ -113,7 +112,7 @@ export class SessionTracker {
     return id;
   }
 
-  /** A new session that stays here. */
+  /** A new local session. */
   createLocal(timeout: Millis, now: Millis): SessionId {
     const id = this.#takeId();
     this.local.add(id, timeout, now);
@@ -121,9 +120,8 @@ export class SessionTracker {
   }
 
   /**
-   * A local session is to become a global one: from here on it is like one just created, and is noted for the leader,
-   * so that it cannot end here while its createSession is on the way (ZOOKEEPER-3471). Its timeout, or undefined when
-   * there is no such local session.
+   * Makes a local session global, like one just created. It can no longer expire locally while its createSession is in
+   * flight (ZOOKEEPER-3471). Returns its timeout, or undefined if there is no such local session.
    */
   upgrade(id: SessionId, now: Millis): Millis | undefined {
     const session = this.local.take(id);
@@ -135,16 +133,16 @@ export class SessionTracker {
   }
 
   /**
-   * The session as far as it is known, or else as one whose createSession is still to be heard of: a leader may say
-   * that a session is valid before this server has seen the commit, or prepare one that a learner gave its id.
+   * Returns the session, and tracks it as uncommitted if it is unknown. A leader may revalidate a session before this
+   * server has applied its createSession, or prepare one whose id a learner chose.
    */
   ensure(id: SessionId, timeout: Millis, now: Millis): Session {
     return this.#sessions.get(id) ?? this.#track(id, timeout, now);
   }
 
   /**
-   * The session is a fact: its createSession was applied, or recovery found it. One not known yet gets a full timeout
-   * from `now`; one known keeps its deadline.
+   * Marks the session as committed: its createSession was applied, or recovery found it. An unknown one gets a full
+   * timeout from `now`; a known one keeps its deadline.
    */
   add(id: SessionId, timeout: Millis, now: Millis): void {
     const session = this.#sessions.get(id) ?? this.#track(id, timeout, now);
@@ -153,27 +151,27 @@ export class SessionTracker {
   }
 
   /**
-   * Something was heard of the session: it lives until `now + timeout`, rounded up to ticks. `timeout` is what its
-   * connection negotiated. False when it is unknown or closing.
+   * Renews the session until `now + timeout`, rounded up to ticks. `timeout` is the negotiated one. False if the
+   * session is unknown or closing.
    */
   touch(id: SessionId, timeout: Millis, now: Millis): boolean {
     const session = this.#sessions.get(id);
     return session !== undefined && this.#renew(session, timeout, now);
   }
 
-  /** {@link touch} for those who hold the session. One that was removed meanwhile is closing too. */
+  /** {@link touch} without the lookup. A session that was removed meanwhile counts as closing. */
   renew(session: Session, timeout: Millis, now: Millis): boolean {
     return this.#renew(session as TrackedSession, timeout, now);
   }
 
-  /** A learner reports `id` as touched. Sessions nobody knows are no news: they ended meanwhile. */
+  /** A learner reports `id` as touched. Unknown sessions have ended meanwhile, and are ignored. */
   touchFromLearner(id: SessionId, timeout: Millis, now: Millis): void {
     this.touch(id, Math.max(0, timeout), now);
   }
 
   /**
-   * A learner sends on what the session's client asks, so that one is there. Java's leader waits for the learner to report
-   * it, and may end a session whose writes it has just committed, if it was slow to ask for reports.
+   * A forwarded request renews its session. Java's leader waits for the learner's ping reply, so after a late ping it
+   * may expire a session whose writes it has just committed.
    */
   heardThrough(learner: unknown, id: SessionId, now: Millis): void {
     const session = this.#sessions.get(id);
@@ -181,7 +179,7 @@ export class SessionTracker {
     this.#renew(session, session.touchTimeout || session.timeout, now);
   }
 
-  /** What was touched since the last call, once each, with the timeout it was last touched with. */
+  /** The sessions touched since the last call, each once, with its latest timeout. */
   takeTouched(): readonly SessionTouch[] {
     const touched = this.#touched;
     if (touched.length === 0) return NO_TOUCHES;
@@ -190,8 +188,8 @@ export class SessionTracker {
   }
 
   /**
-   * May a client go on with session `id` at `owner`? If so it is touched, and `owner` serves it from now on: whoever
-   * did is answered with SESSIONMOVED (Java: LearnerHandler, REVALIDATE; ZooKeeperServer.reopenSession).
+   * Resumes session `id` at `owner`, if it is alive. Requests through its previous owner now get SESSIONMOVED (Java:
+   * LearnerHandler, REVALIDATE; ZooKeeperServer.reopenSession).
    */
   reopen(id: SessionId, timeout: Millis, owner: unknown, now: Millis): boolean {
     return this.touch(id, timeout, now) && this.setOwner(id, owner);
@@ -208,7 +206,7 @@ export class SessionTracker {
   isOfThisServer(id: SessionId): boolean {
     return BigInt.asUintN(8, id >> 56n) === this.#serverId;
   }
-  /** Owners of ephemerals that are no sessions any more: on a leader each gets a closeSession txn. */
+  /** Owners of ephemerals that are not known sessions. A leader submits a closeSession for each. */
   orphans(tree: EphemeralOwners): readonly SessionId[] {
     const owners = [...tree.sessionsWithEphemerals()] as SessionId[];
     return owners.filter((id) => !this.#sessions.has(id));
@@ -222,7 +220,7 @@ export class SessionTracker {
     const session = this.#sessions.get(id);
     if (session !== undefined) session.closing = true;
   }
-  /** The closeSessions on the way came to nothing (the log had no room): those sessions live on with a full timeout. */
+  /** The closeSessions in flight were lost to a full disk, so those sessions live on with a full timeout. */
   reopenClosing(now: Millis): void {
     for (const session of this.#sessions.values()) {
       if (!session.closing) continue;
@@ -240,14 +238,14 @@ export class SessionTracker {
     this.ended.add(id);
   }
 
-  /** The session moved to `owner`: whoever had it is answered with SESSIONMOVED from now on. */
+  /** The session moved to `owner`. Requests through its previous owner now get SESSIONMOVED. */
   setOwner(id: SessionId, owner: unknown): boolean {
     const session = this.#sessions.get(id);
     if (session === undefined || session.closing) return false;
     session.owner = owner;
     return true;
   }
-  /** Whether `owner` may act for the session. The first to ask about an unowned one gets it. */
+  /** Whether `owner` may act for the session. An unowned session goes to the first owner that asks. */
   checkOwner(
     id: SessionId,
     owner: unknown,
@@ -263,7 +261,7 @@ export class SessionTracker {
   earliest(): Millis {
     return this.#deadlines.earliest();
   }
-  /** Sessions whose time is up, in the order of their deadlines. They are closing now; the caller submits the rest. */
+  /** The expired sessions, in the order of their deadlines. They are now closing; the caller submits the txns. */
   takeExpired(now: Millis, max?: number): SessionId[] {
     return this.#deadlines.takeExpired(now, max).map((session) => {
       session.closing = true;
@@ -277,7 +275,7 @@ export class SessionTracker {
     this.local.postpone(by);
   }
 
-  /** All there are, created and closing ones included. */
+  /** Includes uncommitted and closing sessions. */
   get size(): number {
     return this.#sessions.size;
   }
@@ -285,7 +283,7 @@ export class SessionTracker {
   *committed(): Iterable<readonly [id: SessionId, timeout: Millis]> {
     for (const session of this.#sessions.values()) if (session.committed) yield [session.id, session.timeout];
   }
-  /** Deadlines, soonest first, with the sessions that have them: for people. */
+  /** Deadlines, soonest first, with their sessions, for `dump`. */
   *deadlines(): Iterable<readonly [at: Millis, sessions: readonly SessionId[]]> {
     for (const [at, sessions] of this.#deadlines.entries()) yield [at, Array.from(sessions, ({ id }) => id)];
   }
@@ -299,13 +297,13 @@ export class SessionTracker {
   }
 
   #begin(session: TrackedSession, now: Millis): void {
-    if (!this.#learning) this.#deadlines.touch(session, now + session.timeout);
+    if (!this.#isLearner) this.#deadlines.touch(session, now + session.timeout);
   }
 
   #renew(session: TrackedSession, timeout: Millis, now: Millis): boolean {
     if (session.local) return this.local.renew(session, timeout, now);
     if (session.closing) return false;
-    if (!this.#learning) {
+    if (!this.#isLearner) {
       session.touchTimeout = timeout;
       this.#deadlines.touch(session, now + timeout);
     } else if (session.touchRound !== this.#round || session.touchTimeout !== timeout) this.#note(session, timeout);

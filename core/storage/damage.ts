@@ -5,7 +5,7 @@ import { ZXID_ZERO } from "../base/zxid.ts";
 import { StorageError } from "./disk-runner.ts";
 import { baseNameOf, fileIn } from "./files.ts";
 
-/** What has to be given up for the server to start from its own files. */
+/** What must be discarded for the server to start from its own files. */
 export type Salvage =
   /** The log from `offset` on, and all later logs. */
   | { readonly kind: "cut"; readonly file: FileName; readonly offset: number }

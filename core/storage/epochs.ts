@@ -1,10 +1,10 @@
 /**
- * The two promises of a server that outlive it (Java: QuorumPeer.loadDataBase, readLongFromFile, writeLongToFile):
- * `acceptedEpoch`, below which it follows no leader any more, and `currentEpoch`, whose leader's history it has.
- * Decimal text without a newline in the snapshots' directory, as Java writes it.
+ * The epoch files (Java: QuorumPeer.loadDataBase, readLongFromFile, writeLongToFile). `acceptedEpoch` is this server's
+ * promise to follow no leader of an earlier epoch. `currentEpoch` is the epoch whose leader's history it has adopted.
+ * Each is decimal text without a newline in the snapshot directory, as Java writes it.
  *
- * What holds on disk: accepted >= current >= epoch of the last txn, and neither goes back within one history. A value is
- * in memory only once it is durable (ZOOKEEPER-2307). When to raise them is the roles' decision.
+ * On disk, accepted >= current >= epoch of the last txn, and neither decreases within one history. A value takes effect
+ * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
 import { epochOf } from "../base/zxid.ts";
@@ -25,15 +25,15 @@ const CURRENT: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
 const CURRENT_TEMPORARY: FileName = temporaryNameOf(CURRENT);
 /** Zxids are exact below it (base/zxid.ts). */
 const EPOCH_LIMIT: number = 2 ** 21;
-/** No server accepts so many epochs without a leader that gets as far as a transaction. */
+/** An acceptedEpoch further than this beyond the last txn is implausible. */
 export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
 /** More elections than an ensemble holds while one of its members lags. */
 export const LOST_EPOCHS_MAX = 10_000;
-/** Epochs jump by at least this when a loss is accepted, so that a volume which returns can tell. */
+/** Epochs jump by at least this when a loss of data is accepted, so that a volume which returns can detect it. */
 export const LOSS_EPOCH_JUMP = 1000;
 
-/** What a file holds: an epoch, nothing because it is not there, or why it is unusable. */
+/** A file's epoch, undefined if it is missing, or why it is unusable. */
 type Found = number | undefined | { readonly error: string };
 
 interface EpochWrite {
@@ -222,8 +222,8 @@ export class Epochs {
       throw new StorageError(`${this.#name(CURRENT)} holds ${found}, but there are transactions of epoch ${logged}`);
     }
     if (typeof found !== "object") return Math.max(found ?? 0, logged);
-    // It lies between the two, so it is known where they are the same. And what was about to become it is it, where
-    // nothing larger is possible: an interrupted write may have left the first digits of a number only.
+    // currentEpoch lies between `logged` and `accepted`, so it is known if they are equal. The temporary file counts
+    // only if it equals `accepted`, because an interrupted write may have left only the first digits.
     if (logged === accepted || temporary === accepted) return accepted;
     throw new StorageError(
       `${this.#name(CURRENT)} is unusable (${found.error}). Put the file back; or, while most servers of the ensemble ` +

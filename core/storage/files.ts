@@ -1,7 +1,4 @@
-/**
- * Which file is what: names, order, and where each lives (Java: Util, FileTxnLog.getLogFiles, FileSnap). Contents are
- * left to the readers and writers.
- */
+/** The names, order and directories of snapshots and logs (Java: Util, FileTxnLog.getLogFiles, FileSnap). */
 import type { DirectoryName, FileEntry, FileName } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -10,10 +7,10 @@ import type { ServerConfig } from "../config.ts";
 export const SNAPSHOT_DIRECTORY: DirectoryName = "data/version-2" as DirectoryName;
 export const LOG_DIRECTORY: DirectoryName = "log/version-2" as DirectoryName;
 
-/** Says that a change to the history is unfinished: see history-rewrite.ts. */
+/** Records an unfinished change to the snapshots and logs: see history-rewrite.ts. */
 export const REWRITE_NOTE: FileName = "data/version-2/rewriting" as FileName;
 
-/** Says which leaders wrote the history: see lineage-file.ts. */
+/** Records which leaders wrote the history: see lineage-file.ts. */
 export const LINEAGE_FILE: FileName = "data/version-2/lineage" as FileName;
 
 export type Compression = ServerConfig["snapshotCompression"];
@@ -103,8 +100,8 @@ export function logsIn(entries: readonly FileEntry[]): LogFile[] {
 }
 
 /**
- * Of logs in ascending order, those that may hold txns from `zxid` on: the newest that starts no later, and those behind it.
- * Several may have the same zxid in their names, such as a log and somebody's copy of it: any of them may be the longest.
+ * Of logs in ascending order, those that may hold txns from `zxid` on: the newest that starts no later, and all later
+ * ones. Several may have the same zxid in their names, such as a log and a copy of it; any of them may be the longest.
  */
 export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   let first = 0;
@@ -112,7 +109,7 @@ export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   return logs.slice(first);
 }
 
-/** What is wrong with an intact record that was written by a server with a larger limit, and what to do, for messages. */
+/** The end of a message about an intact record that was written under a larger jute.maxbuffer. */
 export function largerThanAllowed(length: number): string {
   return `larger than jute.maxbuffer allows here: write jute.maxbuffer=${length}, or what it was before, into zoo.cfg`;
 }

@@ -1,12 +1,13 @@
 /**
- * Empty files beside the snapshots whose names say how far the history goes. Without them a server whose logs are lost,
- * or whose dataLogDir has changed, would take its last snapshot for everything. Apache and earlier releases ignore them.
+ * Marker files: empty files beside the snapshots whose names record how far the history goes. Without them a server
+ * whose logs are lost, or whose dataLogDir has changed, would start from its last snapshot and not notice. Apache and
+ * earlier releases ignore them.
  *
  * - `newestLog.ZXID`: that log has a durable txn, and may still grow. It is made before the txn is acknowledged.
  * - `reached.ZXID`: a start recovered this much. It replaces the others, since no start appends to an existing log.
  *
- * A mark is made after what it states is durable, and removed before the history is cut or replaced. One that cannot be
- * made is left out: the earlier ones stay true.
+ * A mark is made after what it states is durable, and removed before the history is truncated or replaced. One that
+ * cannot be made is left out: the earlier ones stay true.
  */
 import type { Context, DiskOp, FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -77,7 +78,7 @@ export function* markReached(io: DiskIo, data: readonly FileEntry[], last: Zxid)
   yield* io.outcome(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
 }
 
-/** Durable with the next sync of the snapshot directory. Only under a note: see history-rewrite.ts. */
+/** Durable with the next sync of the snapshot directory. Call it only while the note of history-rewrite.ts exists. */
 export function* removeMarks(io: DiskIo): DiskJob {
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
   yield* io.remove(marksIn(data).map(({ file }) => file));

@@ -1,11 +1,11 @@
 /**
- * Changes to the history that span several files: TRUNC, SNAP and restore. The intent is written to a note first, then carried
- * out, then the note is removed. Recovery finishes a noted change before it reads anything else, so a crash leaves the
- * old history or the new one, each whole.
+ * Crash-safe changes that span several snapshots and logs: TRUNC, SNAP and restore. The intent is first written to the
+ * file `version-2/rewriting` (the "note"), then carried out, and then the note is removed. Recovery finishes a noted
+ * change before it reads anything else, so a crash leaves either the old history or the new one.
  *
  * Without the note no order of steps is safe. Snapshots are fuzzy: one without its logs shows parts of transactions, so
- * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has no
- * such note and ignores ours.
+ * logs cannot go first. Logs may have gaps that only a snapshot covers, so snapshots cannot go first either. Java has
+ * no such note and ignores ours.
  */
 import type { DirectoryName, FileEntry, FileName } from "../actor.ts";
 import { parseZxidHex, zxidHex } from "../base/zxid.ts";

@@ -21,7 +21,7 @@ export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layou
   return [];
 }
 
-/** Durably: a marker that came back would excuse a later loss of the data. */
+/** Durably: a marker that came back would hide a later loss of the data. */
 export function* removeMarkers(io: DiskIo, directories: readonly DirectoryName[]): DiskJob {
   for (const directory of directories) {
     yield* io.remove([fileIn(directory, MARKER)]);

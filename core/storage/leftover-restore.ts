@@ -1,7 +1,8 @@
 /**
- * What an interrupted restore of release ed0b5ce left. That release wrote `restore.ZXID` into dataDir, moved its history
- * to `before-restore.ZXID`, raised its epochs, and made the file its only snapshot. No quorum had promised that epoch, and
- * the other members may have taken writes since. So a member must never vote with that tree or with those epochs.
+ * Cleans up after a restore that release ed0b5ce began and did not finish. That release wrote `restore.ZXID` into
+ * dataDir, moved its history to `before-restore.ZXID`, raised its epochs, and made the file its only snapshot. No
+ * quorum had accepted that epoch, and the other members may have taken writes since. So a member must never vote with
+ * that tree or with those epochs.
  */
 import type { FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

@@ -1,6 +1,7 @@
 /**
- * What a member knows of its history beyond the snapshots and logs, in `version-2/lineage`. Apache and earlier releases
- * ignore the file. Without it a history is one of unknown origin, which costs a SNAP at most.
+ * The file `version-2/lineage`: which leaders wrote this member's history (lineage.ts), and how much of it is known to
+ * be committed. Apache and earlier releases ignore the file. Without it the history's origin is unknown, which costs a
+ * SNAP at most.
  */
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -22,7 +23,7 @@ export class Lineage {
   spans: Spans = [];
   /** The last txn that this server knows to be committed, or 0. It is stored with the rest, and at a graceful stop. */
   committed: Zxid = ZXID_ZERO;
-  /** A running ensemble has another history. This server abstains until it has set its own aside. */
+  /** This history has diverged from the running ensemble's. This server does not vote until it has set it aside. */
   isOther = false;
   /** The directory came with data of this epoch and without epoch files, and has followed no leader since. */
   seededEpoch: number | undefined;

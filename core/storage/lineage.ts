@@ -1,7 +1,8 @@
 /**
- * A zxid names one txn only within one history: an ensemble that starts anew, or from a backup, uses the same zxids again.
- * So each leader draws a random id for its epoch, and a history keeps the list of them, as Kafka keeps leader epochs and
- * PostgreSQL timelines. Two lists show how much two histories share. docs/internals/histories.md has the rules.
+ * A zxid identifies a txn only within one history: an ensemble that starts anew, or from a backup, uses the same zxids
+ * again. So each leader draws a random id for its epoch, and a history keeps the list of them (its lineage), as Kafka
+ * keeps leader epochs and PostgreSQL timelines. Comparing two lists shows how much two histories share.
+ * docs/internals/histories.md has the rules.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf, parseZxidHex, zxidHex } from "../base/zxid.ts";
@@ -21,7 +22,7 @@ export interface Span {
 export type Spans = readonly Span[];
 
 /**
- * What one of this server's txns is to a leader's history:
+ * How one of this server's txns relates to a leader's history:
  * - `shared`: part of it;
  * - `dropped`: not part of it, because a later leader of the same history went on without it;
  * - `other`: not part of it, and it may well have been committed;

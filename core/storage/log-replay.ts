@@ -50,25 +50,27 @@ export interface ReplayInput {
   readonly fuzzyUntil: Zxid;
   /** Ascending. */
   readonly logs: readonly LogFile[];
-  /** The digest the snapshot promises. */
+  /** The digest recorded in the snapshot. */
   readonly digest: SnapshotDigest | undefined;
-  /** Any entry at all is fatal: there is no snapshot it could follow on. */
+  /** Any entry is fatal, because there is no snapshot to apply it to. */
   readonly refuseEntries: boolean;
-  /** The first entry follows on the tree's lastProcessedZxid. */
+  /** The first entry must directly follow the tree's lastProcessedZxid. */
   readonly followsSnapshot: boolean;
   /**
-   * Of later snapshots that could not be loaded. Each is of a txn that was the last of something: when the logs pass it
-   * by without having it, then what came before it was in that snapshot alone.
+   * Later snapshots that could not be loaded. If the logs skip the zxid of one, txns up to it were only in that
+   * snapshot, and are lost.
    */
   readonly mustReach: readonly SnapshotFile[];
-  /** Later snapshots that are cut short, newest first. Java's crash leaves such files, so a digest may show no loss. */
+  /**
+   * Later snapshots that are truncated, newest first. Java leaves such files in a crash, so the next digest decides.
+   */
   readonly incomplete: readonly SnapshotFile[];
   readonly bugs: Bugs;
 }
 
-/** A hole that may be where txns are missing. */
+/** A gap in the zxids that may mean lost txns. */
 interface SuspectGap {
-  /** What to say if they are. */
+  /** The error to throw if it does. */
   readonly report: DamageError;
   readonly isBetweenFiles: boolean;
 }
@@ -101,9 +103,9 @@ export class LogReplay {
   #expectedDigest: SnapshotDigest | undefined;
   #lastZxid: Zxid;
   #lastTime: Millis | undefined;
-  /** This file repeats what has been replayed, and that has been said. */
+  /** This file repeats replayed txns, and the warning has been logged. */
   #repeats = false;
-  /** Holes inside epochs, and the one of which no digest has told yet whether txns are missing. */
+  /** The number of gaps inside epochs, and the gap that no digest has resolved yet. */
   #holes = 0;
   #suspectGap: SuspectGap | undefined;
   /** The digest of a replayed txn has been compared. */
@@ -137,7 +139,7 @@ export class LogReplay {
       if (reader.damage !== "") yield* this.#onDamage(io, reader);
       this.#onLogEnd(io.cx, reader);
     }
-    // An older snapshot stands in for one that does not load: the logs have to cover the whole difference.
+    // An older snapshot replaces one that does not load, so the logs must cover the whole difference.
     const missing = this.#input.mustReach.filter(({ zxid }) => zxid > this.#lastZxid);
     if (missing.length > 0) {
       const message = `the snapshot of ${formatZxid(missing[0]!.zxid)} cannot be loaded, and without it there is nothing after ${formatZxid(this.#lastZxid)}`;
@@ -175,7 +177,7 @@ export class LogReplay {
       this.tornTail = yield* explain(this.#name(), findTornTail(io, this.#log.file, offset, before));
       if (this.tornTail !== undefined) return;
     }
-    // Other servers leave such remains of a torn tail where they are, and go on in a new epoch. The next digest tells.
+    // Other servers leave the remains of a torn tail in place, and continue in a new epoch. The next digest decides.
     if (reader.isFragment && next !== undefined && epochOf(next.zxid) > epochOf(reader.lastZxid)) {
       if (!this.#suspectGap?.isBetweenFiles) this.#suspectGap = { report, isBetweenFiles: true };
       return;
@@ -199,7 +201,7 @@ export class LogReplay {
   #onLogEnd(cx: Context, reader: TxnLogReader): void {
     const log = this.#log;
     // Only the newest log can have been interrupted before its header was durable; an older one was used before.
-    if (reader.isStillborn && log.size > 0 && this.#index < this.#input.logs.length - 1) {
+    if (reader.lacksHeader && log.size > 0 && this.#index < this.#input.logs.length - 1) {
       throw this.#damageAt("the file ends inside its header", 0);
     }
     if (reader.entryCount === 0) this.emptyLogs.push(log);
@@ -224,7 +226,7 @@ export class LogReplay {
     this.#input.tree.apply(header, withBugs(txn, this.#input.bugs), NO_LISTENER);
     this.txnsReplayed++;
     this.#compareDigest(zxid, digest);
-    // No learner takes it: one that lacks it gets a snapshot.
+    // The txn is too long to send, so a learner that lacks it gets a snapshot.
     if (end - start > this.#lengthMax) this.#committed.clear();
     else this.#committed.push({ zxid, payload: bytes.subarray(start, end) });
     if (this.#committed.length > this.#limits.committedTxns) this.#committed.shift();
@@ -242,10 +244,9 @@ export class LogReplay {
   }
 
   /**
-   * A hole inside an epoch is no error to Java. Its leader leaves one for each malformed multi; but one is also left
-   * where a log has been lost, and what came after that was made on top of what is missing. The next digest tells which
-   * it is; where there is none, a log can only have been lost between two files. Where a file begins an epoch, or has no
-   * snapshot before it, the zxids show nothing and only the digest can tell.
+   * Java accepts gaps inside an epoch, because its leader skips a zxid for each malformed multi. But a lost log also
+   * leaves a gap. The next digest decides which it is. Without digests, only a gap between two files counts as a loss.
+   * Where a file begins an epoch, or has no snapshot before it, only the digest can show a loss.
    */
   #checkOrder(zxid: Zxid, { entryCount }: TxnLogReader): void {
     const last = this.#lastZxid;
@@ -279,18 +280,18 @@ export class LogReplay {
   }
 
   #checkSnapshotDigest(zxid: Zxid): void {
-    const promised = this.#expectedDigest;
-    if (promised === undefined || zxid < promised.zxid) return;
+    const recorded = this.#expectedDigest;
+    if (recorded === undefined || zxid < recorded.zxid) return;
     this.#expectedDigest = undefined;
-    const same = this.#input.tree.treeDigest.equals(promised);
-    if (zxid === promised.zxid && this.#config.digestEnabled) this.#onDigest(zxid, same);
+    const same = this.#input.tree.treeDigest.equals(recorded);
+    if (zxid === recorded.zxid && this.#config.digestEnabled) this.#onDigest(zxid, same);
   }
 
-  /** The tree has the digest that it had then, or not. */
+  /** `same`: the tree's digest equals the one recorded at `zxid`. */
   #onDigest(zxid: Zxid, same: boolean): void {
-    const doubt = this.#suspectGap;
+    const gap = this.#suspectGap;
     if (same) this.#suspectGap = undefined;
-    else if (doubt !== undefined && this.digestMismatches === 0) throw doubt.report;
+    else if (gap !== undefined && this.digestMismatches === 0) throw gap.report;
     else if (this.digestMismatches++ === 0) this.firstMismatchAt = zxid;
   }
 
@@ -318,7 +319,7 @@ export class LogReplay {
     );
   }
 
-  /** Its checksum is right. */
+  /** The error for an entry that has a valid checksum but cannot be decoded. */
   #unreadable(zxid: Zxid, { bytes, start, end, entryOffset }: TxnLogReader): StorageError {
     if (readTxnEntry(new Reader(bytes, start, end)) === undefined) {
       return this.#damageAt(`the transaction ${formatZxid(zxid)} is of an unknown kind`, entryOffset);
@@ -333,7 +334,7 @@ export class LogReplay {
     return new DamageError(message, { kind: "cut", file: this.#log.file, offset }, this.#lastZxid);
   }
 
-  /** What the database that was found may lack, although it can be served. */
+  /** Warns of txns that may be missing from a database that can still be served. */
   #warn(cx: Context): void {
     const times = this.#holes;
     if (times > 0) cx.facts.log("warn", "the log skips zxids", { times });

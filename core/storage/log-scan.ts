@@ -42,8 +42,8 @@ export function skipZeros(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Where the values end that clients supplied to the unreadable entry at `offset`, as far as its fields agree with its
- * length. What looks like an entry before that is a part of a value.
+ * The end of the client-supplied values in the unreadable entry at `offset`, as far as its fields agree with its
+ * length. Bytes before that which look like an entry are part of a value.
  */
 export function valuesEnd(bytes: Uint8Array, offset: number): number {
   const end = offset + ENTRY_PREFIX_BYTES + intAt(bytes, offset + 8);

@@ -1,8 +1,8 @@
 /**
- * From a data directory to a server's state. A start finishes what a crash interrupted, reads the history, purges, and
- * only then needs room on the disk.
+ * Recovers a server's state from its data directory. A start finishes the changes that a crash interrupted, reads the
+ * snapshots and logs, purges, and only then needs free disk space.
  *
- * Where durable txns would be lost silently, recovery fails and says what is wrong, where, and what to do.
+ * If durable txns would be lost silently, recovery fails and says what is wrong, where, and what to do.
  */
 import type { DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -46,9 +46,9 @@ export interface Recovered {
   readonly sessions: Map<SessionId, Millis>;
   /** The tree's lastProcessedZxid; -1 when the data may be missing (nothing found, and db.autocreate is off). */
   readonly lastZxid: Zxid;
-  /** The last txns replayed, at most commitLogCount, oldest first: what a learner may still need. */
+  /** The last txns replayed, at most commitLogCount, oldest first, for learners that need a DIFF. */
   readonly committed: readonly LoggedTxn[];
-  /** What was loaded; undefined when there was nothing. */
+  /** The snapshot that was loaded, if any. */
   readonly snapshot: FileName | undefined;
   readonly snapshotLoadTime?: Millis;
   /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
@@ -61,7 +61,7 @@ export interface Recovered {
 
 const UNUSABLE = "the data directory cannot be used";
 
-/** What a server does once, when it starts. */
+/** The recovery at a server's start. */
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));
@@ -132,7 +132,7 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
   const roots = [LOG_ROOT, DATA_ROOT].map((directory) => io.track(io.cx.list(directory)));
   const [data = [], log = []] = (yield* complete(io, listings)).map(entriesOf);
   const snapshots = snapshotsIn(data);
-  // Whatever lies beside a history, even if it cannot be listed, does not stop a start.
+  // If there are snapshots, a failure to list the parent directories does not stop a start.
   const [logRoot = [], dataRoot = []] = (yield* snapshots.length > 0 ? io.outcomes(roots) : complete(io, roots)).map(
     entriesOf,
   );

@@ -1,7 +1,7 @@
 /**
- * The files of a repair from peers (server/repair.ts). The note that TRUNC and SNAP use marks the directory from before
- * the first file is moved until the server has caught up. Version 0.1.0 refuses to start beside a note that it does not
- * know, so a downgrade cannot vote with a half-repaired history either.
+ * The files of a repair from peers (server/repair.ts). The file `version-2/rewriting` (the note of history-rewrite.ts)
+ * marks the directory from before the first file is moved until the server has caught up. Version 0.1.0 refuses to
+ * start with a note that it does not know, so a downgrade cannot vote with a half-repaired history either.
  */
 import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";

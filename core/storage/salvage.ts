@@ -1,8 +1,8 @@
 /**
- * Makes a stopped server start from what is left of its own files, by giving up what recovery objects to until it
- * succeeds. Nothing is deleted: files are renamed or copied. On a host that discards writes, the result is a plan.
+ * Makes a stopped server with damaged files startable, by discarding whatever recovery reports as damaged until it
+ * succeeds. Nothing is deleted: files are renamed or copied. On a host that discards writes, this is a dry run.
  *
- * Each step is durable before the next, and the damage itself goes last, so an interrupted run can be repeated.
+ * Each step is durable before the next, and the damaged file goes last, so an interrupted run can be repeated.
  */
 import type { DirectoryName, FileName, Millis } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps a history that the leader's does not continue. It becomes `set-aside.TIME/version-2` in dataDir and dataLogDir,
- * so a server can be started on it as it is. No recovery or purge reads those directories.
+ * Moves away snapshots and logs that have diverged from the leader's. They go to `set-aside.TIME/version-2` in dataDir
+ * and dataLogDir, so a server can be started on them as they are. No recovery or purge reads those directories.
  */
 import type { DirectoryName, FileName } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -19,7 +19,7 @@ export function asideDirectory(volume: Volume, when: string): DirectoryName {
   return `${volume}/set-aside.${when}/version-2` as DirectoryName;
 }
 
-/** Leaves no other snapshot, no log and no lineage. Only under a note: see history-rewrite.ts. */
+/** Leaves no other snapshot, no log and no lineage file. Call it only while the note of history-rewrite.ts exists. */
 export function* setAsideAllBut(io: DiskIo, { description }: ServerConfig, kept: FileName, when: string): DiskJob {
   const { snapshots, logs } = yield* listHistory(io);
   if (!snapshots.some(({ file }) => file === kept)) throw new StorageError(`${kept} is not there`);

@@ -66,7 +66,7 @@ export class SmallFileWriter {
   }
 }
 
-/** Asks for the whole of such a file; {@link smallFileText} understands the outcome. */
+/** Starts to read such a file. Pass the outcome to {@link smallFileText}. */
 export function readSmallFile(cx: Context, file: FileName, bytesMax: number = BYTES_MAX): DiskOp {
   return cx.readAt(file, 0, bytesMax + 1);
 }

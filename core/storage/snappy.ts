@@ -8,7 +8,7 @@ import { SNAPPY_MAGIC } from "./formats.ts";
 /** Bytes of input per block, as snappy-java has it. A block is decoded on its own. */
 export const SNAPPY_BLOCK_BYTES: number = 32 * 1024;
 export const SNAPPY_HEADER_BYTES = 16;
-/** What a length may claim at most; ours and Java's blocks are 32 KiB, others' streams may have larger ones. */
+/** The largest block accepted. Ours and Java's blocks are 32 KiB, but other writers may use larger ones. */
 const BLOCK_BYTES_MAX: number = 16 * 1024 * 1024;
 const STREAM_VERSION = 1;
 

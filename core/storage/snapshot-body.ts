@@ -1,7 +1,6 @@
 /**
- * What a snapshot file and the stream a learner is sent have in common: sessions, access lists, nodes, terminator
- * (Java: SerializeUtils, DataTree.serialize and deserialize). What goes around it, checksums or a signature, is its
- * users' business.
+ * The part that a snapshot file and a SNAP stream share: sessions, ACLs, nodes and the terminator (Java:
+ * SerializeUtils, DataTree.serialize and deserialize). The callers add checksums or a signature.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -34,7 +33,7 @@ export class SnapshotBodyWriter {
   #phase: "session-count" | "sessions" | "acls" | "nodes" | "done" = "session-count";
   #index = 0;
 
-  /** Sessions and access lists are as of now; the nodes are as they are when their turn comes. */
+  /** Sessions and ACLs are copied now. Each node is written as it is when the walk reaches it. */
   constructor(tree: DataTree, sessions: Iterable<readonly [SessionId, Millis]>) {
     this.#tree = tree;
     this.#sessions = [...sessions];
@@ -62,12 +61,12 @@ export class SnapshotBodyWriter {
     }
   }
 
-  /** A replay up to `zxid` does not bring everything that was left out: the tree came fuzzy from elsewhere. */
+  /** Whether a node newer than `zxid` was left out, which happens if the tree was loaded from a fuzzy snapshot. */
   isShortOf(zxid: Zxid): boolean {
     return this.#leftOut > zxid;
   }
 
-  /** Gives up: the tree need not mind the walk any more. */
+  /** Ends the walk, and unregisters its cursor from the tree. */
   close(): void {
     this.#cursor.close();
   }
@@ -97,9 +96,9 @@ export class SnapshotBodyWriter {
   }
 
   /**
-   * The access lists went before any node, so a node may have one that is not among them. Java cannot even replay a
-   * create below such a node (ZOOKEEPER-4846). What was created since is left out: the replay of its create brings it.
-   * A list that was set since is left for its replay too.
+   * ACLs are written before the nodes, so a node may have a newer ACL that the snapshot lacks. Java cannot even replay
+   * a create below such a node (ZOOKEEPER-4846). Here a node created since is left out, and an ACL set since is written
+   * as the open one. Log replay restores both.
    */
   #nextNode(w: Writer): boolean {
     const tree = this.#tree;
@@ -159,7 +158,7 @@ export class SnapshotBodyReader {
     this.#reader = new Reader(new Uint8Array(0), 0, 0, lengthMax);
   }
 
-  /** The terminator has been read. The caller finishes the load once it believes what it has read. */
+  /** The terminator has been read. The caller finishes the load after its own checks. */
   get isComplete(): boolean {
     return this.#phase === "done";
   }
@@ -181,7 +180,7 @@ export class SnapshotBodyReader {
     return -1;
   }
 
-  /** What comes before the nodes. Returns where it got to: `at` if the next piece is incomplete, -1 after failing. */
+  /** Reads the next session, ACL or count. Returns the new offset: `at` if the record is incomplete, -1 on failure. */
   #takePrelude(bytes: Uint8Array, at: number): number {
     const available = bytes.length - at;
     const r = this.#reader.reset(bytes, at, bytes.length);
@@ -191,7 +190,7 @@ export class SnapshotBodyReader {
         if (available < 4) return at;
         this.#left = r.int();
         this.#phase = this.#phase === "session-count" ? "sessions" : "acls";
-        // Counts of nothing leave no byte behind, so the next phase is entered here.
+        // An empty list has no records, so its phase is skipped here.
         if (this.#left <= 0) this.#phase = this.#phase === "sessions" ? "acl-count" : "nodes";
         return at + 4;
       case "sessions":
@@ -207,7 +206,7 @@ export class SnapshotBodyReader {
   #takeAcl(r: Reader, at: number): number {
     const id = r.long();
     const raw = readAclVector(r);
-    // A short read and a damaged length look the same here. A list is small: what does not fit in this is damage.
+    // Incomplete input and a damaged length look the same. An ACL is small, so beyond `lengthMax` it is damage.
     if (r.failed) return r.bytes.length - at <= this.#lengthMax ? at : this.#fail(at, "an ACL is too long");
     if (raw === null) return this.#fail(at, "an ACL is missing");
     const acl: Acl[] = raw.map(({ perms, scheme, id: name }) => ({ perms, scheme: scheme ?? "", id: name ?? "" }));
@@ -268,10 +267,10 @@ export class SnapshotBodyReader {
   }
 }
 
-/** The least of a piece that is joined to what the one before left over. */
+/** The least that is copied from a piece to complete a record begun in the previous one. */
 const SEAM_BYTES = 4096;
 
-/** Records out of pieces that are cut anywhere: keeps, as a copy, what a piece leaves over. */
+/** Parses records from pieces that may end anywhere, and keeps a copy of each piece's incomplete rest. */
 export class PieceJoiner {
   /** How many bytes have been consumed. */
   consumed = 0;
@@ -279,7 +278,7 @@ export class PieceJoiner {
   /** Reused: a buffer for each seam would be several times the tree's size in garbage. */
   readonly #held: Writer = new Writer(0);
 
-  /** `parse` takes all that is complete and says how much that was; -1: it failed. */
+  /** `parse` consumes all complete records and returns their length, or -1 on failure. */
   constructor(parse: (bytes: Uint8Array) => number) {
     this.#parse = parse;
   }
@@ -289,13 +288,13 @@ export class PieceJoiner {
     return this.#held.bytes.slice(0, this.#held.length);
   }
 
-  /** `piece` is lent. False after `parse` has failed. */
+  /** `piece` is borrowed. False after `parse` has failed. */
   push(piece: Uint8Array): boolean {
     const held = this.#held;
     let from = 0;
     while (held.length > 0) {
       if (from === piece.length) return true;
-      // Only about as much is joined as the record across the seam needs: joining whole pieces would copy everything.
+      // Copies only about as much as the split record needs: joining whole pieces would copy everything.
       const before = held.length;
       held.raw(piece.subarray(from, from + Math.max(SEAM_BYTES, before)));
       const consumed = this.#parse(held.bytes.subarray(0, held.length));

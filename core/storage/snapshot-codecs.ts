@@ -1,6 +1,6 @@
 /**
- * What stands between a snapshot's bytes and its file: nothing, gzip, or snappy (Java: SnapStream). Checksums are the
- * business of those who see the plain bytes.
+ * The compression of snapshot files: none, gzip or snappy (Java: SnapStream). The callers compute checksums over the
+ * uncompressed bytes.
  */
 import { Gunzip, Gzip } from "fflate";
 import type { Compression } from "./files.ts";
@@ -14,14 +14,14 @@ import {
   snappyHeader,
 } from "./snappy.ts";
 
-/** A longer block than anybody writes would have to be held in memory as a whole. */
+/** A block is held in memory whole, so its length is limited, far above what any writer produces. */
 const SNAPPY_CHUNK_BYTES_MAX: number = 32 * 1024 * 1024;
 
-/** Where encoded or decoded bytes go; lent for the call only. */
+/** Where encoded or decoded bytes go; borrowed for the call only. */
 export type ByteSink = (bytes: Uint8Array, start: number, end: number) => void;
 
 export interface SnapshotEncoder {
-  /** How much to hand over at once: what takes about a millisecond or two. */
+  /** How much to pass at once: about a millisecond or two of work. */
   readonly sliceBytes: number;
   encode(bytes: Uint8Array, start: number, end: number, last: boolean, sink: ByteSink): void;
 }

@@ -1,7 +1,6 @@
 /**
- * Reads a snapshot into a tree, piece by piece (Java: FileSnap.deserialize, SerializeUtils, DataTree.deserialize).
- * Nothing of it is to be trusted before {@link SnapshotReader.feed} has said `loaded`: the checksum stands at the end.
- * After `failed` the tree holds rubbish and is thrown away.
+ * Reads a snapshot into a tree, piece by piece (Java: FileSnap.deserialize, SerializeUtils, DataTree.deserialize). The
+ * checksum is at the end, so the tree is valid only after {@link SnapshotReader.feed} has returned `loaded`.
  */
 import type { Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -24,7 +23,7 @@ export interface SnapshotDigest extends TxnDigest {
   readonly zxid: Zxid;
 }
 
-/** What follows the nodes is short; bytes beyond this are not looked at. */
+/** The optional sections after the nodes are short. Bytes beyond this are ignored. */
 const TAIL_BYTES_MAX = 4096;
 
 type Phase = "header" | "body" | "seal" | "tail";
@@ -106,7 +105,7 @@ export class SnapshotReader {
     return this.#phase === "tail";
   }
 
-  /** Takes all that is complete in `bytes`. Returns how much that was, or -1 after failing. */
+  /** Consumes all complete records in `bytes`. Returns their length, or -1 on failure. */
   #parse(bytes: Uint8Array): number {
     if (this.#isInTail) return 0;
     let at = 0;
@@ -141,8 +140,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Which of the optional sections are there is only told by whether they fit: digests may be off. A section that ends
-   * early is as good as none (an old or interrupted writer; the nodes are verified), one that does not match is not.
+   * Reads the optional sections. Only their sizes show which are present, since digests may be off. A truncated section
+   * counts as absent (an old or interrupted writer; the nodes are verified). One with a wrong checksum is an error.
    */
   #readTail(): boolean {
     const tail = this.#tail;

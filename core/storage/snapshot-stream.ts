@@ -1,8 +1,8 @@
 /**
- * The snapshot a leader sends to a learner: a file's body without header, checksums or compression, and a signature
- * behind it (Java: ZKDatabase.serializeSnapshot, Learner.syncWithLeader).
+ * The snapshot that a leader sends after SNAP: a file's body without header, checksums or compression, followed by a
+ * signature (Java: ZKDatabase.serializeSnapshot, Learner.syncWithLeader).
  *
- * The stream is fuzzy like a file: it may hold effects of txns after the zxid it goes by, which follow as proposals.
+ * The stream is fuzzy like a file: it may hold effects of txns after its zxid, which then follow as proposals.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -41,7 +41,7 @@ export class SnapshotStreamWriter {
     return this.#done;
   }
 
-  /** Gives up: the tree need not mind the walk any more. */
+  /** Ends the walk, and unregisters its cursor from the tree. */
   abandon(): void {
     this.#body.close();
   }
@@ -50,7 +50,7 @@ export class SnapshotStreamWriter {
 export type StreamStep = "more" | "done" | "malformed";
 
 export class SnapshotStreamReader {
-  /** A new one. Nothing in it is to be relied on before `done`; thrown away otherwise (ZOOKEEPER-3642). */
+  /** A new tree. It is valid only after `done`, and is discarded otherwise (ZOOKEEPER-3642). */
   readonly tree: DataTree;
   /** Why it is malformed, and where in the stream. */
   failure = "";
@@ -74,13 +74,13 @@ export class SnapshotStreamReader {
   get size(): number {
     return this.#joiner.consumed;
   }
-  /** After `done`: what came behind the signature, packets. A copy. */
+  /** After `done`: a copy of the bytes behind the signature, which are packets. */
   get rest(): Uint8Array {
     invariant(this.#isDone, "what is left over is known at the end");
     return this.#joiner.rest;
   }
 
-  /** The stream's next bytes, lent for this call. After `done` or `malformed` there are no more calls. */
+  /** The stream's next bytes, borrowed for this call. After `done` or `malformed` there are no more calls. */
   accept(bytes: Uint8Array): StreamStep {
     invariant(!this.#isDone && this.failure === "", "a stream is read to its end once");
     if (!this.#joiner.push(bytes)) return "malformed";

@@ -1,10 +1,10 @@
 /**
- * Writes a snapshot in slices while transactions go on being applied (Java: FileSnap, SnapStream). It is fuzzy: named
- * after the last txn applied when it began, it may hold effects of later ones, and replay from there sets that right.
- * When to begin, and how long to pause between slices, is the caller's decision.
+ * Writes a snapshot in slices while txns are still being applied (Java: FileSnap, SnapStream). It is fuzzy: it is named
+ * after the last txn applied when it began, and may hold effects of later ones, which replay corrects. The caller
+ * decides when to begin, and how long to pause between slices.
  *
- * The file gets its final name when it is complete and synced, so no crash leaves half a snapshot under that name, not
- * even where one of the same zxid is replaced.
+ * The file gets its final name when it is complete and synced, so no crash leaves half a snapshot under that name, even
+ * if one of the same zxid is replaced.
  */
 import type { Context, DiskOp, FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -173,8 +173,8 @@ export class SnapshotWriter {
     this.#seal();
     // A snapshot without the following sections says nothing of how far it is fuzzy.
     if (!this.#config.digestEnabled || this.fuzzyEnd === "unknown") return;
-    // As of now, not as of the beginning: replay compares when it has come this far. That must be a txn, and
-    // what was left out must have come by then.
+    // The digest at the end of the walk, which replay compares when it reaches that zxid. It is left empty unless the
+    // zxid is a txn's, and covers every node that was left out.
     const { zxid, high, low } = this.fuzzyEnd ?? {
       zxid: lastProcessedZxid,
       high: treeDigest.high,
@@ -186,7 +186,7 @@ export class SnapshotWriter {
     raw.int(some ? high : 0);
     raw.int(some ? low : 0);
     this.#seal();
-    // Not without the digest: Apache 3.8 takes what comes first for one.
+    // Only after the digest section: Apache 3.8 reads the first section as a digest.
     if (!this.#config.serializeLastProcessedZxid) return;
     raw.long(zxid);
     this.#seal();

@@ -1,9 +1,10 @@
 /**
- * Snapshots and logs that lie where recovery does not read them: beside `version-2`, or in the other `version-2` (Java:
- * FileTxnSnapLog.checkLogDir, checkSnapDir). A server does not start without a part of its own history that lies there.
+ * Detects snapshots and logs in directories where recovery does not read them: beside `version-2`, or in the other
+ * `version-2` (Java: FileTxnSnapLog.checkLogDir, checkSnapDir). A server refuses to start if they are part of its own
+ * history.
  *
- * A name does not tell whose a file is: `snapshot.20260105` is a valid one. So a move is advised only after the history
- * has been read as it would be afterwards.
+ * A name does not show where a file belongs: `snapshot.20260105` is a valid one. So a move is advised only after the
+ * history has been read as it would be afterwards.
  */
 import type { DirectoryName, FileEntry } from "../actor.ts";
 import { printable, shellQuote } from "../base/printable.ts";
@@ -40,7 +41,7 @@ interface Strays {
   readonly epochs: readonly string[];
 }
 
-/** Warns or throws, and changes no file. `own` is what the files in the right places come to. */
+/** Warns or throws, and changes no file. `own` is the result of reading the files in the right places. */
 export function* checkStrayFiles(
   io: DiskIo,
   config: ServerConfig,
@@ -106,8 +107,8 @@ function* mayBeTxnLog(io: DiskIo, directory: DirectoryName, { name }: FileEntry)
 }
 
 /**
- * Those that the history may lack. A snapshot would replace the history rather than add to it, so none is a candidate
- * where there are snapshots. Nor is a file whose name is taken, or a backup of a log that the history has gone past.
+ * The stray files that the history may lack. A snapshot would replace the history rather than add to it, so none is a
+ * candidate where there are snapshots. Nor is a file whose name is taken, or a copy of a log older than the newest.
  */
 function candidates(strays: readonly Strays[], layout: Layout, hasHistory: boolean): Strays[] {
   const taken = new Set([...layout.snapshots, ...layout.logs].map(({ file }) => baseNameOf(file)));

@@ -92,7 +92,7 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   if (isZero(0, 8)) return true;
   if (!isZero(0, 4) || intAt(tail, 8) < 0 || hasIntactPayload(tail, 0)) return false;
   const sector = SECTOR_BYTES - (offset % SECTOR_BYTES);
-  // Nor is the txn header, so here the length is incomplete.
+  // A txn header is never zero either, so here the length is incomplete.
   if (sector < ENTRY_PREFIX_BYTES && isZero(sector, ENTRY_PREFIX_BYTES + TXN_HEADER_BYTES)) return true;
   const end = ENTRY_PREFIX_BYTES + intAt(tail, 8);
   // Only these can be unwritten, but a value can have such sectors too.
@@ -144,8 +144,8 @@ function modulo(n: number): number {
 }
 
 /**
- * For how long the log went on in `tail`. Where the beginning of an entry is lost, its value can pass for entries of an
- * earlier time. So a txn that is older than the hole is compared only with those that adjoin it.
+ * The time between the first and the last txn in `tail`. If the beginning of an entry is lost, its value can look like
+ * entries of an earlier time. So a txn that is older than the hole is compared only with those that adjoin it.
  */
 function timeSpan(tail: Uint8Array, before: Before): Millis {
   const own = tail.subarray(ENTRY_PREFIX_BYTES, ENTRY_PREFIX_BYTES + intAt(tail, 8));

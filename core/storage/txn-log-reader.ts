@@ -1,8 +1,8 @@
 /**
- * Finds the entries in a log file read piece by piece (Java: FileTxnLog.FileTxnIterator). It decides what is an entry,
- * what is the end of the file and what is damage; what an entry means is the caller's.
+ * Splits a log file, read piece by piece, into entries (Java: FileTxnLog.FileTxnIterator). It distinguishes entries,
+ * the end of the log, and damage. The caller decodes the entries.
  *
- * A piece that ends inside an entry is not kept: the next piece is asked for from that entry's start, longer if need be.
+ * A piece that ends inside an entry is not kept: the next piece is read from that entry's start, longer if necessary.
  */
 import type { FileName } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -56,9 +56,9 @@ export class TxnLogReader {
   isTorn = false;
   /** Of the entries behind the damage, only the end of the last one is left. */
   isFragment = false;
-  /** The header was never written out: the file is what a crash left of a new one, and holds nothing. */
-  isStillborn = false;
-  /** The file is being written: zeros are where it ends for now, and what comes behind them may come any moment. */
+  /** The header was never fully written: a crash interrupted the file's creation, and it holds no entry. */
+  lacksHeader = false;
+  /** The file is being written, so zeros mark its current end and are not searched for entries. */
   isGrowing = false;
   entryCount = 0;
 
@@ -154,7 +154,7 @@ export class TxnLogReader {
     this.wantedOffset = this.#inHeader ? 0 : offset;
     this.wantedLength = this.#chunk;
     this.endedCleanly = true;
-    this.isStillborn = false;
+    this.lacksHeader = false;
   }
 
   /** After `damaged`: goes on at the intact entry behind the damage. False if none was found. */
@@ -187,7 +187,7 @@ export class TxnLogReader {
     if (bytes.length === 0 && !this.#endOfFile) return "more";
     this.#inHeader = false;
     if (bytes.length === 0) {
-      this.isStillborn = true;
+      this.lacksHeader = true;
       return this.#finish(true);
     }
     const begun = this.#headerBytes();
@@ -208,8 +208,8 @@ export class TxnLogReader {
   }
 
   /**
-   * The header goes to disk with the first entries, so until their sync completes any part of it may be missing: the
-   * header's beginning and then nothing but zeros, to the end of the file. Anything else shows that it had been there.
+   * The header reaches the disk with the first entries, so a crash may leave a prefix of it, followed by zeros to the
+   * end of the file. Any other content shows that the header was complete once, and is damaged.
    */
   #searchHeaderless(from: number): LogStep {
     const { bytes } = this;
@@ -226,7 +226,7 @@ export class TxnLogReader {
       return "more";
     }
     this.#isHeaderless = false;
-    this.isStillborn = true;
+    this.lacksHeader = true;
     return this.#finish(false);
   }
 
@@ -239,9 +239,9 @@ export class TxnLogReader {
   }
 
   /**
-   * The entry here was not written to its end. After a crash that is how a log ends, and the entry was acknowledged to
-   * nobody. But an intact entry behind it, however far, shows that this one had been complete once: then it was damaged
-   * later, and everything from here on would be lost without a word. So does the end of an entry behind it.
+   * The entry here is incomplete. That is how a log ends after a crash, and such an entry was never acknowledged. But
+   * an intact entry behind it, or the end of one, shows that it was complete once and damaged later. Treating that as
+   * the end would silently lose everything from here on.
    */
   #torn(isPadding: boolean = false): LogStep {
     const { bytes } = this;
@@ -301,8 +301,8 @@ export class TxnLogReader {
   }
 
   /**
-   * Whether an entry at `at` with this zxid can come after the unreadable ones: at least one is missing before it, and no
-   * more than there was room for. How many the last epoch still had when the next one began nobody can say.
+   * Whether an entry at `at` with this zxid can follow the unreadable ones: at least one zxid is missing before it, and
+   * no more than there is room for. Across epochs, the number missing from the earlier epoch is unknown.
    */
   #followsTorn(zxid: Zxid, at: number): boolean {
     const previous = this.#previousZxid as Zxid;

@@ -1,9 +1,9 @@
 /**
- * The transaction log as it is written: entries, padding, group commit, the change to a new file (Java: FileTxnLog,
- * FilePadding). When to sync and when to roll is the pipeline's decision; reading back is recovery's.
+ * Writes the transaction log: entries, padding, group commit and rolling to a new file (Java: FileTxnLog, FilePadding).
+ * The pipeline decides when to sync and when to roll.
  *
- * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once;
- * a crash between the two can then leave the later txns without the earlier ones.
+ * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once; a
+ * crash between the two can then leave the later txns without the earlier ones.
  */
 import type { Context, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
@@ -25,13 +25,13 @@ export type TxnLogConfig = Pick<
 >;
 
 /**
- * What a completed disk operation meant:
- * - `not-mine`: it is somebody else's;
+ * The meaning of a completed disk operation:
+ * - `not-mine`: the log did not start it;
  * - `waiting`: nothing to act upon yet;
  * - `durable`: {@link TxnLog.durableZxid} has moved;
- * - `full`, `io`: the sync (or abandoning) failed, {@link TxnLog.failure} says how. Nothing after durableZxid may be
- *   acknowledged; the caller halts, or lets go of those txns with {@link TxnLog.abandonTail};
- * - `abandoned`: the tail is gone for good, appending may go on from durableZxid.
+ * - `full`, `io`: the sync or the truncation failed, see {@link TxnLog.failure}. Nothing after durableZxid may be
+ * acknowledged: the caller halts, or drops those txns with {@link TxnLog.abandonTail};
+ * - `abandoned`: the tail is durably removed, and appending may continue from durableZxid.
  */
 export type LogProgress = "not-mine" | "waiting" | "durable" | "full" | "io" | "abandoned";
 
@@ -39,7 +39,7 @@ export type LogProgress = "not-mine" | "waiting" | "durable" | "full" | "io" | "
 const PADDING_MARGIN = 4096;
 /** An entry larger than this does not keep the scratch frame enlarged. */
 const FRAME_KEPT_BYTES = 256 * 1024;
-/** An entry on its way to the host, which copies it at once. */
+/** A scratch buffer for one entry. The host copies it at once. */
 let frame = new Uint8Array(4096);
 
 type Activity = "idle" | "syncing" | "marking" | "cutting" | "settling-cut";
@@ -49,7 +49,7 @@ export class TxnLog {
   readonly #bugs: Bugs;
   /** The file that takes entries; undefined until the first one. */
   #file: FileName | undefined;
-  /** What {@link #file} holds, how much of it is durable, and how far it is padded. */
+  /** The length of {@link #file}, how much of it is durable, and how far it is padded. */
   #position = 0;
   #durablePosition = 0;
   #padded = 0;
@@ -72,7 +72,7 @@ export class TxnLog {
   #syncingZxid: Zxid;
   #syncingPosition = 0;
   #syncStarted: Millis = 0;
-  /** The worst that the operations under way have come to, and, once they are all back, what the sync came to. */
+  /** The worst failure among the operations in flight, and the result of the sync once all have completed. */
   #worst: "full" | "io" | undefined;
   #failed: "full" | "io" | undefined;
   #failure = "";
@@ -109,7 +109,7 @@ export class TxnLog {
   get unsynced(): boolean {
     return this.#appendedZxid !== this.#syncTarget;
   }
-  /** What went wrong last, for people. */
+  /** The message of the last failure. */
   get failure(): string {
     return this.#failure;
   }
@@ -199,8 +199,8 @@ export class TxnLog {
   }
 
   /**
-   * After a failed sync: lets go of every txn that is not durable, in memory and in the file, so that their zxids
-   * may be used again. `onDiskDone` reports `abandoned` when that is itself durable; until then nothing is appended.
+   * After a failed sync: drops every txn that is not durable, from memory and from the file, so that their zxids may be
+   * used again. `onDiskDone` reports `abandoned` when the truncation is durable. Until then nothing may be appended.
    */
   abandonTail(cx: Context): void {
     invariant(!this.syncing, "a sync that is under way cannot be abandoned");
@@ -216,8 +216,8 @@ export class TxnLog {
   }
 
   /**
-   * The old file first: see the head of this file. And nothing behind bytes that are known to be missing, while the rest
-   * of a failed sync is still under way: a start would find it there.
+   * Entries are held until the previous file is durable (see the top of this file). They are also held while a failed
+   * sync is still completing, or recovery would find them behind missing bytes.
    */
   #mustHold(): boolean {
     if (this.#held.length > 0 || this.#worst !== undefined) return true;

@@ -2,7 +2,7 @@
 const BLOCK_WORDS = 8;
 const BLOCK_BYTES: number = 4 * BLOCK_WORDS;
 
-/** Where the first byte from `at` on stands that is not zero; the length if there is none. */
+/** The offset of the first non-zero byte from `at` on; the length if there is none. */
 export function firstFilled(bytes: Uint8Array, at: number): number {
   const { length, byteOffset } = bytes;
   for (const stop = at + BLOCK_BYTES + (-(byteOffset + at) & 3); at < stop; at++) {

@@ -1,16 +1,16 @@
 /**
- * ACL lists shared by nodes under small ids, counted (Java: ReferenceCountedACLCache). Ids are local to one tree and
- * start at 1. A snapshot's are its own: Java counts on from them over all starts, and where lists come and go it is
- * beyond 32 bits after some years.
+ * Interns ACLs under small ids, with reference counts (Java: ReferenceCountedACLCache). Ids are local to one tree and
+ * start at 1. A snapshot's ids are mapped to local ones on load: Java's keep growing across restarts, and can exceed 32
+ * bits after some years.
  */
 import { type Acl, OPEN_ACL_UNSAFE } from "../protocol/data.ts";
 
-/** world:anyone with all permissions as the server itself gives it. The same list from a client gets its own id. */
+/** The open ACL of the nodes that the server creates itself. The same ACL from a client gets its own id. */
 export const OPEN_ACL_ID = -1;
 /** Ids are kept in 32 bits per node. */
 const ACL_ID_MAX = 0x7fff_ffff;
 
-/** Of a node whose ACL is missing from its snapshot: closed, for good unless the replay brings the ACL. */
+/** For a node whose ACL is missing from its snapshot. It allows nothing, unless log replay restores the ACL. */
 const CLOSED_ACL: readonly Acl[] = Object.freeze([Object.freeze({ perms: 0, scheme: "world", id: "anyone" })]);
 
 interface Entry {
@@ -34,7 +34,7 @@ export class AclCache {
     this.#idMax = idMax;
   }
 
-  /** The id of this list, registered if new, with one use more. */
+  /** The id of this ACL, registered if new. Increments its reference count. */
   internAcl(acl: readonly Acl[]): number {
     const last = this.#last;
     if (last !== undefined && last.uses > 0 && isSameAcl(last.acl, acl)) {
@@ -47,14 +47,14 @@ export class AclCache {
     return entry.id;
   }
 
-  /** One use less; the last one forgets the list. */
+  /** Decrements the reference count, and removes the ACL at zero. */
   releaseAcl(id: number): void {
     const entry = this.#byId.get(id);
     if (entry === undefined || --entry.uses > 0) return;
     this.#forget(entry);
   }
 
-  /** The list of an id, the same object every time; closed to everybody when the id is not known. */
+  /** Returns the same array every time. An unknown id gives an ACL that allows nothing. */
   aclOf(id: number): readonly Acl[] {
     if (id === OPEN_ACL_ID) return OPEN_ACL_UNSAFE;
     return this.#byId.get(id)?.acl ?? CLOSED_ACL;
@@ -73,14 +73,14 @@ export class AclCache {
     return this.#byKey.get(keyOf(acl))?.uses ?? 0;
   }
 
-  /** Registers a snapshot's entry, so far without uses. False if the id is none that anybody gives. */
+  /** Registers a snapshot's entry with no references. False if the id is invalid. */
   load(id: number, acl: readonly Acl[]): boolean {
     if (!Number.isInteger(id) || id < 1) return false;
     this.#loaded.set(id, this.#entryOf(acl));
     return true;
   }
 
-  /** What a snapshot's id is here, with one use more. */
+  /** The local id for a snapshot's id. Increments its reference count. */
   useLoaded(id: number): number {
     if (id === OPEN_ACL_ID) return id;
     const entry = this.#loaded.get(id) ?? this.#entryOf(CLOSED_ACL);
@@ -88,7 +88,7 @@ export class AclCache {
     return entry.id;
   }
 
-  /** All nodes of the snapshot are there. */
+  /** Called after the snapshot's last node. Drops the unused ACLs. */
   finishLoad(): void {
     this.#loaded.clear();
     for (const entry of this.#byId.values()) if (entry.uses <= 0) this.#forget(entry);
@@ -113,7 +113,7 @@ export class AclCache {
     return entry;
   }
 
-  /** After the last id the first is next, if it is free: a list whose only node comes and goes takes one each time. */
+  /** Ids wrap around to the first free one, because an ACL takes a new id each time that its only node is recreated. */
   #takeId(): number {
     do this.#lastId = this.#lastId === this.#idMax ? 1 : this.#lastId + 1;
     while (this.#byId.has(this.#lastId));

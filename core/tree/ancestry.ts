@@ -1,7 +1,7 @@
 /**
- * Whether one tree can have grown out of another, judged by the stats of its nodes. It is evidence and no proof: it serves
- * where no lineage is recorded (storage/lineage.ts). These walks read the whole tree, so they are for a server that does
- * not serve.
+ * Estimates from the stats of sampled nodes whether one tree is a later state of another. It is a heuristic, for
+ * histories whose leaders are not recorded (storage/lineage.ts). It walks the whole tree, so it is only for a server
+ * that is not serving.
  */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -10,7 +10,7 @@ import { NO_NODE } from "./data-tree.ts";
 import { CONFIG_PATH } from "./paths.ts";
 import { PreorderCursor } from "./preorder-cursor.ts";
 
-/** Of the first nodes of a tree, and as many of its newest. */
+/** The sample has this many of a tree's first nodes, and as many of its newest. */
 const SAMPLE_NODES = 32;
 
 interface SampledNode {
@@ -22,7 +22,7 @@ interface SampledNode {
   readonly creates: number;
 }
 
-/** What is needed of a tree after it has been freed. */
+/** A sample of a tree's nodes, which outlives the tree. */
 export class TreeSample {
   readonly #committed: Zxid;
   readonly #nodes: readonly SampledNode[];

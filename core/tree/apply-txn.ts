@@ -1,6 +1,6 @@
 /**
- * Transactions against the tree (Java: DataTree.processTxn). Total: what cannot be done is a code in the result.
- * Idempotent: a snapshot may hold effects of transactions that are then replayed.
+ * Applies txns to the tree (Java: DataTree.processTxn). It never throws: a failure is a code in the result. Applying is
+ * idempotent, because a fuzzy snapshot may hold effects of txns that are then replayed.
  */
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -41,7 +41,7 @@ import type { Quotas } from "./quotas.ts";
 import { pathOf, writeStatOf } from "./read-node.ts";
 import type { TreeState } from "./tree-state.ts";
 
-/** Told of changes as they are made, in order. Must not change the tree. Paths are the transaction's own. */
+/** Notified of each change, in order. Must not change the tree. The paths are the txn's own strings. */
 export interface TreeListener {
   nodeCreated(path: string, zxid: Zxid, node: NodeRef): void;
   nodeDataChanged(path: string, zxid: Zxid, node: NodeRef): void;
@@ -49,7 +49,7 @@ export interface TreeListener {
   nodeDeleted(path: string, zxid: Zxid, aclId: number, parentPath: string, parentNode: NodeRef): void;
 }
 
-/** For replay: nobody watches, and no path strings are made. */
+/** For replay, where there are no watches. It saves building path strings. */
 export const NO_LISTENER: TreeListener = Object.freeze({
   nodeCreated: () => {},
   nodeDataChanged: () => {},
@@ -63,7 +63,7 @@ export interface ApplyResult {
   readonly path: string | undefined;
   /** The node created or changed, valid until the tree changes again; NO_NODE otherwise. */
   readonly node: NodeRef;
-  /** Of a part of a multi, whose node may change again in it: where its Stat as of then is in {@link stats}; or -1. */
+  /** For an op of a multi: the offset in {@link stats} of its node's Stat right after that op, or -1. */
   readonly statAt: number;
   /** Of a multi: its parts' Stats in their wire form, at their {@link statAt}. Empty otherwise. */
   readonly stats: Uint8Array;
@@ -200,7 +200,7 @@ export class TxnApplier {
     return Code.OK;
   }
 
-  /** Only forwards: the replay of a create whose node is gone again must not rewind the counter. */
+  /** Only increases: the replay of a create whose node is gone again must not rewind the counter. */
   #raiseParent(parent: NodeRef, parentCVersion: number, zxid: Zxid): void {
     const nodes = this.#state.nodes;
     const current = nodes.int(parent, CVERSION);
@@ -232,8 +232,8 @@ export class TxnApplier {
   }
 
   /**
-   * A node with children is only met in fuzzy replay, where this is an earlier node of the same path: its children
-   * come from later transactions, which will be replayed too. `path` may be left out when nobody listens.
+   * A deleted node has children only in the replay over a fuzzy snapshot: they come from later txns, which will be
+   * replayed too. `path` may be omitted if there is no listener.
    */
   #removeSubtree(n: NodeRef, path: string | undefined, parent: NodeRef, zxid: Zxid, listener: TreeListener): void {
     const { nodes, acls } = this.#state;

@@ -1,5 +1,5 @@
 /**
- * The fast way from a snapshot's bytes into an empty tree. Servers write nodes in preorder, so a node's parent is an
+ * The fast path from a snapshot's bytes into an empty tree. Servers write nodes in preorder, so a node's parent is an
  * ancestor of the node before it. That needs no strings and no look-ups, and the path index is built once at the end.
  * Anything unusual is declined, and goes through DataTree.insertRaw.
  */

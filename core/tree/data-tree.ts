@@ -1,9 +1,9 @@
 /**
- * The namespace (Java: DataTree, DataNode): what is there, and how it changes by transactions and snapshots. Nodes
- * are numbers into columns (tree-state.ts), because a million JS objects would cost gigabytes and pauses.
+ * The tree of znodes (Java: DataTree, DataNode): reads, txns and the loading of snapshots. A node is an index into
+ * typed arrays (tree-state.ts), because a million JS objects would cost gigabytes and GC pauses.
  *
- * Owns nodes, ACLs, the digest, ephemerals by session and quota usage. Leaves sessions, watches and permission checks
- * to others.
+ * It holds nodes, ACLs, the digest, ephemerals by session and quota usage. Sessions, watches and permission checks are
+ * elsewhere.
  */
 import type { Millis } from "../actor.ts";
 import { type Zxid, ZXID_ZERO } from "../base/zxid.ts";
@@ -73,8 +73,8 @@ export class DataTree implements CursorSource {
   }
 
   /**
-   * As of when clients are told that they see it. Before an epoch's first txn all of its servers say the same: a client
-   * that a leader had told of the new epoch would be refused by everybody else, and lose its session (as with Java's).
+   * The zxid in replies to clients. Before an epoch's first txn, all of its servers report the epoch's start. In Java
+   * only the leader does, so its client is refused by every other server and loses its session.
    */
   get shownZxid(): Zxid {
     return this.lastProcessedZxid > this.servedSince ? this.lastProcessedZxid : this.servedSince;
@@ -316,7 +316,7 @@ export class DataTree implements CursorSource {
     return this.#quotas.totals();
   }
 
-  /** Fills /zookeeper/config outside any transaction: the stat says since when. */
+  /** Sets /zookeeper/config without a txn. */
   fillConfig(data: Uint8Array, mzxid: Zxid, mtime: Millis): void {
     const { nodes } = this.#state;
     let n = this.find(CONFIG_PATH);
@@ -348,8 +348,8 @@ export class DataTree implements CursorSource {
   }
 
   /**
-   * Adds a node as a snapshot stores it; the root has the empty path. False if that makes no sense: no parent, an
-   * owner or ACL id nobody gives. The first call of this or {@link DataTree.loadAcl} empties the tree.
+   * Adds a node as a snapshot stores it; the root has the empty path. False if the parent is missing, or the owner or
+   * the ACL id is invalid. The first call of this or {@link DataTree.loadAcl} empties the tree.
    */
   insertRaw(path: string, data: Uint8Array | null, aclId: number, stat: StatPersisted): boolean {
     this.#beginLoading();

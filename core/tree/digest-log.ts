@@ -1,6 +1,6 @@
 /**
- * The tree digest at every 128th zxid, for people comparing servers with the `hash` command (Java: DataTree's
- * digestLog). Bounded: the oldest entry goes.
+ * The tree digest at every 128th zxid, for comparing servers with the `hash` command (Java: DataTree's digestLog). The
+ * oldest entry is dropped when it is full.
  */
 import type { Zxid } from "../base/zxid.ts";
 import type { AdHash } from "./digest.ts";

@@ -121,7 +121,7 @@ export class NodeTable {
     return { count: usages[at]!, bytes: usages[at + 1]! };
   }
 
-  /** The subtrees of `n` and of all above it hold so much more. */
+  /** Adds to the subtree totals of `n` and of all its ancestors. */
   addUsage(n: NodeRef, count: number, bytes: number): void {
     for (let above = n; above !== NO_NODE; above = this.ref(above, PARENT)) {
       const usages = this.#usages[above >>> CHUNK_SHIFT]!;

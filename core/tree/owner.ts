@@ -37,7 +37,7 @@ export function isTtlOwner(owner: bigint): boolean {
   return ownerHigh(owner) >>> 8 === 0xff_0000;
 }
 
-/** False for an extended type with a feature nobody has defined: such a node cannot be loaded. */
+/** False for an extended type with an undefined feature: such a node cannot be loaded. */
 export function isKnownOwner(high: number, options: OwnerOptions): boolean {
   return !options.extendedTypes || options.emulate353 || high >>> 24 !== 0xff || high >>> 8 === 0xff_0000;
 }
@@ -66,7 +66,7 @@ export function ownerOf(high: number, low: number): bigint {
   return (high | low) === 0 ? 0n : (BigInt(high) << 32n) | BigInt(low >>> 0);
 }
 
-/** How an empty node that may have to go stands. */
+/** The facts that decide whether a childless container or TTL node has expired. */
 export interface Idleness {
   readonly kind: OwnerKind;
   /** Stored form: how many children it ever had. */
@@ -77,10 +77,10 @@ export interface Idleness {
 }
 
 /**
- * Whether an empty container or TTL node has had its time (Java: ContainerManager.getCandidates). A container that never
- * had a child is being set up; it only goes when that takes longer than `neverUsedMax`, if there is such a limit.
+ * Whether a childless container or TTL node has expired (Java: ContainerManager.getCandidates). A container that never
+ * had a child expires only after `neverUsedMax`, if that is set.
  */
-export function hasHadItsTime({ kind, cversion, age, ttl }: Idleness, neverUsedMax: Millis): boolean {
+export function isExpired({ kind, cversion, age, ttl }: Idleness, neverUsedMax: Millis): boolean {
   if (kind === OwnerKind.ttl) return age > ttl;
   return kind === OwnerKind.container && (cversion > 0 || (neverUsedMax > 0 && age > neverUsedMax));
 }

@@ -1,4 +1,4 @@
-/** How paths divide, and which are the server's own. */
+/** Splits paths, and names the reserved ones. */
 const ROOT_PATH = "/";
 export const ZOOKEEPER_PATH = "/zookeeper";
 export const QUOTA_PATH = "/zookeeper/quota";

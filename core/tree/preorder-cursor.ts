@@ -5,7 +5,7 @@
  */
 import { FIRST_CHILD, NEXT_SIBLING, NO_NODE, type NodeRef, type NodeTable, PARENT, ROOT } from "./node-table.ts";
 
-/** Where cursors learn of removals. */
+/** The open cursors of a tree, which are notified before a node is removed. */
 export class CursorRegistry {
   readonly #table: NodeTable;
   readonly #cursors: PreorderCursor[] = [];

@@ -1,6 +1,6 @@
 /**
- * Quotas: usage is kept in the tree itself, beside any transaction and outside the digest (Java: Quotas, StatsTrack,
- * DataTree.updateQuotaStat, ZooKeeperServer.checkQuota). The deepest prefix with a limits node is the one that counts.
+ * Quotas (Java: Quotas, StatsTrack, DataTree.updateQuotaStat, ZooKeeperServer.checkQuota). Usage is stored in nodes of
+ * the tree, without txns and outside the digest. The deepest prefix with a limits node applies.
  */
 import { decodeUtf8, encodeUtf8 } from "../jute/utf8.ts";
 import { NO_NODE, type NodeRef, type Usage } from "./node-table.ts";

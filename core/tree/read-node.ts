@@ -1,4 +1,4 @@
-/** A node's record in the forms others want: strings, Stat, jute. Stat fields are in their visible forms. */
+/** Converts a node's record to strings, a Stat or jute. Stat fields are as clients see them. */
 import type { Zxid } from "../base/zxid.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";

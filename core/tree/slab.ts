@@ -3,7 +3,7 @@
  * A million nodes cost no JS object per node, and a page whose last block is freed goes back to the runtime. Pages
  * start small and double, because a simulation holds thousands of trees with a handful of nodes.
  *
- * Owns the blocks; what is in them, and how long a value is, is the caller's business.
+ * The caller keeps track of each value's length.
  */
 import { invariant } from "../invariant.ts";
 

@@ -52,9 +52,9 @@ export interface TreeOptions extends OwnerOptions {
 }
 
 const SLASH = 0x2f;
-/** Lookups remembered, and lookups not remembered after a node has gone. */
+/** The size of the lookup cache, and the number of lookups that bypass it after a node is removed. */
 const RECENT_MAX = 2048;
-const RECENT_REST = 256;
+const CACHE_BYPASSES = 256;
 /** The node is /zookeeper. */
 const FLAG_ZOOKEEPER = 1;
 /** The node is below /zookeeper and does not count in the digest. */
@@ -86,15 +86,15 @@ export class TreeState {
   readonly acls: AclCache = new AclCache();
   readonly digest: AdHash = new AdHash();
   readonly owners: OwnerLists;
-  /** Of all paths. What the data comes to, the table of nodes knows. */
+  /** The bytes of all paths. The node table counts the data bytes. */
   pathBytes = 0;
   located: NodeRef = NO_NODE;
   locatedParent: NodeRef = NO_NODE;
   #length = 0;
-  /** Paths that were just found, for those that are asked for again and again. Only nodes that are there. */
+  /** A cache of recent successful lookups. */
   readonly #recent = new Map<string, NodeRef>();
-  /** Lookups to go until they are remembered again. */
-  #recentRests = 0;
+  /** How many more lookups bypass the cache. */
+  #cacheBypasses = 0;
 
   constructor(options: TreeOptions) {
     this.options = options;
@@ -107,8 +107,8 @@ export class TreeState {
   /** `""` and `/` are the root. */
   find(path: string): NodeRef {
     if (path.length <= 1 && (path === "" || path === "/")) return ROOT;
-    if (this.#recentRests > 0) {
-      this.#recentRests--;
+    if (this.#cacheBypasses > 0) {
+      this.#cacheBypasses--;
       return this.#lookUp(path);
     }
     const known = this.#recent.get(path);
@@ -126,10 +126,10 @@ export class TreeState {
     return this.index.find(scratch, length);
   }
 
-  /** Where nodes come and go all the time, remembering them would cost more than it saves. */
+  /** Where nodes are deleted all the time, the cache would cost more than it saves. */
   #forgetRecent(): void {
     if (this.#recent.size > 0) this.#recent.clear();
-    this.#recentRests = RECENT_REST;
+    this.#cacheBypasses = CACHE_BYPASSES;
   }
 
   /**

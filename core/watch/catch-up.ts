@@ -1,7 +1,7 @@
 /**
- * setWatches and setWatches2: a client that comes back lists its watches and the last zxid it saw; what it missed is
- * told at once, the rest is armed again (Java: DataTree.setWatches). No read check, no merging of duplicates, zxid -1.
- * Persistent watches are only armed: their clients must look for themselves.
+ * setWatches and setWatches2 (Java: DataTree.setWatches). A client that reconnects lists its watches and the last zxid
+ * that it saw. Watches whose node has changed since fire at once, and the rest are set again. As in Java there is no
+ * ACL check, duplicates are not merged, and the events have the zxid -1. Persistent watches never fire here.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { EventType } from "../protocol/headers.ts";
@@ -21,7 +21,7 @@ export interface CatchUpRequest {
   readonly persistentRecursiveWatches?: Paths;
 }
 
-/** What has to be known of a node; undefined when there is none. */
+/** The zxids of a node; undefined if it does not exist. */
 export interface NodeZxids {
   mzxidOf(path: string): Zxid | undefined;
   pzxidOf(path: string): Zxid | undefined;
@@ -34,7 +34,7 @@ export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpR
   if (!allSet(dataWatches) || !allSet(existWatches) || !allSet(childWatches)) return false;
   if (!allSet(persistentWatches) || !allSet(persistentRecursiveWatches)) return false;
 
-  // Arm first, tell afterwards: a connection that drops itself over an event must not be armed again after that.
+  // Events are sent last: an event may close the connection, and no watch may be added after that.
   const missed: [type: number, path: string][] = [];
   for (const path of dataWatches) {
     const mzxid = nodes.mzxidOf(path);
@@ -43,7 +43,7 @@ export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpR
     else watches.addData(path, watcher);
   }
   for (const path of existWatches) {
-    // Armed only while the node was missing: that it is there now is news, whenever it came.
+    // The node was missing when the watch was set, so it fires whenever the node was created.
     if (nodes.mzxidOf(path) !== undefined) missed.push([EventType.nodeCreated, path]);
     else watches.addData(path, watcher);
   }

@@ -1,18 +1,18 @@
 /**
- * One table of watches: path ↔ connection with a set of modes per pair. watch-table.ts owns two of these (data and
- * child) and knows which events go where; this file only keeps the pairs (Java: WatchManager with its WatchStats).
+ * One table of watches: pairs of a path and a connection, each with a set of modes (Java: WatchManager with its
+ * WatchStats). watch-table.ts has two of these, for data and for children, and routes events to them.
  *
- * Each pair is one object, linked into the list of its path and entered in the map of its watcher, so that all of
- * these cost the same however many there are: arming again, firing one path's watchers, forgetting one watcher.
+ * Each pair is one object, linked into the list of its path and entered in the map of its watcher, so adding, firing
+ * and removing a watch take constant time.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { invariant } from "../invariant.ts";
 
-/** A connection, as far as watches go. Its identity is the object. */
+/** A connection that holds watches. Compared by identity. */
 export interface Watcher {
   /**
-   * `type` is an EventType. `zxid` is the causing txn's, or {@link ZXID_NONE} for an event made up by setWatches. Must
-   * not set or remove single watches; leaving altogether ({@link WatchTable.removeWatcher}) is allowed.
+   * `type` is an EventType. `zxid` is the causing txn's, or {@link ZXID_NONE} for an event from setWatches. It must not
+   * set or remove single watches, but may call {@link WatchTable.removeWatcher}.
    */
   watchFired(type: number, path: string, zxid: Zxid): void;
 }
@@ -21,10 +21,10 @@ export interface Watcher {
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
 const ANY_MODE = 7;
 
-/** What the table knows of one connection. Kept from its first watch until it leaves. */
+/** The table's record of one connection, from its first watch until it closes. */
 export class WatcherRecord {
   readonly watcher: Watcher;
-  /** The last event it was told of, or was denied: it hears of one change once. */
+  /** The number of the last event that it was sent or denied, so that it gets each change once. */
   lastEvent = 0;
   left = false;
   data: Map<string, Watch> | undefined = undefined;
@@ -50,9 +50,9 @@ export class Watch {
   }
 }
 
-/** Delivers the event at hand to one watcher, once. */
-export interface Teller {
-  tell(record: WatcherRecord): void;
+/** Delivers the current event to one watcher, once. */
+export interface Notifier {
+  notify(record: WatcherRecord): void;
 }
 
 export class WatchIndex {
@@ -144,16 +144,16 @@ export class WatchIndex {
   }
 
   /**
-   * Tells everyone in `head`'s list and takes their standard mode, in one pass. The list is not fit for use until it
-   * returns: `teller` must not come back here.
+   * Notifies every watcher in `head`'s list and removes the one-shot watches, in one pass. The list is inconsistent
+   * until it returns, so `notifier` must not call back into this table.
    */
-  fire(head: Watch, teller: Teller): void {
+  fire(head: Watch, notifier: Notifier): void {
     let kept: Watch | undefined;
     let first: Watch | undefined;
     let watch = head;
     do {
       const next = watch.next;
-      teller.tell(watch.record);
+      notifier.notify(watch.record);
       watch.modes &= this.#kept;
       if (watch.modes === 0) this.#forget(watch);
       else {
@@ -175,11 +175,11 @@ export class WatchIndex {
     if (first !== head) this.#heads.set(head.path, first);
   }
 
-  /** Tells those in `head`'s list who watch recursively: an event below their path. Nothing is consumed. */
-  fireRecursive(head: Watch, teller: Teller): void {
+  /** Notifies the recursive watchers in `head`'s list of an event below their path. No watch is removed. */
+  fireRecursive(head: Watch, notifier: Notifier): void {
     let watch = head;
     do {
-      if ((watch.modes & WatchMode.recursive) !== 0) teller.tell(watch.record);
+      if ((watch.modes & WatchMode.recursive) !== 0) notifier.notify(watch.record);
       watch = watch.next;
     } while (watch !== head);
   }

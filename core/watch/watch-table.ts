@@ -1,10 +1,9 @@
 /**
- * All watches of one server: who is told what when a txn is applied (Java: DataTree's two WatchManagers and its calls
- * of triggerWatch, in the form that modes have since 3.9). Owns the tables, the order of events and the rule that a
- * connection hears of one change once. Leaves to others: sending (a {@link Watcher}'s business), registering atomically
- * with a read (pipeline), catching up after a reconnect (catch-up.ts), printing (dump.ts).
+ * All watches of one server, and which of them a change triggers (Java: DataTree's two WatchManagers and its calls of
+ * triggerWatch, with the modes of 3.9). It decides the order of events, and that a connection gets one event for one
+ * change. A {@link Watcher} sends the events; catch-up.ts restores watches after a reconnect.
  *
- * With nobody watching, an event costs two comparisons.
+ * Without any watches, an event costs two comparisons.
  */
 import { Deque } from "../base/deque.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -14,7 +13,7 @@ import { NO_BUGS } from "../mutants.ts";
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType } from "../protocol/requests.ts";
 import { WatchIndex, WatchMode, WatcherRecord } from "./watch-index.ts";
-import type { Teller, Watch, Watcher } from "./watch-index.ts";
+import type { Notifier, Watch, Watcher } from "./watch-index.ts";
 
 export type { Watcher } from "./watch-index.ts";
 
@@ -27,16 +26,13 @@ export function isWatcherType(value: number): value is WatcherType {
 /** The zxid of an event that no txn caused. */
 export const ZXID_NONE: Zxid = -1 as Zxid;
 
-/**
- * The read check before delivery. `acl` is the number of an access list in the tree's cache: that of the node the event
- * is about.
- */
+/** The ACL check before an event is delivered. `acl` is the id of the changed node's ACL in the tree's cache. */
 export interface ReadCheck {
-  /** Whether nobody needs to be asked: skipACL, or the list lets the world read. Asked once per event. */
+  /** True with skipACL, or if `world:anyone` may read. Called once per event, to save the check for each watcher. */
   anyoneMayRead(acl: number): boolean;
   mayRead(watcher: Watcher, acl: number): boolean;
 }
-/** For those who do not check. */
+/** Allows every event. */
 export const READ_ALL: ReadCheck = { anyoneMayRead: () => true, mayRead: () => true };
 
 export class WatchTable {
@@ -56,20 +52,20 @@ export class WatchTable {
     this.#delivery = new Delivery(check);
   }
 
-  /** True when no event can reach anybody: callers may then skip preparing one. */
+  /** True if there are no watches, so callers may skip preparing an event. */
   get isEmpty(): boolean {
     return this.#data.size === 0 && this.#child.size === 0;
   }
 
-  /** What exists and getData arm. */
+  /** The watch of exists and getData. */
   addData(path: string, watcher: Watcher): void {
     this.#data.add(this.#recordOf(watcher), path, WatchMode.standard);
   }
-  /** What getChildren and getChildren2 arm. */
+  /** The watch of getChildren and getChildren2. */
   addChild(path: string, watcher: Watcher): void {
     this.#child.add(this.#recordOf(watcher), path, WatchMode.standard);
   }
-  /** addWatch. A recursive watch is a data watch only: it never hears of NodeChildrenChanged. */
+  /** addWatch. A recursive watch is a data watch only: it never gets NodeChildrenChanged. */
   addPersistent(path: string, watcher: Watcher, recursive: boolean): void {
     const record = this.#recordOf(watcher);
     if (recursive) {
@@ -124,16 +120,16 @@ export class WatchTable {
   }
 
   /**
-   * The connection is gone, and every watch with it. Must be called for everyone who ever watched. Called from within
-   * `watchFired`, it takes effect when the event at hand has been delivered; the leaver hears no more.
-   * Watches beyond the first `atOnce` are left to {@link removeLeftovers}, and are counted until then.
+   * Removes all watches of a closed connection. It must be called for every watcher that ever set one. Called from
+   * within `watchFired`, it takes effect after the current event, and the watcher gets nothing more. Watches beyond the
+   * first `atOnce` are left to {@link removeLeftovers}, and are counted until then.
    */
   removeWatcher(watcher: Watcher, atOnce: number = Infinity): void {
     const record = this.#records.get(watcher);
     if (record === undefined) return;
     record.left = true;
     if (this.#delivery.busy) {
-      this.#delivery.leavers.push(record);
+      this.#delivery.removedWatchers.push(record);
       return;
     }
     this.#forget(record, atOnce);
@@ -162,7 +158,7 @@ export class WatchTable {
     if (this.#data.size !== 0) this.#fireData(EventType.nodeDeleted, path, zxid, acl);
     else this.#delivery.next();
     if (this.#child.size === 0) return;
-    // Still the same event: whoever heard of it as a data watcher does not hear again as a child watcher.
+    // Still the same event: a connection that got it for a data watch does not get it again for a child watch.
     this.#fireChild(EventType.nodeDeleted, path, zxid, acl);
     this.#fireChildrenChanged(path, zxid, parentAcl);
   }
@@ -268,11 +264,11 @@ export class WatchTable {
   }
 
   #finish(): void {
-    const { leavers } = this.#delivery;
+    const { removedWatchers } = this.#delivery;
     this.#delivery.busy = false;
-    if (leavers.length === 0) return;
-    for (const record of leavers) this.#forget(record);
-    leavers.length = 0;
+    if (removedWatchers.length === 0) return;
+    for (const record of removedWatchers) this.#forget(record);
+    removedWatchers.length = 0;
   }
 }
 
@@ -286,7 +282,7 @@ function* first<T>(count: number, items: Iterable<T>): Generator<T> {
 }
 
 /** The event being delivered. One object, reused, so that firing allocates nothing. */
-class Delivery implements Teller {
+class Delivery implements Notifier {
   readonly #check: ReadCheck;
   /** Counts changes: NodeDeleted in both tables is one. */
   #event = 0;
@@ -296,8 +292,8 @@ class Delivery implements Teller {
   #acl = 0;
   #open = true;
   busy = false;
-  /** Who called `removeWatcher` meanwhile. */
-  readonly leavers: WatcherRecord[] = [];
+  /** The watchers that were removed during this delivery. */
+  readonly removedWatchers: WatcherRecord[] = [];
 
   constructor(check: ReadCheck) {
     this.#check = check;
@@ -317,7 +313,7 @@ class Delivery implements Teller {
     this.#open = this.#check.anyoneMayRead(acl);
   }
 
-  tell(record: WatcherRecord): void {
+  notify(record: WatcherRecord): void {
     if (record.lastEvent === this.#event || record.left) return;
     record.lastEvent = this.#event;
     if (this.#open || this.#check.mayRead(record.watcher, this.#acl)) {

@@ -1,10 +1,9 @@
 /**
- * The last committed txns in memory: what learners that were away for a short time are brought up to date from (Java:
- * ZKDatabase.committedLog). Older ones are read back from the log on disk.
+ * The last committed txns in memory, from which learners that lag a little get their DIFF (Java:
+ * ZKDatabase.committedLog). Older ones are read from the log on disk.
  *
- * Invariant: the entries are one stretch of history without a gap, in zxid order. A list that began above nothing was
- * how learners came to miss the beginning (ZOOKEEPER-4352), so the txn in front of the first entry is known by its
- * zxid, or known to be unknown.
+ * Invariant: the entries are contiguous and in zxid order. The zxid just before the first entry is either known or
+ * marked as unknown, because guessing it made Apache's learners miss txns (ZOOKEEPER-4352).
  */
 import type { Zxid } from "../base/zxid.ts";
 import { counterOf, epochOf } from "../base/zxid.ts";
@@ -108,7 +107,7 @@ export class CommittedLog {
   }
 }
 
-/** Where the last stretch without a gap begins. Between two epochs none can be told. */
+/** Where the last run without a gap begins. A gap between two epochs cannot be detected. */
 function unbrokenFrom(txns: readonly LoggedTxn[]): number {
   for (let i = txns.length - 1; i > 0; i--) {
     const { zxid } = txns[i]!;

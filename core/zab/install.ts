@@ -78,7 +78,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file, repair.isNeeded));
     stats.count("histories_set_aside");
-    // No leader steps down for an observer's epoch. Given a vote later, it would win elections with any data.
+    // Resets the epochs: no leader steps down for an observer's, and with a vote it would win elections with any data.
     if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
     lineage.reset([]);
     yield* adoptLineage(io, host, spans);
@@ -135,7 +135,7 @@ function writing(job: RunningJob, writer: SnapshotWriter, mayAbandon: boolean): 
   };
 }
 
-/** For an observer that kept no log and needs one now: a log could not continue what its disk has. */
+/** Snapshots the tree of an observer that kept no log and needs one now, since its disk is behind its memory. */
 export function installFromMemory(cx: Context, host: RoleHost, done: Installed): Install {
   return installSnapshot(cx, host, { tree: host.state.tree, sessions: new Map(host.state.sessions.committed()) }, done);
 }

@@ -1,8 +1,6 @@
 /**
- * Changing who belongs to the ensemble: what a leader checks of a request, who leads next, and what a new configuration
- * makes of a server (Java: PrepRequestProcessor, case reconfig; Leader.getDesignatedLeader;
- * QuorumPeer.processReconfig). Decisions only: what follows from them is done by the leader, the learner and
- * the server.
+ * The decisions of a reconfiguration: the leader's checks of a request, the next leader, and each server's role
+ * afterwards (Java: PrepRequestProcessor, case reconfig; Leader.getDesignatedLeader; QuorumPeer.processReconfig).
  */
 import type { Address, Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -24,7 +22,7 @@ import type { QuorumView } from "../quorum/view.ts";
 import { CONFIG_PATH } from "../tree/paths.ts";
 import type { Role } from "./role.ts";
 
-/** A notification carries the whole text; a longer one could not be elected with any more. */
+/** An election notification carries the whole configuration, so a longer one would make elections impossible. */
 const TEXT_MAX: number = ELECTION_FRAME_MAX - NOTIFICATION_BYTES_MIN;
 
 /** Voting followers that have been brought up to date and are not late; observers never. */
@@ -74,7 +72,7 @@ export function nextConfig(request: ReconfigRequest, context: ReconfigContext): 
   const { view, zxid } = context;
   const { current, lastSeen, myId } = view;
   if (lastSeen.version !== current.version) return Code.RECONFIGINPROGRESS;
-  // Versions beyond what a number holds are none of ours.
+  // A version beyond 2^53 is inexact, but never equals a real one.
   if (request.curConfigId !== -1 && request.curConfigId !== lastSeen.version) return Code.BADVERSION;
   const wanted = request.newMembers === null ? changed(lastSeen, request) : QuorumConfig.parse(request.newMembers);
   if (wanted === undefined || "error" in wanted) return Code.BADARGUMENTS;
@@ -84,8 +82,8 @@ export function nextConfig(request: ReconfigRequest, context: ReconfigContext): 
   if (wanted.voters.length < (context.standaloneEnabled ? 2 : 1)) return Code.BADARGUMENTS;
   const next = wanted.withVersion(zxid);
   if (utf8Length(next.text()) > TEXT_MAX) return Code.BADARGUMENTS;
-  // Who has just lost its vote is about to leave, and comes back without an acknowledgement to give: the change would
-  // never be agreed to, nor anybody be elected while it is pending.
+  // A server that has just become an observer is about to reconnect, and will not acknowledge. If it counted, the
+  // change might never commit, and no leader could be elected while it is pending.
   const synced = new Set([...context.syncedFollowers].filter((id) => membershipOf(id, current) !== "observer"));
   synced.add(myId);
   return next.containsQuorum(synced) ? next : Code.NEWCONFIGNOQUORUM;
@@ -104,11 +102,11 @@ function changed(base: QuorumConfig, request: ReconfigRequest): QuorumConfig | u
     const match = /^(?:server\.)?(\d{1,15})\s*=\s*(.*)$/.exec(joining);
     if (match === null) return undefined;
     const member = readMember(Number(match[1]), match[2]!);
-    // Nobody else could say where its clients are to go.
+    // A joining server needs a client address.
     if (typeof member === "string" || member.clientAddress === undefined) return undefined;
-    const own = placesOf(member);
+    const own = addressesOf(member);
     for (const other of members.values()) {
-      if (other.id !== member.id && placesOf(other).some((place) => own.includes(place))) return undefined;
+      if (other.id !== member.id && addressesOf(other).some((place) => own.includes(place))) return undefined;
     }
     members.set(member.id, member);
   }
@@ -124,8 +122,8 @@ function listOf(text: string | null): string[] {
     .filter((part) => part !== "");
 }
 
-/** Where it is, but for places that are another one on every machine (Java: QuorumServer.excludedSpecialAddresses). */
-function placesOf(member: Member): Address[] {
+/** Its addresses, without wildcards and loopback (Java: QuorumServer.excludedSpecialAddresses). */
+function addressesOf(member: Member): Address[] {
   const places = [...member.quorumAddresses, ...member.electionAddresses];
   if (member.clientAddress !== undefined) places.push(member.clientAddress);
   return places.filter((place) => !isLocal(place.slice(0, place.lastIndexOf(":"))));
@@ -136,10 +134,10 @@ function isLocal(host: string): boolean {
 }
 
 /**
- * Who leads once `next` is in force. The leader stays if it votes there at the same quorum addresses; else whoever
- * acknowledged the reconfig and the longest run of what was proposed after it, so that least is lost.
+ * The leader once `next` is active. The present one stays if it still votes at the same quorum addresses. Otherwise it
+ * is the voter that acknowledged the reconfig and the most proposals after it, so that the fewest are lost.
  *
- * `later` are the acks of proposals after the reconfig, in zxid order. Without any other candidate the leader is it.
+ * `later` are the ACKs of those proposals, in zxid order. Without another candidate, the present leader is returned.
  */
 export function designatedLeader(
   leader: number,
@@ -148,7 +146,7 @@ export function designatedLeader(
   reconfigAcks: AckSet,
   later: Iterable<AckSet>,
 ): number {
-  if (next.isVoter(leader) && samePlaces(before.members.get(leader), next.members.get(leader))) return leader;
+  if (next.isVoter(leader) && sameAddresses(before.members.get(leader), next.members.get(leader))) return leader;
   let candidates = reconfigAcks.ids().filter((id) => id !== leader && next.isVoter(id) && next.weightOf(id) > 0);
   candidates.sort((a, b) => a - b);
   for (const acks of later) {
@@ -167,27 +165,27 @@ export function membershipOf(id: number, config: QuorumConfig): Membership {
   return config.members.get(id)?.role ?? "participant";
 }
 
-export interface Becoming {
+export interface RoleChange {
   /** What it is from now on. */
   readonly membership: Membership;
-  /** Its role ends: it is to be something else, or somebody else leads. */
+  /** Its role ends, because its membership or the leader changes. */
   readonly ends: boolean;
   /** Who leads, as the reconfig named it; undefined: an election decides, if the role ends. */
   readonly leader: number | undefined;
 }
 
 /**
- * What becomes of a server in role `kind` under `leader` when `after` follows `before`. `designated` is undefined where
- * the configuration came without a commit: with UPTODATE.
+ * The effect of the change from `before` to `after` on a server in role `kind` under `leader`. `designated` is
+ * undefined if the configuration came with UPTODATE and not with a commit.
  */
-export function whatBecomes(
+export function roleAfterReconfig(
   myId: number,
   kind: Role["kind"],
   leader: number,
   before: QuorumConfig,
   after: QuorumConfig,
   designated: number | undefined,
-): Becoming {
+): RoleChange {
   const membership = membershipOf(myId, after);
   const stays = { membership, ends: false, leader };
   if (after.version <= before.version || after.sameMembers(before)) return stays;
@@ -196,12 +194,12 @@ export function whatBecomes(
     designated === undefined
       ? !before.isVoter(leader) ||
         !after.isVoter(leader) ||
-        !samePlaces(before.members.get(leader), after.members.get(leader))
+        !sameAddresses(before.members.get(leader), after.members.get(leader))
       : designated !== leader;
   if (!roleChanges && !leaderChanges) return stays;
   return { membership, ends: true, leader: designated };
 }
 
-function samePlaces(before: Member | undefined, after: Member | undefined): boolean {
+function sameAddresses(before: Member | undefined, after: Member | undefined): boolean {
   return before !== undefined && after !== undefined && before.quorumAddresses.join() === after.quorumAddresses.join();
 }

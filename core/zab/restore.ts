@@ -1,7 +1,7 @@
 /**
- * A restore as one member of an ensemble sees it, from the request to the outcome. The member has the leader hand over to
- * it, and proposes the restored tree as the history of the epoch that a quorum then promises. From there on Zab decides.
- * docs/internals/restore.md has the safety argument.
+ * A restore from a backup, at the member that received the request. The member has the leader hand over to it. Once a
+ * quorum has accepted its epoch, it makes the restored tree that epoch's history, and Zab's synchronization does the
+ * rest. docs/internals/restore.md has the safety argument.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

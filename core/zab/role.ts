@@ -1,7 +1,7 @@
 /**
- * What a server of an ensemble is at one time, and what the roles ask of the server they belong to. The server
- * (server/peer.ts) routes events and owns what outlives a role: the database, the epochs, the view of the ensemble, the
- * clients' port. A role owns its connections to other servers and everything on its way through them.
+ * The interfaces between a member of an ensemble (server/peer.ts) and its current role: leader, follower or observer.
+ * The member routes events, and owns what outlives a role: the database, the epochs, the configuration and the client
+ * port. A role owns its connections to other servers.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -22,9 +22,9 @@ import type { Prng } from "../base/prng.ts";
 import type { CommittedLog } from "./committed-log.ts";
 import type { Restore } from "./restore.ts";
 
-/** A txn on its way: in the log, or on its way there, and not applied. `payload` is its own copy: header, txn, digest. */
+/** A txn that is logged, or being logged, and not yet applied. `payload` is its own copy of header, txn and digest. */
 export interface Proposal {
-  /** Its txn, zxid, time and predicted digest are set. The one a client of this server waits for, where there is one. */
+  /** Its txn, zxid, time and predicted digest are set. If a local client waits for the txn, this is its request. */
   readonly request: Request;
   readonly payload: Uint8Array;
 }
@@ -35,7 +35,7 @@ export interface RoleRepair {
   readonly isNeeded: boolean;
   /** -1 while a repair is needed, so that no election or epoch counts on the history here. */
   readonly reportedZxid: Zxid | undefined;
-  /** This server lacks a history, and counts as an empty one all the same: see server/accepted-loss.ts. */
+  /** This server has lost its history, but counts as an empty one: see server/accepted-loss.ts. */
   readonly countsAsEmpty: boolean;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
   needsSnapshot: boolean;
@@ -55,7 +55,7 @@ export interface RoleHost {
   readonly restore: Restore;
   /** For this role: made new at its beginning, and by {@link replaceDatabase}. */
   readonly state: ServerState;
-  /** Written to by whoever appends; kept from role to role. Replaced by {@link replaceDatabase}. */
+  /** Kept across roles. Replaced by {@link replaceDatabase}. */
   readonly log: TxnLog;
   readonly committedLog: CommittedLog;
   /** The tree came from a snapshot that is ahead of the log. Absent: no. */
@@ -64,38 +64,37 @@ export interface RoleHost {
   /** Forked for this role. */
   readonly prng: Prng;
 
-  /** A txn is committed: into the tree, the sessions, the committed log; the reply, if a client here waits. In zxid order. */
+  /**
+   * Applies a committed txn to the tree, the sessions and the committed log, and answers a local client. In zxid order.
+   */
   apply(cx: Context, proposal: Proposal): void;
-  /** Everything `request` (a sync of a client here) had to wait for is applied. */
+  /** Answers a local client's sync, once the txns before it are applied. */
   answerSync(cx: Context, request: Request): void;
-  /** Clients may come, from now until the role ends. */
+  /** Starts to serve clients, until the role ends. */
   serve(cx: Context): void;
   /** The role has ended. Calls {@link Role.stop}; after that nothing reaches the role any more. */
   leave(cx: Context, reason: string): void;
-  /**
-   * The database is another one from here on (SNAP, TRUNC): a new tree, new sessions, a new log object, an empty
-   * committed log but for what `recovered.committed` has.
-   */
+  /** Replaces the tree, the sessions, the log object and the committed log, after SNAP or TRUNC. */
   replaceDatabase(cx: Context, recovered: Recovered): void;
-  /** The epoch that the settled vote tells others from now on. */
+  /** Sets the epoch in the vote that this server reports to others from now on. */
   setVoteEpoch(epoch: number): void;
   /** Enough was logged: take a snapshot of what is applied. */
   takeSnapshot(cx: Context): void;
-  /** Requests have left the pipeline: who was held back may go on. Once per event, at its end. */
+  /** Requests have left the pipeline, so throttled connections may continue. Called at the end of an event. */
   released(cx: Context): void;
 
-  /** The tree is not the leader's. The role ends, and this server abstains until it has set its history aside. */
+  /** The tree has diverged from the leader's. The role ends, and this server does not vote until it is repaired. */
   onOtherHistory(cx: Context, evidence: string): void;
 
   /** A reconfig with this zxid was proposed to this ensemble, and not to one that the data was copied from. */
   isOwnConfig(version: Zxid): boolean;
   /** A newer configuration was proposed to this server: `view.lastSeen`, kept on disk as well. */
   proposeConfig(cx: Context, config: QuorumConfig): void;
-  /** What was proposed last, and is not in force, never will be. */
+  /** Drops the pending configuration, which will never be committed. */
   withdrawConfig(cx: Context): void;
   /**
-   * `config` is in force. `designated` is the leader a committed reconfig named. True when this server's role or its
-   * leader changes by it: the role then ends through {@link leaveForConfig}, once it has passed the commit on.
+   * Activates `config`. `designated` is the leader that a committed reconfig named. True if this server's role or its
+   * leader changes: the role then ends through {@link leaveForConfig}, once it has passed the commit on.
    */
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean;
   /** Like {@link leave}, but the next role is taken without an election: leading if `designated` is this server. */
@@ -114,9 +113,9 @@ export interface Role {
   readonly epoch: number;
   start(cx: Context): void;
   /**
-   * Ends it: its connections are closed, nothing more is sent, appended or synced. Returns what was handed to the log
-   * and not committed, in zxid order: the server applies it once the log is durable, so that memory is never behind the
-   * log (ZOOKEEPER-2845 and 4712). Requests of clients here that were only forwarded are dropped.
+   * Closes the role's connections; nothing more is sent, appended or synced. Returns the txns that were logged and not
+   * committed, in zxid order. The server applies them once the log is durable, so that memory is never behind the log
+   * (ZOOKEEPER-2845 and 4712). Local requests that were only forwarded are dropped.
    */
   stop(cx: Context): readonly Proposal[];
 
@@ -133,16 +132,16 @@ export interface Role {
   onDrained(cx: Context, conn: ConnId): boolean;
   deadline(): Millis;
   onDeadline(cx: Context): void;
-  /** The end of every event: what was gathered for other servers is handed over. */
+  /** Sends the packets buffered for other servers. Called at the end of every event. */
   flush(cx: Context): void;
 
-  // What clients of this server ask, while it serves. `body` is lent.
+  // Requests of local clients, while the server serves. `body` is valid during the call only.
 
   submitWrite(cx: Context, request: Request, body: Reader): void;
   /** `request.session` is the new session's id; global sessions only. */
   submitCreateSession(cx: Context, request: Request, timeout: Millis): void;
   submitSync(cx: Context, request: Request): void;
-  /** May a client go on with `session` here? Answered now or later, once, unless the role ends before. */
+  /** Asks whether a client may resume `session` here. `answer` is called once, unless the role ends first. */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
   /**
    * When this server last knew that its clients' sessions are renewed: a learner reported them to its leader, or a leader
@@ -161,7 +160,7 @@ export interface Role {
 export interface RoleDescription {
   /** Leading: learners that are connected, by id. */
   readonly learners: readonly LearnerDescription[];
-  /** Learning: who leads. */
+  /** The leader's id. */
   readonly leader: number | undefined;
   /** Leading: syncs that wait for a commit. */
   readonly pendingSyncs?: number;

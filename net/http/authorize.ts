@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { checkAcl, NOBODY } from "../../core/auth/acl.ts";
+import { checkAcl, NO_IDS } from "../../core/auth/acl.ts";
 import { isLoopback } from "../../core/auth/ip-addresses.ts";
 import { SUPER_SCHEME } from "../../core/auth/providers.ts";
 import { Perms, READ_ACL_UNSAFE } from "../../core/protocol/data.ts";
@@ -29,7 +29,7 @@ export function authorize(call: ServingCall, tree: DataTree = call.state.tree): 
   if (!hasAll(call, rootAcl(tree), ids)) throw new CommandError(403, "Not authorized");
   // With an open root any made-up password passes. That must not be a way around a protected client port.
   const verified = ids.some(({ scheme }) => scheme === SUPER_SCHEME || scheme === "x509");
-  if (hasAll(call, rootAcl(tree), NOBODY) && !verified && !clientPortIsOpenTo(call))
+  if (hasAll(call, rootAcl(tree), NO_IDS) && !verified && !clientPortIsOpenTo(call))
     throw refusal("the client port is restricted");
 }
 
@@ -105,7 +105,7 @@ function isReadOnly(acl: readonly Acl[]): boolean {
 
 function nodeAclsApply(call: ServingCall, tree: DataTree): boolean {
   if (call.config.skipAcl || call.caller.ids.some(({ scheme }) => scheme === SUPER_SCHEME)) return false;
-  return hasAll(call, rootAcl(tree), NOBODY);
+  return hasAll(call, rootAcl(tree), NO_IDS);
 }
 
 function rootAcl(tree: DataTree): readonly Acl[] {

@@ -1,5 +1,5 @@
 /** Warns while any client can give itself the right to take a snapshot or restore one. */
-import { checkAcl, NOBODY } from "../../core/auth/acl.ts";
+import { checkAcl, NO_IDS } from "../../core/auth/acl.ts";
 import { AuthProviders } from "../../core/auth/providers.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import type { DataTree } from "../../core/tree/data-tree.ts";
@@ -12,7 +12,7 @@ export function openRootWarning({ admin, server, where }: ServeConfig, tree: Dat
   const commands = (["snapshot", "restore"] as const).filter((name) => admin?.[name]);
   // With skipACL there are no ACLs to get around, and the configuration has its own warning.
   if (commands.length === 0 || server.skipAcl) return undefined;
-  if (!checkAcl(new AuthProviders(server.auth), tree.acl(tree.find("/")), Perms.ADMIN, NOBODY, false)) return undefined;
+  if (!checkAcl(new AuthProviders(server.auth), tree.acl(tree.find("/")), Perms.ADMIN, NO_IDS, false)) return undefined;
   return (
     `${where(`admin.${commands[0]}.enabled`)}: any client can set the ACL of / and then use ${commands.join(" and ")} ` +
     `on all nodes, whatever their ACLs; set ${commands.map((name) => `admin.${name}.enabled=false`).join(" and ")}, ` +

@@ -42,7 +42,7 @@ export class ClientAuth {
     this.#connections = connections;
   }
 
-  /** False when a scheme is enforced that `link` has not used: it was told so and closed. */
+  /** If a scheme is enforced that `link` has not used, sends an error, closes the connection and returns false. */
   enforce(cx: Context, link: ClientLink, xid: number): boolean {
     if (this.#auth.satisfiesEnforcement(link.ids)) return true;
     this.#answer(cx, link, xid, Code.SESSIONCLOSEDREQUIRESASLAUTH);
@@ -135,7 +135,7 @@ export class ClientAuth {
     this.#connections.close(cx, link);
   }
 
-  /** No operation: what `cons` tells of the last one stays. */
+  /** Not counted as the connection's last operation in `cons`. */
   #answer(cx: Context, link: ClientLink, xid: number, err: number, saslToken?: Uint8Array | null): void {
     const w = this.#replies.begin(cx, link.conn, xid, ZXID_ZERO, err);
     if (saslToken !== undefined) w.buffer(saslToken);

@@ -17,7 +17,7 @@ const ZXID_NONE = -1 as Zxid;
 
 /** Reasons for not parsing more of a connection's input; any of them suffices. */
 export const Hold = {
-  /** Its session is being made, or a leader asked about it: a client may pipeline, but must wait. */
+  /** Its session is being created or revalidated. Pipelined requests wait. */
   connecting: 1,
   /** Too many requests in process (globalOutstandingLimit), or too large reads behind a write of its own. */
   outstanding: 2,
@@ -36,16 +36,16 @@ export type LinkPhase =
   | "greeting"
   | "connecting"
   | "open"
-  /** closeSession, an error or the server's will: what is queued goes out, nothing more is parsed. */
+  /** After closeSession, an error or a close by the server: queued output is sent, and no more input is parsed. */
   | "closing";
 
-/** What the parts of the port ask of it, for the connections it keeps. */
+/** The operations of port.ts on connections, for the other files here. */
 export interface ConnectionControl {
-  /** Nothing more happens on `link`. What was written for it goes out, within a time limit if it has a session. */
+  /** Closes `link`. Its queued output is still sent, within a time limit if it has a session. */
   close(cx: Context, link: ClientLink): void;
-  /** One reason less to hold its input: what has come meanwhile is looked at. */
+  /** Clears one {@link Hold}, and parses the buffered input if none is left. */
   release(cx: Context, link: ClientLink, hold: number): void;
-  /** Something was heard of it: its session and its connection live on. */
+  /** The client is alive: renews its session and its connection. */
   touch(cx: Context, link: ClientLink): void;
   /** Sends buffered replies and applies backpressure. */
   flush(cx: Context, link: ClientLink): void;
@@ -58,7 +58,7 @@ export class ClientLink implements Origin {
   readonly frames: FrameBuffer;
   phase: LinkPhase = "greeting";
   session: SessionId = SESSION_NONE;
-  /** The tracker's record of it, once there is a session. */
+  /** The session tracker's record, once there is a session. */
   tracked: Session | undefined = undefined;
   timeout: Millis = 0;
   /** When its session was last renewed: many requests come at one instant. */
@@ -70,11 +70,11 @@ export class ClientLink implements Origin {
   sasl: SaslDriver | null | undefined = undefined;
   closed = false;
   holds = 0;
-  /** The host was asked not to deliver. */
+  /** The host has been asked to stop reading it. */
   paused = false;
   /** Requests without an answer, as flow control counts them: xid > 0. */
   outstanding = 0;
-  /** Writes, barriers and the reads behind them, in order of arrival. */
+  /** Unanswered writes and syncs (barriers), and the reads behind them, in order of arrival. */
   readonly parked: Deque<Request> = new Deque<Request>();
   /** Writes and barriers among them that have no answer yet. */
   inFlight = 0;
@@ -85,10 +85,10 @@ export class ClientLink implements Origin {
   backlog: Backlog | undefined = undefined;
   /** Its client has sent closeSession, and so no longer relies on the session. */
   hasAskedToClose = false;
-  /** Its connect request came without the readOnly byte: so must the answer go. */
+  /** Whether the connect request had the readOnly byte. The response must match. */
   hasReadOnly = true;
 
-  /** When it connected, wall clock; for people. */
+  /** When it connected, by the wall clock. */
   readonly established: Millis;
   packetsReceived = 0;
   packetsSent = 0;
@@ -123,7 +123,7 @@ export class ClientLink implements Origin {
     this.#now = now;
   }
 
-  /** The watch table calls; the event goes out behind what was written before it. */
+  /** Called by the watch table. The event is sent after all earlier output. */
   watchFired(type: number, path: string, zxid: Zxid): void {
     if (!this.closed) this.#notify(this, type, path, zxid);
   }

@@ -1,8 +1,8 @@
 /**
- * Bounds how long a client can take its session for alive. A client does so while bytes arrive, even old ones, so:
+ * Bounds how long a client can believe that its session is alive. It does so while bytes arrive, even old ones, so:
  *
  * - A member serves a global session only while it knows that the leader renews it. That lease lasts two thirds of the
- *   session's timeout, because the client may have been silent for the other third.
+ * session's timeout, because the client may have been silent for the other third.
  * - When the server closes a session's connection, the client gets a short time to read, and then a reset.
  *
  * Apache has neither rule. Its members serve until `syncLimit`, whatever a session's timeout is.
@@ -24,7 +24,7 @@ export class SessionLeases {
   readonly #tickTime: Millis;
   readonly #server: Confirming;
   #bugs: Bugs = NO_BUGS;
-  /** What the server last answered. It is asked again before a lease ends. */
+  /** The last value of {@link Confirming.confirmedAt}. It is read again before a lease ends. */
   #confirmedAt: Millis = 0;
   /** No open connection with a global session has a shorter timeout. */
   #shortest: Millis = Infinity;

@@ -1,4 +1,4 @@
-/** Watch events on their way to clients (Java: NIOServerCnxn.process). */
+/** Encodes watch events and sends them to clients (Java: NIOServerCnxn.process). */
 import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
@@ -26,7 +26,7 @@ export class ClientNotifications {
   readonly #stats: ServerStats;
   readonly #replies: Replies;
   readonly #output: ClientOutput;
-  /** The event at hand, for those whom the watch table calls. */
+  /** The context of the current event, which the watch table does not pass along. */
   cx: Context | undefined;
   bugs: Bugs = NO_BUGS;
   #late: LateEvent[] = [];

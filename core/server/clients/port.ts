@@ -1,7 +1,7 @@
 /**
- * The client port: every connection from its first byte to its last (Java: NIOServerCnxn). Owns admission, framing,
- * four-letter words and flow control; sessions are sessions.ts, requests requests.ts, watch events
- * notifications.ts. turns.ts and output.ts bound the work of a turn.
+ * The client port (Java: NIOServerCnxn): admission of connections, framing, four-letter words and flow control.
+ * Sessions are in sessions.ts, requests in requests.ts and watch events in notifications.ts. turns.ts and output.ts
+ * bound the work in one turn of the event loop.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import { isLoopback } from "../../auth/ip-addresses.ts";
@@ -41,20 +41,20 @@ export type WordAnswer = string | Generator<string> | typeof LATER | undefined;
 /** What a server is to its clients. */
 export type ServerMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
-/** What the port asks of the server it belongs to. */
+/** The server, as the client port sees it. */
 export interface PortServer {
   /** Constant from {@link ClientPort.serve} to {@link ClientPort.unserve}. */
   readonly mode: ServerMode;
   /** Recovery has finished and no stop was requested. */
   readonly serving: boolean;
-  /** A txn to be: prepared, logged, applied, answered. `body` is lent. */
+  /** Submits a write to the pipeline. `body` is valid during the call only. */
   submitWrite(cx: Context, request: Request, body: Reader): void;
   submitCreateSession(cx: Context, request: Request, timeout: Millis): void;
   /** sync: answered when everything submitted before is applied. */
   submitSync(cx: Context, request: Request): void;
   /**
-   * May a client whose password is right go on with `session` here? Answered now or later, once, unless the port
-   * unserves before. From a yes on, requests of the session are this server's to make.
+   * Asks whether a client with the right password may resume `session` here. `answer` is called once, now or later,
+   * unless the port stops serving first. If the session is valid, this server owns it from then on.
    */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
   /** As `Role.confirmedAt`. `now` for a server that needs no other to keep its sessions. */
@@ -68,7 +68,7 @@ export interface PortServer {
 /** What a request begins with, before its type. */
 const XID_BYTES = 4;
 const LENGTH_BYTES = 4;
-/** Refused clients come again at once: one line in this time is enough. */
+/** Refused clients retry at once, so at most one line is logged in this time. */
 const REFUSAL_LOG_INTERVAL: Millis = 10_000;
 
 export class ClientPort implements ConnectionControl {
@@ -90,7 +90,7 @@ export class ClientPort implements ConnectionControl {
   readonly #links = new Map<ConnId, ClientLink>();
   readonly #byHost = new Map<string, number>();
   #refusalLoggedAt: Millis = -Infinity;
-  /** While the server serves; nothing that needs it happens on a connection before. */
+  /** Set while the server serves. No connection needs it before. */
   #state: ServerState | undefined;
   readonly #reader: Reader;
   readonly #wall = (): Millis => this.#notifications.cx?.wall ?? 0;
@@ -141,15 +141,12 @@ export class ClientPort implements ConnectionControl {
     this.#requests.serve(state, reads);
   }
 
-  /**
-   * What was served ends: connections with a session, or on their way to one, are closed. Nothing that was asked is
-   * answered any more; clients find out by asking again, here or elsewhere.
-   */
+  /** Stops serving, and closes the connections that have or await a session. Pending requests get no reply. */
   unserve(cx: Context): void {
     this.#requests.unserve();
     for (const link of this.#links.values()) {
       if (link.phase === "greeting") continue;
-      // The tree that it describes may be replaced.
+      // A four-letter word's answer is read from the tree, which may be replaced now.
       if (link.backlog?.text !== undefined) this.#output.abort(cx, link);
       this.close(cx, link);
       link.parked.clear();
@@ -175,7 +172,7 @@ export class ClientPort implements ConnectionControl {
     for (const [at, links] of this.#timeouts.idle.entries()) yield [at, [...links]];
   }
 
-  /** Makes `cx` the event at hand; the server calls it first in every handler. */
+  /** Sets the context of the current event. The server calls it first in every handler. */
   begin(cx: Context): void {
     this.#notifications.cx = cx;
     this.#timeouts.onEvent(cx, this.#server);
@@ -232,7 +229,7 @@ export class ClientPort implements ConnectionControl {
     else this.#output.onDrained(cx, link);
   }
 
-  /** Ends a hold under which replies waited too. */
+  /** Clears a hold that also delayed replies. */
   #resume(cx: Context, link: ClientLink, hold: number): void {
     if (link.phase === "closing") return;
     link.holds &= ~hold;
@@ -384,7 +381,7 @@ export class ClientPort implements ConnectionControl {
       if (answer === LATER) link.holds |= Hold.word;
       else this.#sendWord(cx, link, answer);
     }
-    // `nc -N` and Apache's own client close their end at once. Read now, that would end the connection before the answer.
+    // `nc -N` and Apache's own client half-close at once. Reading that would end the connection before the answer.
     if (link.holds !== 0) this.#pause(cx, link);
     return true;
   }
@@ -402,7 +399,7 @@ export class ClientPort implements ConnectionControl {
     this.#output.stream(cx, link, answer);
   }
 
-  /** The answer to a word that first had to ask the disk. */
+  /** The answer to a four-letter word that needed disk reads. */
   answerWordLater(cx: Context, link: ClientLink, answer: string | Generator<string>): void {
     if (!link.closed) this.#sendWord(cx, link, answer);
   }
@@ -424,7 +421,7 @@ export class ClientPort implements ConnectionControl {
     }
   }
 
-  // From the pipeline's end
+  // Callbacks from the pipeline
 
   /** A write or a barrier of `request.origin` has been answered. */
   onAnswered(cx: Context, request: Request): void {
@@ -446,7 +443,7 @@ export class ClientPort implements ConnectionControl {
   onRoom(cx: Context): void {
     this.#sessions.upgradeAll(cx);
   }
-  /** Requests have left the pipeline: who was held back may go on. */
+  /** Requests have left the pipeline, so throttled connections may continue. */
   resumeHeld(cx: Context): void {
     this.#requests.resumeHeld(cx);
   }

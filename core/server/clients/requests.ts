@@ -1,7 +1,7 @@
 /**
- * Requests of clients in their order (Java: ZooKeeperServer.processPacket, CommitProcessor's queues per session). A
- * read that nothing holds up is answered straight from the frame; behind a write of the same connection it waits for
- * it. Owns who waits and who is held back; leaves deriving, logging and applying to the pipeline.
+ * Keeps each connection's requests in order, and applies flow control (Java: ZooKeeperServer.processPacket,
+ * CommitProcessor's queues per session). A read is answered straight from the frame, unless it must wait ("is parked")
+ * behind a write of its connection. Writes go to the pipeline.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -41,13 +41,13 @@ export class ClientRequests implements ThrottleSink {
   readonly #connections: ConnectionControl;
   readonly #turns: Turns;
   readonly #heldBack = new Set<ClientLink>();
-  /** Once the server serves; nothing that needs them happens on a connection before. */
+  /** Set once the server serves. No connection needs them before. */
   #state!: ServerState;
   #reads!: Reads;
   #throttle: Throttle | undefined;
   #readOnly = false;
-  /** What is asked here is prepared elsewhere. */
-  #learning = false;
+  /** This server is a learner, so the leader prepares its writes. */
+  #isLearner = false;
   readonly #waitingReader: Reader;
   readonly #arena = new ByteArena();
   #largeBytes = 0;
@@ -81,10 +81,10 @@ export class ClientRequests implements ThrottleSink {
     this.#throttle = this.#config.requestThrottleLimit > 0 ? new Throttle(state, this) : undefined;
     const { mode } = this.#server;
     this.#readOnly = mode === "read-only";
-    this.#learning = mode === "follower" || mode === "observer";
+    this.#isLearner = mode === "follower" || mode === "observer";
   }
 
-  /** Whatever was asked is answered no more. */
+  /** Stops serving. Pending requests get no reply. */
   unserve(): void {
     this.#throttle = undefined;
     this.#heldBack.clear();
@@ -98,7 +98,7 @@ export class ClientRequests implements ThrottleSink {
     this.#heldBack.delete(link);
     for (let i = 0; i < link.parked.length; i++) {
       const request = link.parked.at(i)!;
-      if (!request.done && isAnsweredHere(request)) this.#leave(request);
+      if (!request.done && isAnsweredHere(request)) this.#finish(request);
     }
     link.parked.clear();
   }
@@ -110,7 +110,7 @@ export class ClientRequests implements ThrottleSink {
     if (this.#throttle !== undefined && this.#throttle.deadline() <= cx.now) this.#throttle.pump(cx);
   }
 
-  // From the first look at a frame to where it goes
+  // Dispatch
 
   /** Whether the turn has room for the request. If not, `link` is held. Consumes `reader`, which stands at the header. */
   hasTurn(link: ClientLink, reader: Reader, size: number): boolean {
@@ -124,12 +124,12 @@ export class ClientRequests implements ThrottleSink {
     const xid = reader.int();
     const type = reader.int();
     if (reader.failed) return this.#connections.close(cx, link);
-    // A session that is closing has no more say: what comes after closeSession is dropped.
+    // Requests after closeSession are dropped.
     if (link.tracked!.closing) return;
     if (type === OpCode.auth || type === OpCode.sasl) this.#turns.spend(workOf(type, size));
     if (type === OpCode.auth) return this.#auth.onAuth(cx, link, xid, reader);
     if (type === OpCode.sasl) return this.#auth.onSasl(cx, link, xid, reader);
-    // Not before: kazoo repeats a login that leads nowhere until its session is over.
+    // Auth packets do not renew the session: kazoo repeats a failing login until its session expires.
     this.#connections.touch(cx, link);
     if (!this.#auth.enforce(cx, link, xid)) return;
     if (!this.#admitLarge(size)) {
@@ -143,7 +143,7 @@ export class ClientRequests implements ThrottleSink {
     }
     if (this.#throttle !== undefined) {
       if (xid > 0) link.outstanding++;
-      const request = this.#wait(cx, link, xid, type, reader);
+      const request = this.#copyRequest(cx, link, xid, type, reader);
       this.#noteLarge(request, size);
       this.#throttle.push(cx, request);
     } else if (READS.has(type) && (link.parked.length === 0 || this.#state.bugs.readsOvertakeWrites)) {
@@ -152,14 +152,14 @@ export class ClientRequests implements ThrottleSink {
     this.#limitOutstanding(link);
   }
 
-  /** A request that has to wait for something: a write for the disk, others behind one. */
+  /** Queues a write, or a read behind a write. */
   #submit(cx: Context, link: ClientLink, xid: number, type: number, reader: Reader, size: number): void {
     if (xid > 0) link.outstanding++;
-    if (READS.has(type)) this.#park(cx, link, this.#wait(cx, link, xid, type, reader), size);
+    if (READS.has(type)) this.#park(cx, link, this.#copyRequest(cx, link, xid, type, reader), size);
     else this.#dispatch(cx, link, new Request(link, link.session, xid, type, cx.now), reader, size);
   }
 
-  /** A request that is no read: answered from here in its turn, or passed on. */
+  /** Passes a write or a sync to the pipeline, or refuses it. */
   #dispatch(cx: Context, link: ClientLink, request: Request, body: Reader, size: number): void {
     const { type } = request;
     if (type === OpCode.closeSession && link.tracked!.local) return this.#endLocal(cx, link, request);
@@ -176,12 +176,12 @@ export class ClientRequests implements ThrottleSink {
     }
     this.#turns.spend(workOf(type, size));
     if (type === OpCode.closeSession) link.hasAskedToClose = true;
-    // Elsewhere prepare does this, in the same event.
-    if (this.#learning && type === OpCode.closeSession) this.#state.sessions.setClosing(link.session);
+    // On a leader or a standalone server, prepare does this in the same event.
+    if (this.#isLearner && type === OpCode.closeSession) this.#state.sessions.setClosing(link.session);
     this.#server.submitWrite(cx, request, body);
   }
 
-  /** What a write is answered instead of becoming a transaction. */
+  /** The error code with which a write is refused before it gets a zxid, or OK. */
   #refusalOf(cx: Context, link: ClientLink, type: number, body: Reader): number {
     if (this.#readOnly) return Code.NOTREADONLY;
     if (type === OpCode.sync) return Code.OK;
@@ -202,13 +202,13 @@ export class ClientRequests implements ThrottleSink {
     else this.#park(cx, link, request, 0);
   }
 
-  #wait(cx: Context, link: ClientLink, xid: number, type: number, reader: Reader): Request {
+  #copyRequest(cx: Context, link: ClientLink, xid: number, type: number, reader: Reader): Request {
     const request = new Request(link, link.session, xid, type, cx.now);
     request.body = this.#arena.keep(reader.bytes, reader.offset, reader.end);
     return request;
   }
 
-  /** Whatever `link` asks from now on is answered after `request`. */
+  /** Queues `request`: later requests of `link` are answered after it. */
   #park(cx: Context, link: ClientLink, request: Request, size: number): void {
     this.#stats.inProcess++;
     link.parked.push(request);
@@ -220,7 +220,7 @@ export class ClientRequests implements ThrottleSink {
       link.parkedBytes += request.replyBytes;
     }
     this.#noteLarge(request, size);
-    // What comes out of the throttle may be of a client that has stopped reading since.
+    // The client may have stopped reading while the request was in the throttle.
     if ((link.holds & NO_REPLIES) !== 0) this.answerParked(cx, link);
   }
 
@@ -236,7 +236,7 @@ export class ClientRequests implements ThrottleSink {
     this.#largeBytes += size;
   }
 
-  #leave(request: Request): void {
+  #finish(request: Request): void {
     this.#stats.inProcess--;
     this.#forgetLarge(request);
   }
@@ -256,11 +256,11 @@ export class ClientRequests implements ThrottleSink {
 
   // Answers
 
-  /** A write or a barrier of `request.origin` has been answered: what waited behind it on this connection goes on. */
+  /** A write or a sync has been answered, so the reads behind it on its connection can run. */
   onAnswered(cx: Context, request: Request): void {
     const link = request.origin as ClientLink | undefined;
     if (link === undefined) return;
-    this.#leave(request);
+    this.#finish(request);
     if (link.closed) return;
     if (request.moved) return this.#connections.close(cx, link);
     if (request.xid > 0) link.outstanding--;
@@ -269,27 +269,27 @@ export class ClientRequests implements ThrottleSink {
     if (!this.#state.bugs.wakeUpLost || link.parked.length !== 2) this.answerParked(cx, link);
   }
 
-  /** A write that will never be durable. What became of it must not be guessed: its connection is closed. */
+  /** A write will never be durable. Its connection is closed, so that the client treats the outcome as unknown. */
   onLost(cx: Context, request: Request): void {
     const link = request.origin as ClientLink | undefined;
     if (link === undefined) return;
-    this.#leave(request);
+    this.#finish(request);
     if (!link.closed) this.#connections.close(cx, link);
   }
 
-  /** What has waited long enough on `link`: everything up to the first write or barrier that is still on its way. */
+  /** Answers the queued requests of `link`, up to the first write or sync that is still in the pipeline. */
   answerParked(cx: Context, link: ClientLink): void {
     for (let next = link.parked.peek(); next !== undefined; next = link.parked.peek()) {
       if (link.phase === "closing") return;
       if (isAnsweredHere(next)) {
-        // With a write behind it, it cannot wait: the write must neither be answered first, nor be seen by it.
+        // A read with a write behind it cannot wait: it must be answered before that write, and must not see it.
         if (link.inFlight === 0) {
           if (!this.#mayReply(link, next)) return this.#releaseParked(link);
         } else if ((link.holds & Hold.drain) !== 0 && unsent(cx, link) > REPLY_QUEUE_MAX_BYTES) {
           return this.#closeUnread(cx, link);
         }
         link.parkedBytes -= next.replyBytes;
-        if (!next.done) this.#leave(next);
+        if (!next.done) this.#finish(next);
         this.#answerHere(cx, link, next);
       } else if (!next.done) break;
       link.parked.shift();
@@ -323,7 +323,7 @@ export class ClientRequests implements ThrottleSink {
     for (let i = 0; i < link.parked.length; i++) {
       const request = link.parked.at(i)!;
       if (request.done) continue;
-      this.#leave(request);
+      this.#finish(request);
       request.done = true;
     }
   }
@@ -356,7 +356,7 @@ export class ClientRequests implements ThrottleSink {
     else this.#park(cx, link, request, 0);
   }
 
-  /** Nothing is in front of what `link` asks now, and it reads what it is told. */
+  /** `link` has no queued request and no backpressure. */
   #mayAnswer(link: ClientLink): boolean {
     return link.parked.length === 0 && (link.holds & NO_REPLIES) === 0;
   }
@@ -373,10 +373,10 @@ export class ClientRequests implements ThrottleSink {
   /** Large reads hold their connection so that no write follows them, and they can wait for a turn. */
   #isOverLimit(link: ClientLink): boolean {
     if (link.parkedBytes > this.#state.limits.parkedReplyBytes) return true;
-    return link.outstanding > 0 && this.#inside > this.#config.globalOutstandingLimit;
+    return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
   }
 
-  get #inside(): number {
+  get #inProcess(): number {
     return Math.max(this.#stats.inProcess, this.#throttle?.length ?? 0);
   }
 
@@ -384,7 +384,7 @@ export class ClientRequests implements ThrottleSink {
   resumeHeld(cx: Context): void {
     this.#throttle?.pump(cx);
     if (this.#heldBack.size === 0) return;
-    // Who is released may be held back again at once.
+    // Copied, because a released connection may be held again at once.
     const held = [...this.#heldBack];
     for (const link of held) {
       if (this.#isOverLimit(link)) continue;
@@ -438,7 +438,7 @@ function unsent(cx: Context, link: ClientLink): number {
   return cx.queued(link.conn) + (link.backlog?.size ?? 0);
 }
 
-/** Nothing but its answer comes of it. */
+/** Whether a request changes no data. */
 export function isRead(type: number): boolean {
   return READS.has(type) || type === OpCode.sync;
 }

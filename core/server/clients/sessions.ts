@@ -37,12 +37,12 @@ export class ClientSessions {
   readonly #prng: Prng;
   readonly #connections: ConnectionControl;
   readonly #leases: SessionLeases;
-  /** The one connection each session speaks through, or wants to. */
+  /** Each session's connection, which may still be in its handshake. */
   readonly #bySession = new Map<SessionId, ClientLink>();
   #state: ServerState | undefined;
   #throttle!: ConnectionThrottle;
-  /** Whose session is being asked about in the event at hand. */
-  #asking: ClientLink | undefined;
+  /** The connection whose call of `revalidate` has not returned yet. */
+  #revalidating: ClientLink | undefined;
 
   constructor(
     config: ServerConfig,
@@ -137,15 +137,14 @@ export class ClientSessions {
   }
 
   /**
-   * Also what a server gives that can write nothing, whether local sessions are enabled or not: it can give no others.
-   * The client of a read-only one finds its session gone once there is a leader, and begins anew; one that came while the
-   * disk was full keeps it ({@link upgradeAll}).
+   * A server that cannot write also creates local sessions, even if they are disabled. A session from a read-only
+   * server ends once there is a leader. One created while the disk was full becomes global ({@link upgradeAll}).
    */
   #createLocal(cx: Context, link: ClientLink): void {
     const { sessions } = this.#state!;
     const session = sessions.createLocal(link.timeout, cx.now);
     this.#bind(link, session, sessions.local.get(session));
-    this.#welcome(cx, link);
+    this.#accept(cx, link);
     link.packetsSent++;
   }
 
@@ -167,24 +166,24 @@ export class ClientSessions {
     this.#bind(link, id, undefined);
     link.phase = "connecting";
     link.holds |= Hold.connecting;
-    this.#asking = link;
+    this.#revalidating = link;
     this.#server.revalidate(cx, id, link.timeout, (then, valid) => this.#onRevalidated(then, link, valid));
-    this.#asking = undefined;
+    this.#revalidating = undefined;
   }
 
-  /** May come long after the question: the client may have left, and come back on another connection. */
+  /** May come much later: the client may have reconnected meanwhile. */
   #onRevalidated(cx: Context, link: ClientLink, valid: boolean): void {
     if (link.closed || link.phase !== "connecting") return;
     if (!valid) return this.#refuse(cx, link);
     this.#resumed(cx, link, this.#state!.sessions.ensure(link.session, link.timeout, cx.now));
     // Answered synchronously: the parse loop is still running.
-    if (this.#asking === link) link.holds &= ~Hold.connecting;
+    if (this.#revalidating === link) link.holds &= ~Hold.connecting;
     else this.#connections.release(cx, link, Hold.connecting);
   }
 
   #resumed(cx: Context, link: ClientLink, session: Session): void {
     this.#bind(link, session.id, session);
-    this.#welcome(cx, link);
+    this.#accept(cx, link);
     link.packetsSent++;
   }
 
@@ -194,19 +193,19 @@ export class ClientSessions {
     this.#bySession.set(id, link);
   }
 
-  /** The session exists, durably; the conversation may begin. An upgrade has no connection that waits for it. */
+  /** The session is durable, so the connect response is sent. The upgrade of a local session has no response. */
   onCreated(cx: Context, request: Request): void {
     const link = request.origin as ClientLink | undefined;
     if (link === undefined) return;
     this.#stats.inProcess--;
     if (link.closed || link.phase !== "connecting") return;
     this.#stats.latency(cx.now - request.receivedAt, true);
-    this.#welcome(cx, link);
+    this.#accept(cx, link);
     link.replied(0, OpCode.createSession, request.zxid, cx.now - request.receivedAt);
     this.#connections.release(cx, link, Hold.connecting);
   }
 
-  #welcome(cx: Context, link: ClientLink): void {
+  #accept(cx: Context, link: ClientLink): void {
     link.phase = "open";
     this.#connections.touch(cx, link);
     this.#respond(cx, link, link.timeout, link.session, sessionPassword(link.session));
@@ -256,8 +255,8 @@ export class ClientSessions {
   }
 
   /**
-   * What a write of a local session needs before it may go on. An ephemeral must belong to a session that all servers
-   * know: its createSession goes ahead of it. Otherwise the code that the write is answered with.
+   * Checks a write of a local session, and returns OK or its error code. An ephemeral needs a global session, so the
+   * session is upgraded first by a createSession.
    */
   admitLocal(cx: Context, link: ClientLink, type: number, body: Reader): number {
     const { bugs } = this.#state!;
@@ -278,7 +277,7 @@ export class ClientSessions {
     return true;
   }
 
-  /** A local session's client has said that it ends, and everything it asked before is answered. */
+  /** Ends a local session after its closeSession and all earlier requests are answered. */
   endLocal(cx: Context, link: ClientLink): void {
     this.#state!.sessions.local.remove(link.session);
     this.onClosed(cx, link.session);

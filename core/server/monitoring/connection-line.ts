@@ -39,7 +39,7 @@ const OPS: Readonly<Record<number, string>> = {
   [OpCode.closeSession]: "CLOS",
 } satisfies Record<Exclude<OpCode, Unnamed>, string>;
 
-/** Interest bits: reading is 1; the connection that asks has none left. */
+/** The number in brackets is Java's NIO interest set: 1 while reading, and 0 for the connection that asks. */
 export function connectionLine(link: ClientLink, form: "brief" | "full", asking: boolean): string {
   const interest = asking ? 0 : link.paused ? 4 : 1;
   const counts = `queued=${link.outstanding},recved=${link.packetsReceived},sent=${link.packetsSent}`;

@@ -1,7 +1,4 @@
-/**
- * What four-letter words answer (Java: FourLetterCommands and org.apache.zookeeper.server.command). Recognising them is
- * port.ts's, what they look at belongs to others.
- */
+/** The answers to four-letter words (Java: FourLetterCommands and org.apache.zookeeper.server.command). */
 import type { Address, Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";
@@ -164,7 +161,7 @@ function configuration(source: WordSource, { config }: ServerState): string {
   return `${text}${source.view === undefined ? "" : ensembleConfiguration(source.view, config)}`;
 }
 
-/** The text of the configuration in force ends it, without a line feed. */
+/** Ends with the text of the active configuration, without a line feed. */
 function ensembleConfiguration(view: QuorumView, { ensemble }: ServerState["config"]): string {
   const me = view.current.members.get(view.myId) ?? view.lastSeen.members.get(view.myId);
   const ports = (addresses: readonly Address[] = []): string => addresses.map(portOf).join("|");

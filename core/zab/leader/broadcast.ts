@@ -1,9 +1,9 @@
 /**
- * An established leader's txns: proposed to its followers and logged here at the same time, acknowledged by a quorum,
- * committed in zxid order (Java: Leader.propose, processAck, tryToCommit, ProposalRequestProcessor,
- * AckRequestProcessor, CommitProcessor). Numbering and validating is the pipeline's prepare stage, whose sink this is.
+ * Zab's broadcast phase at the leader: each txn is proposed to the followers and logged here at the same time,
+ * acknowledged by a quorum, and committed in zxid order (Java: Leader.propose, processAck, tryToCommit,
+ * ProposalRequestProcessor, AckRequestProcessor, CommitProcessor). The txns come from the pipeline's prepare stage.
  *
- * The leader's own acknowledgement comes from its log like any follower's, when the txn is durable.
+ * The leader acknowledges a txn like any follower, when it is durable in its own log.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -31,7 +31,7 @@ import type { SyncedFollowers } from "../reconfig.ts";
 import { LeaderReconfigGate, designatedLeader } from "../reconfig.ts";
 import type { Proposal, RoleHost } from "../role.ts";
 
-/** A sync that waits for everything proposed before it: a client's here, or one behind a learner. */
+/** A sync that waits for all earlier proposals. It is from a local client (`request`) or from a learner (`link`). */
 interface Barrier {
   readonly after: Zxid;
   readonly request: Request | undefined;
@@ -58,7 +58,7 @@ export class Broadcast implements TxnSink, LogSink {
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
   #ending: Ending | undefined;
-  /** Bytes logged and not durable: up to a zxid, and from there on. */
+  /** Bytes logged and not durable: up to {@link #backlogMark}, and after it. */
   #backlogBefore = 0;
   #backlogSince = 0;
   #backlogMark: Zxid = ZXID_ZERO;
@@ -102,7 +102,7 @@ export class Broadcast implements TxnSink, LogSink {
   get ending(): Ending | undefined {
     return this.#ending;
   }
-  /** Oldest first: what a learner that is brought up to date now still lacks. */
+  /** Oldest first. A learner that finishes synchronizing is sent these. */
   proposalAt(index: number): Proposal {
     return this.#proposals.at(index);
   }
@@ -129,8 +129,8 @@ export class Broadcast implements TxnSink, LogSink {
   }
 
   /**
-   * Followers may commit what this server's disk does not take, and clients go on: a leader that is as far behind as no
-   * learner may be had better not lead. Counted in two parts, so that one falls away when the disk has passed it.
+   * Followers can commit without the leader's disk, so its backlog could grow without bound. The leader steps down when
+   * that exceeds the limit for a learner's queue. It is counted in two parts, and the older is dropped once durable.
    */
   #boundBacklog(zxid: Zxid, length: number): void {
     if (this.#log.waiting === 0) {
@@ -158,7 +158,7 @@ export class Broadcast implements TxnSink, LogSink {
     if (this.#proposals.acknowledge(id, zxid)) this.#commitReady(cx);
   }
 
-  /** `id` has logged everything it was sent up to `zxid`, as it said before its history counted. */
+  /** Counts the ACKs up to `zxid` that `id` sent before it got UPTODATE. */
   acknowledgeAll(cx: Context, id: number, zxid: Zxid): void {
     let any = false;
     for (let i = 0; i < this.#proposals.length; i++) {
@@ -169,7 +169,7 @@ export class Broadcast implements TxnSink, LogSink {
     if (any) this.#commitReady(cx);
   }
 
-  /** `id` has left: what it has acknowledged counts no more. */
+  /** `id` has disconnected, so its ACKs no longer count. */
   withdraw(id: number): void {
     this.#proposals.withdraw(id);
   }
@@ -185,7 +185,7 @@ export class Broadcast implements TxnSink, LogSink {
     this.#host.takeSnapshot(cx);
   }
   onLogFull(cx: Context): void {
-    // Others may have what is lost here, and will commit it: this server cannot answer as if it had not been.
+    // Followers may have the lost txns and commit them, so this server cannot report them as failed.
     cx.halt(EXIT_UNEXPECTED_ERROR, `no room for the transaction log: ${this.#host.log.failure}`);
   }
   onLogEmptied(): void {
@@ -217,7 +217,7 @@ export class Broadcast implements TxnSink, LogSink {
     if (this.#barriers.length > 0) this.#answerBarriers(cx);
   }
 
-  /** The new configuration is in force, here and on every learner that receives the commit. */
+  /** Activates the new configuration, here and on every learner that receives the commit. */
   #activate(cx: Context, proposal: PendingProposal): void {
     const config = configIn(proposal.request);
     const designated = this.#designate(config, proposal);
@@ -227,7 +227,7 @@ export class Broadcast implements TxnSink, LogSink {
     if (changes) this.#ending = { kind: "reconfig", designated };
   }
 
-  /** The next leader: what was proposed after the reconfig carries acknowledgements for both configurations. */
+  /** Chooses the next leader from the ACKs of the reconfig and of the proposals after it. */
   #designate(config: QuorumConfig, { set }: PendingProposal): number {
     const { view, myId } = this.#host;
     invariant(set !== undefined, "a reconfig needs a quorum of both configurations");
@@ -241,14 +241,14 @@ export class Broadcast implements TxnSink, LogSink {
 
   // Syncs
 
-  /** Answers `request`, a sync of a client here, once all proposed before it is applied: at once if it is. */
+  /** Answers a local client's sync once all earlier proposals are applied. */
   sync(cx: Context, request: Request): void {
     if (this.#proposals.length === 0) return this.#host.answerSync(cx, request);
     this.#barriers.push({ after: this.#lastProposed, request, link: undefined });
   }
   /** The same for a client of a learner. */
   syncLearner(cx: Context, link: LearnerLink): void {
-    if (this.#proposals.length === 0) return this.#table.tell(cx, link, PacketType.sync, ZXID_ZERO);
+    if (this.#proposals.length === 0) return this.#table.sendPacket(cx, link, PacketType.sync, ZXID_ZERO);
     this.#barriers.push({ after: this.#lastProposed, request: undefined, link });
   }
 
@@ -258,11 +258,11 @@ export class Broadcast implements TxnSink, LogSink {
       if (barrier === undefined || barrier.after > this.#lastCommitted) return;
       this.#barriers.shift();
       if (barrier.request !== undefined) this.#host.answerSync(cx, barrier.request);
-      else if (barrier.link!.isLive) this.#table.tell(cx, barrier.link!, PacketType.sync, ZXID_ZERO);
+      else if (barrier.link!.isLive) this.#table.sendPacket(cx, barrier.link!, PacketType.sync, ZXID_ZERO);
     }
   }
 
-  // The rest
+  // Events
 
   /** Whether something was committed since the last call. */
   takeReleased(): boolean {
@@ -282,14 +282,14 @@ export class Broadcast implements TxnSink, LogSink {
     return this.#log.onDiskDone(cx, op, outcome);
   }
 
-  /** What is in the log, or on its way there, and not committed. */
+  /** Returns the proposals that were not committed. */
   stop(): readonly Proposal[] {
     this.#ending ??= { kind: "leave", reason: "stopped" };
     return this.#proposals.takeAll();
   }
 }
 
-/** What the reconfig's txn makes the content of the configuration node. */
+/** The configuration in a reconfig txn. */
 function configIn(request: Request): QuorumConfig {
   const txn = request.txn!;
   invariant(txn.type === OpCode.reconfig && txn.data !== null, "a reconfig brings a configuration");

@@ -1,11 +1,11 @@
 /**
- * Brings one learner to where its leader is (Java: LearnerHandler.syncFollower, Leader.startForwarding): the tree first
- * where it needs that, then the txns after it, from the log on disk while the committed log does not reach back far
- * enough, then from the committed log. Which way is sync-plan.ts's decision.
+ * Synchronizes one learner (Java: LearnerHandler.syncFollower, Leader.startForwarding). It sends a snapshot if needed,
+ * then the later txns: from the log on disk until the in-memory committed log reaches back far enough, then from that.
+ * sync-plan.ts chooses between DIFF, TRUNC and SNAP.
  *
- * Each txn goes as PROPOSAL and COMMIT. It ends in the very event in which nothing committed is left to send: there the
- * leader queues NEWLEADER, what is still outstanding, and everything that follows. No more is sent than the network
- * takes, so what waits for one learner stays bounded however far behind it is.
+ * Each txn is sent as PROPOSAL and COMMIT. In the event in which no committed txn is left to send, the leader also
+ * queues NEWLEADER and the outstanding proposals, so none is missed. Sending obeys backpressure, so a learner's queue
+ * stays bounded however far behind it is.
  */
 import type { Context, Millis, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -29,9 +29,9 @@ import type { RoleHost } from "../role.ts";
 import type { SyncPlan } from "./sync-plan.ts";
 import { planSync } from "./sync-plan.ts";
 
-/** Records between two looks at how many bytes they came to. */
+/** Snapshot records written between two checks of the batch size. */
 const RECORDS_PER_STEP = 8;
-/** When to look again for what the log on disk does not have yet. */
+/** The delay before reading the log again for txns that are not on disk yet. */
 const LOG_TAIL_RETRY: Millis = 20;
 const LOG_TAIL_RETRIES = 100;
 /** Above this a scratch buffer is given back. */
@@ -48,7 +48,7 @@ export class CatchUp {
   readonly #w = new Writer(1024);
   #state: "begun" | "busy" | "done" | "failed" = "begun";
   #failure = "";
-  /** Was it told by which way? Until then the tree is still possible. */
+  /** DIFF, TRUNC or SNAP has been sent. Until then the leader can still switch to SNAP. */
   #announced = false;
   /** The learner has the leader's history up to here, once all that was sent has arrived. */
   #sent: Zxid;
@@ -82,11 +82,11 @@ export class CatchUp {
   get failure(): string {
     return this.#failure;
   }
-  /** How far the learner has come by what was sent. */
+  /** The last zxid that was sent. */
   get sent(): Zxid {
     return this.#sent;
   }
-  /** For the limits on how many may be under way. */
+  /** For the limits on concurrent syncs. */
   get isSnapshot(): boolean {
     return this.#tree !== undefined;
   }
@@ -168,7 +168,7 @@ export class CatchUp {
 
   #beginDisk(cx: Context, from: Zxid): void {
     const { config, ensemble } = this.#host;
-    // Half of the time that the learner waits. The tree is in memory.
+    // Falls back to SNAP after half of the learner's timeout, since the tree is in memory.
     if (!this.#announced) this.#turnAt = cx.now + Math.ceil((ensemble.initLimit * config.tickTime) / 2);
     const tail = new LogTail(config, from, this.#host.state.bugs, this.#host.state.limits.logChunkBytes);
     this.#tail = tail;
@@ -177,13 +177,14 @@ export class CatchUp {
       (io) => tail.open(io),
       (then, sizes) => {
         if (this.#followsSnapshot) tail.skipFirstPass();
-        if (!this.#announced && this.#isTooMuch(sizes)) this.#beginSnapshot(then, "a snapshot is smaller than the log");
+        if (!this.#announced && this.#prefersSnapshot(sizes))
+          this.#beginSnapshot(then, "a snapshot is smaller than the log");
         else this.#readBatch(then, tail);
       },
     );
   }
 
-  /** Sends what comes next, as much as one event may, and sees to it that there is a next time. */
+  /** Sends the next batch, and schedules the one after it. */
   #sendNext(cx: Context): void {
     this.#turnAt = Infinity;
     if (cx.queued(this.#link.conn) > this.#queueBytes) return this.#send(cx);
@@ -191,7 +192,7 @@ export class CatchUp {
     else if (this.#host.committedLog.reaches(this.#sent)) this.#writeCommitted();
     else return this.#sendFromDisk(cx);
     this.#send(cx);
-    // Where too much is queued the host says when there is room again.
+    // If too much is queued, `onDrained` continues.
     if (this.#state === "busy" && cx.queued(this.#link.conn) <= this.#queueBytes) this.#turnAt = cx.now;
   }
 
@@ -273,15 +274,17 @@ export class CatchUp {
     else this.#fail(`the log on disk lacks the committed txns after ${formatZxid(this.#sent)}`);
   }
 
-  /** What it lacks is committed, but the log has it in memory yet. */
+  /** The next txns are committed, but not yet written to the log file. */
   #onDiskEnd(cx: Context): void {
     if (this.#ends++ < LOG_TAIL_RETRIES) this.#turnAt = cx.now + LOG_TAIL_RETRY;
     else if (this.#announced) this.#fail(`the log on disk ends with ${formatZxid(this.#sent)}`);
     else this.#beginSnapshot(cx, "the log on disk ends too early");
   }
 
-  /** Java: a log that is longer than a share of the newest snapshot is not worth it; 0 means that there is no limit. */
-  #isTooMuch(disk: TailSizes): boolean {
+  /**
+   * As in Java, SNAP is preferred if the logs exceed snapshotSizeFactor times the newest snapshot. 0 means no limit.
+   */
+  #prefersSnapshot(disk: TailSizes): boolean {
     const limit = disk.snapshotBytes * this.#host.ensemble.snapshotSizeFactor;
     return limit > 0 && disk.logBytes > limit;
   }

@@ -1,11 +1,11 @@
 /**
- * Discovery: on which epoch a leader and a quorum agree, and whether that quorum lets it lead (Java:
- * Leader.getEpochToPropose, waitForEpochAck, StateSummary). leader.ts sends the packets; nothing here
- * knows of connections: what a server has said holds also after its connection is gone.
+ * Zab's discovery phase at the leader: choosing the new epoch, and counting the ACKEPOCHs ("promises") for it (Java:
+ * Leader.getEpochToPropose, waitForEpochAck, StateSummary). leader.ts sends the packets. A server's answer still counts
+ * after its connection closes.
  *
- * While a reconfiguration is pending both configurations have a say: it may be in force elsewhere, and a leader that uses only that one
- * must not come to the same epoch. (Java asks for the one in force.) The leader itself must vote in one of them, and be
- * part of each quorum (ZOOKEEPER-1270).
+ * While a reconfiguration is pending, both configurations need a quorum: the new one may be active elsewhere, and a
+ * leader that uses only that one must not choose the same epoch. (Java uses only the active one.) The leader itself
+ * must vote in one of them, and be part of each quorum (ZOOKEEPER-1270).
  */
 import type { Zxid } from "../../base/zxid.ts";
 import type { Bugs } from "../../mutants.ts";
@@ -16,8 +16,8 @@ import type { QuorumView } from "../../quorum/view.ts";
 import { EPOCHS_AHEAD_MAX } from "../../storage/epochs.ts";
 
 /**
- * Why a server that says this of itself cannot be a learner here; undefined when it can. `mine` is the last epoch that this
- * one has accepted: a number that is far beyond it is an error in a file, and would use up all epochs that there are.
+ * Why the sender of `info` cannot be a learner here; undefined if it can. `mine` is this server's acceptedEpoch. An
+ * epoch far beyond it comes from a corrupt file, and would use up the available epochs.
  */
 export function whyRefused(info: LearnerInfo, accepted: number, view: QuorumView, mine: number): string | undefined {
   // Unreleased versions are refused rather than guessed at.
@@ -28,13 +28,13 @@ export function whyRefused(info: LearnerInfo, accepted: number, view: QuorumView
   return undefined;
 }
 
-/** Of two servers the one whose summary is larger must not follow the other. */
+/** A server must not follow a leader whose summary is smaller than its own. */
 export interface StateSummary {
   readonly currentEpoch: number;
   readonly lastZxid: Zxid;
 }
 
-/** - `newer`: it knows of txns that may be committed and are not the leader's: it must not follow. */
+/** `newer`: the learner has txns that may be committed and that the leader lacks, so it must not follow. */
 export type PromiseOutcome = "counted" | "not-counted" | "newer";
 
 export class Discovery {
@@ -46,13 +46,13 @@ export class Discovery {
   readonly #proposers = new Set<number>();
   #fixed = false;
   readonly #promisers = new Set<number>();
-  /** Promised as well, and have what the leader lacks. */
+  /** Voters that have promised, and are ahead of the leader. */
   readonly #ahead = new Set<number>();
-  /** Have accepted the epoch, but not for this leader. */
+  /** Voters that had already accepted the epoch, possibly for another leader. */
   readonly #taken = new Set<number>();
   #promised = false;
 
-  /** `configs` have a say, each with a quorum of its own; `summary` is the leader's. */
+  /** Each of `configs` needs a quorum. `summary` is the leader's. */
   constructor(configs: readonly QuorumConfig[], myId: number, summary: StateSummary, bugs: Bugs) {
     this.#bugs = bugs;
     this.#configs = configs;
@@ -60,7 +60,7 @@ export class Discovery {
     this.#summary = summary;
   }
 
-  /** The epoch, once a quorum has said what it accepted before. */
+  /** The new epoch, once a quorum has reported its acceptedEpoch. */
   get epoch(): number | undefined {
     return this.#fixed ? this.#epoch : undefined;
   }
@@ -74,7 +74,7 @@ export class Discovery {
     return !this.#promised && this.#isQuorum(new Set([...this.#promisers, ...this.#taken]));
   }
 
-  /** `id` has accepted epochs up to `accepted`. What comes after the epoch is fixed changes nothing. */
+  /** `id` has accepted epochs up to `accepted`. Ignored once the epoch is chosen. */
   propose(id: number, accepted: number): void {
     if (this.#fixed) return;
     const step = this.#bugs.epochReused && accepted > 0 ? 0 : 1;
@@ -84,8 +84,8 @@ export class Discovery {
   }
 
   /**
-   * `id` has accepted the epoch; `currentEpoch` is -1 where it had done so before. Once there is a quorum no history is
-   * compared any more: whatever a later one has, this quorum's history is the one to go on with.
+   * `id` has accepted the epoch; `currentEpoch` is -1 if it had done so before. Once there is a quorum, histories are
+   * no longer compared: the leader's history is final.
    */
   promise(id: number, currentEpoch: number, lastZxid: Zxid): PromiseOutcome {
     if (currentEpoch === -1) this.#taken.add(id);
@@ -101,9 +101,10 @@ export class Discovery {
   }
 
   /**
-   * Without the voters that promised and have nothing that the leader lacks there is no quorum anywhere: so whatever others have
-   * beyond it was never committed, nor will be, and their promises are as good as any. Else one that is to get its vote by a
-   * pending change, and has the last txn, could neither lead the servers that have not heard of the change nor be led.
+   * True if every quorum includes a voter that has promised and is not ahead of the leader. Then no txn beyond the
+   * leader's history was or will be committed, so the promises of voters that are ahead count too. Otherwise a server
+   * that has the last txn, and votes only in a pending configuration, could neither follow nor lead the servers that do
+   * not know that configuration.
    */
   #isComplete(): boolean {
     return this.#configs.every(

@@ -1,10 +1,9 @@
 /**
- * The leading server (Java: Leader): agrees with a quorum on an epoch, has its learners brought up to date, becomes
- * established when a quorum has its history, then numbers and commits the ensemble's txns (Zab's phases 1 to 3). This
- * file has the phases; the learners' connections are learner-handler.ts's, what an established leader does with txns
- * broadcast.ts's, how a learner is brought up to date catch-up.ts's.
+ * The leader's phases (Java: Leader; Zab's phases 1 to 3). It agrees on an epoch with a quorum, synchronizes its
+ * learners, is established once a quorum has its history, and then broadcasts. The learners' connections are in
+ * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
- * The role ends at the end of an event only, so that no caller finds it gone in the middle.
+ * The role ends only at the end of an event, so it never disappears under a caller.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -29,11 +28,11 @@ import type { LearnerEvents } from "./learner-handler.ts";
 import type { Proposal, Role, RoleDescription, RoleHost } from "../role.ts";
 
 /**
- * - `discovering`: a quorum's accepted epochs are awaited;
- * - `accepting`: the new epoch is on its way to the disk;
- * - `promising`: a quorum's promises are awaited;
- * - `restoring`: a restored tree is on its way to the disk, as the history of this epoch;
- * - `synchronizing`: a quorum's acknowledgements of the history;
+ * - `discovering`: waits for a quorum's FOLLOWERINFO;
+ * - `accepting`: writes the new acceptedEpoch;
+ * - `promising`: waits for a quorum's ACKEPOCH;
+ * - `restoring`: writes a restored tree, as the history of this epoch;
+ * - `synchronizing`: waits for a quorum's ACK of NEWLEADER;
  * - `established`; `ended`.
  */
 type Phase = "discovering" | "accepting" | "promising" | "restoring" | "synchronizing" | "established" | "ended";
@@ -51,23 +50,23 @@ export class Leader implements Role, LearnerEvents {
   readonly #early: readonly EarlyConnection[];
   readonly #learners: Learners;
   #phase: Phase = "discovering";
-  /** When the phase must be over: infinity once established. */
+  /** The phase's timeout. Infinity once established. */
   #phaseEnds: Millis = Infinity;
   #ending: Ending | undefined;
 
-  /** A restored tree on its way to the disk, or that of an observer that kept no log until it got a vote. */
+  /** The write of a restored tree, or of the tree of a former observer that kept no log. */
   #install: Install | undefined;
   /** How much of it was written at the last ping. */
   #written = 0;
-  /** Stores the lineage with this leader's epoch. */
+  /** Writes the lineage file (storage/lineage.ts) with this leader's epoch. */
   #recording: RunningJob | undefined;
-  /** What this server had when the role began. */
+  /** This server's epoch and last zxid when the role began. */
   readonly #summary: StateSummary;
   readonly #discovery: Discovery;
   #began: Millis = 0;
   #epoch = 0;
   #newLeaderAcks: AckSet | undefined;
-  /** currentEpoch and the lineage are durable here: this server's own acknowledgement of its history. */
+  /** currentEpoch and the lineage file are durable, which is the leader's own ACK of NEWLEADER. */
   #adopted = false;
 
   #broadcast: Broadcast | undefined;
@@ -111,7 +110,7 @@ export class Leader implements Role, LearnerEvents {
     });
   }
 
-  /** No epoch is agreed on without this server: by now it has on its disk what it will vouch for. */
+  /** Adds this server's own acceptedEpoch, without which no epoch is chosen. Its history is durable by now. */
   #propose(cx: Context): void {
     if (this.#host.state.bugs.restoreWithoutPromise && this.#restoresUnpromised(cx)) return;
     const { myId, config, epochs, restore, view } = this.#host;
@@ -181,7 +180,7 @@ export class Leader implements Role, LearnerEvents {
 
   deadline(): Millis {
     const install = this.#install?.job.wakeAt ?? Infinity;
-    // Nothing else is looked after any more.
+    // An ending role waits only for the install.
     if (this.isEnding) return install;
     const log = this.#broadcast?.deadline() ?? Infinity;
     return Math.min(this.#phaseEnds, this.#pingAt, log, install, this.#learners.deadline());
@@ -202,7 +201,7 @@ export class Leader implements Role, LearnerEvents {
     this.#learners.flush(cx);
     const ending = this.#ending ?? this.#broadcast?.ending;
     if (ending === undefined) return;
-    // Memory and disk are two histories just now: the next role needs one.
+    // Memory and disk differ until the install is done, so no other role may begin.
     if (this.#install?.abandon(cx) === false) return;
     // A client that was answered in this event still gets the answer.
     this.#host.replies.flush(cx);
@@ -243,8 +242,9 @@ export class Leader implements Role, LearnerEvents {
   }
 
   /**
-   * A voter that came after the epoch was fixed has promised a later one, to a leader that did not get further: it could
-   * not follow before the next election (in Java it tries for ever). So there is one, and what it promised counts.
+   * A voter that connected after the epoch was chosen has accepted a later one, from a leader that then failed. It
+   * cannot follow before the next election (in Java it retries forever). So the leader accepts that epoch and steps
+   * down.
    */
   #stepDownFor(cx: Context, id: number, accepted: number): void {
     this.#host.epochs.setAccepted(cx, accepted, () => this.#end(`server ${id} has promised epoch ${accepted} before`));
@@ -255,7 +255,7 @@ export class Leader implements Role, LearnerEvents {
     if (epoch === undefined || this.#phase !== "discovering") return;
     this.#phase = "accepting";
     this.#epoch = epoch;
-    // Durable before any learner hears of it: this server is the first that promises.
+    // Durable before any learner is sent it.
     this.#host.epochs.setAccepted(cx, epoch, (then, ok) => {
       if (this.#phase !== "accepting") return;
       if (!ok) return this.#end("the new epoch cannot be written to disk");
@@ -296,7 +296,7 @@ export class Leader implements Role, LearnerEvents {
     const { config, view, myId, state, epochs, lineage, disk, prng } = this.#host;
     this.#beginPhase(cx, "synchronizing");
     const { current, lastSeen } = view;
-    // The first configuration of all has to become one that others can be newer than.
+    // The initial configuration has version 0. It gets a real one, so that later ones can be compared with it.
     if (config.reconfigEnabled && current.version === ZXID_ZERO && lastSeen.version === ZXID_ZERO) {
       this.#host.proposeConfig(cx, current.withVersion(packZxid(this.#epoch, 0)));
     }
@@ -325,7 +325,7 @@ export class Leader implements Role, LearnerEvents {
   onProgress(cx: Context): void {
     if (this.#phase !== "restoring" && this.#phase !== "synchronizing") return;
     this.#beginPhase(cx, this.#phase);
-    this.#learners.excuseWaiting(cx);
+    this.#learners.extendWaits(cx);
   }
 
   onAdopted(cx: Context, link: LearnerLink): void {
@@ -336,8 +336,8 @@ export class Leader implements Role, LearnerEvents {
   }
 
   /**
-   * What it has acknowledged counts for as long as it is there: when it comes again it may be told to cut that back, and its
-   * disk may come again as another server's, whose myid was wrong. (Java goes on counting.)
+   * A learner's ACKs count only while it is connected. When it returns it may have to truncate those txns, and its disk
+   * may return under another id, if its myid was wrong. (Java keeps counting them.)
    */
   onLeft(id: number): void {
     if (this.#host.state.bugs.oldAcksCount) return;
@@ -345,7 +345,7 @@ export class Leader implements Role, LearnerEvents {
     this.#broadcast?.withdraw(id);
   }
 
-  /** A quorum has this leader's history, durable: all of it is committed, and it may be added to. */
+  /** Once a quorum has this leader's history durable, all of it is committed, and broadcast can begin. */
   #considerEstablished(cx: Context): void {
     if (this.#phase !== "synchronizing" || !this.#adopted || !this.#newLeaderAcks!.complete) return;
     const host = this.#host;
@@ -354,7 +354,7 @@ export class Leader implements Role, LearnerEvents {
     this.#phase = "established";
     this.#phaseEnds = Infinity;
     cx.facts.established(this.#epoch, state.tree.lastProcessedZxid);
-    // Only the first epoch of all may be asked to begin elsewhere.
+    // testingonly.initialZxid applies only to the very first epoch.
     const counter = this.#summary.currentEpoch === 0 ? ensemble.initialCounter : 0;
     // A restored tree has a zxid of this epoch already.
     if (epochOf(state.tree.lastProcessedZxid) < this.#epoch)
@@ -372,7 +372,7 @@ export class Leader implements Role, LearnerEvents {
     this.#learners.serve(cx, this.#broadcast);
   }
 
-  // Time
+  // Timers
 
   get #pingInterval(): Millis {
     return Math.max(1, Math.floor(this.#host.config.tickTime / 2));
@@ -392,8 +392,7 @@ export class Leader implements Role, LearnerEvents {
     this.#learners.onPingTime(cx, this.#broadcast?.lastProposed ?? this.#host.state.tree.lastProcessedZxid);
     if (this.#phase !== "established" || this.#pings % 2 !== 0) return;
     const { view, myId, ensemble, state } = this.#host;
-    // What learners sent on for a session before they heard of its end has arrived within half of that time, or they are
-    // given up.
+    // Ended sessions are kept for twice syncLimit: a learner's late requests arrive within syncLimit, or it is dropped.
     if (ensemble.localSessionsEnabled && this.#pings % (4 * ensemble.syncLimit) === 0) state.sessions.ended.turn();
     if (!view.containsQuorum(this.#learners.supporters(cx, myId))) this.#end("a quorum no longer supports this leader");
   }
@@ -407,7 +406,7 @@ export class Leader implements Role, LearnerEvents {
     this.#ending ??= { kind: "leave", reason };
   }
 
-  // What clients of this server ask
+  // Requests of local clients
 
   submitWrite(cx: Context, request: Request, body: Reader): void {
     this.#open()?.prepare.prepare(cx, request, body);

@@ -1,9 +1,8 @@
 /**
- * The learners' connections at their leader: the handshake, synchronization, packets and timeouts of
- * each (Java: LearnerHandler, Leader.LearnerCnxAcceptor). On which epoch is agreed, and when the leader is established,
- * is leader.ts's.
+ * The leader's connections to its learners: the handshake, synchronization, packets and timeouts of each (Java:
+ * LearnerHandler, Leader.LearnerCnxAcceptor). leader.ts chooses the epoch, and decides when the leader is established.
  *
- * A learner's garbage, lateness or refusal ends its connection with one line in the log, and nothing else.
+ * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -31,21 +30,21 @@ import { LearnerRequests } from "./learner-requests.ts";
 import { LearnerTable } from "./learner-table.ts";
 import type { LearnerDescription, RoleHost } from "../role.ts";
 
-/** What the learners' packets change for their leader. */
+/** The leader's callbacks for its learners' packets. */
 export interface LearnerEvents {
-  /** `link` has sent its id, and that it accepted epochs up to `accepted`. */
+  /** `link` has sent its id and its acceptedEpoch. */
   onAnnounced(cx: Context, link: LearnerLink, accepted: number): void;
-  /** `link` has accepted the epoch. Why it must be turned away, if it must. */
+  /** `link` has sent ACKEPOCH. Returns a reason if it must be disconnected. */
   onPromised(cx: Context, link: LearnerLink, currentEpoch: number): string | undefined;
-  /** `link` has the leader's history, durable. */
+  /** `link` has acknowledged NEWLEADER. */
   onAdopted(cx: Context, link: LearnerLink): void;
   /** A follower has received or stored more of a snapshot. */
   onProgress(cx: Context): void;
-  /** The server `id` asks to lead the next epoch. Why it may not, if it may not. */
+  /** The server `id` asks to lead the next epoch. Returns a reason if it may not. */
   onLeadRequested(id: number): string | undefined;
-  /** The connection of the server `id`, which may have a vote, is over. */
+  /** The follower `id` has disconnected. */
   onLeft(id: number): void;
-  /** The role is about to end: nothing that comes from learners matters any more. */
+  /** The role is about to end, so learners' packets are ignored. */
   readonly isEnding: boolean;
 }
 
@@ -64,7 +63,7 @@ export class Learners {
     this.table = new LearnerTable(host.ensemble.learnerQueueBytes);
   }
 
-  // What the leader decides
+  // Steps that the leader triggers
 
   /** The epoch is agreed and durable here: waiting learners get LEADERINFO. */
   beginEpoch(cx: Context, epoch: number): void {
@@ -80,7 +79,7 @@ export class Learners {
     this.table.send(cx, link, w);
   }
 
-  /** This leader's history is the one to follow: waiting learners are synchronized. */
+  /** Starts to synchronize the learners that wait for it. */
   catchUpAll(cx: Context): void {
     for (const link of this.table.links) if (link.state === "promised") this.catchUp(cx, link);
   }
@@ -89,7 +88,7 @@ export class Learners {
     link.state = "catching-up";
     link.catchUp = new CatchUp(this.#host, this.table, link, (then) => this.#afterCatchUp(then, link));
     link.catchUp.start(cx);
-    if (link.observer && this.#isOneTooMany(link.catchUp)) return this.drop(cx, link, "too many concurrent syncs");
+    if (link.observer && this.#exceedsSyncLimit(link.catchUp)) return this.drop(cx, link, "too many concurrent syncs");
     this.#afterCatchUp(cx, link);
   }
 
@@ -104,33 +103,36 @@ export class Learners {
   upToDate(cx: Context, link: LearnerLink): void {
     const broadcast = this.#broadcast!;
     link.state = "synced";
-    // It had nothing to say while it waited for others.
+    // Restarts its timeout: it sent nothing while it waited for a quorum.
     this.#heard(cx, link);
-    this.table.tell(cx, link, PacketType.upToDate, ZXID_NONE);
+    this.table.sendPacket(cx, link, PacketType.upToDate, ZXID_NONE);
     if (link.acknowledged < broadcast.begin) link.acknowledged = broadcast.begin;
-    // It may have acknowledged proposals before what it says counted (ZOOKEEPER-4685).
+    // Its ACKs from before UPTODATE count now (ZOOKEEPER-4685).
     if (!link.observer) broadcast.acknowledgeAll(cx, link.id, link.acknowledged);
   }
 
-  /** Learners that wait for this leader's disk, or for another learner, have nothing to say meanwhile. */
-  excuseWaiting(cx: Context): void {
+  /**
+   * Extends the timeout of learners that are silent because they wait for this leader's disk, or for another learner.
+   */
+  extendWaits(cx: Context): void {
     for (const link of this.table.links) {
       if (link.state === "promised" || link.state === "acknowledged") this.#extendWait(cx, link);
-      if (link.state === "promised" && link.takesExtensions) this.table.tell(cx, link, PacketType.ping, ZXID_NONE);
+      if (link.state === "promised" && link.takesExtensions)
+        this.table.sendPacket(cx, link, PacketType.ping, ZXID_NONE);
     }
   }
 
-  /** It follows everything that was proposed, so the next leader's history is not behind any other. */
+  /** Sent after all proposals, so that the next leader's history is not behind any other. */
   announceHandover(cx: Context, designated: number): void {
     for (const link of this.table.links) {
-      if (link.isLive && link.takesExtensions) this.table.tell(cx, link, PacketType.handOver, designated as Zxid);
+      if (link.isLive && link.takesExtensions) this.table.sendPacket(cx, link, PacketType.handOver, designated as Zxid);
     }
   }
 
   drop(cx: Context, link: LearnerLink, why: string): void {
     if (link.state === "closed") return;
     cx.facts.log("warn", "closing a learner's connection", { learner: link.id, remote: link.remote, why });
-    this.#leaves(link);
+    this.#onLeaving(link);
     this.#close(cx, link);
   }
 
@@ -139,7 +141,7 @@ export class Learners {
     this.table.close(cx, link, this.#host.state.bugs.droppedLearnerKeepsQueue ? undefined : this.#ticks(1));
   }
 
-  #leaves(link: LearnerLink): void {
+  #onLeaving(link: LearnerLink): void {
     this.#stopCatchUp(link);
     if (isFollower(link)) this.#leader.onLeft(link.id);
   }
@@ -169,7 +171,7 @@ export class Learners {
     this.table.add(new LearnerLink(conn, from, dataMax, silentUntil, supportsUntil));
   }
 
-  /** False, as in the others: not a learner's. */
+  /** Like the other event handlers, returns false if the connection is not a learner's. */
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): boolean {
     const link = this.table.find(conn);
     if (link === undefined) return false;
@@ -194,7 +196,7 @@ export class Learners {
     if (link.state !== "closed" && link.state !== "arriving") {
       cx.facts.log("warn", "a learner disconnected", { learner: link.id, remote: link.remote, cause });
     }
-    this.#leaves(link);
+    this.#onLeaving(link);
     this.table.onClosed(cx, link);
     return true;
   }
@@ -225,7 +227,7 @@ export class Learners {
 
   /** The end of an event. */
   flush(cx: Context): void {
-    this.table.handOver(cx);
+    this.table.sendShared(cx);
     for (const link of this.table.takeOverrun()) this.drop(cx, link, "its send queue is full");
   }
 
@@ -239,9 +241,9 @@ export class Learners {
     if (cx.queued(link.conn) > this.#host.ensemble.learnerQueueBytes)
       return this.drop(cx, link, "its send queue is full");
     if (link.catchUp?.takeReadProgress() === true) {
-      // Neither side has anything else to say meanwhile, and each would give up on the other.
+      // Neither side sends anything during a long read of the log, so both would time out.
       this.#extendWait(cx, link);
-      this.table.tell(cx, link, PacketType.ping, ZXID_NONE);
+      this.table.sendPacket(cx, link, PacketType.ping, ZXID_NONE);
     }
     if (cx.now > link.silentUntil) return this.drop(cx, link, "it timed out");
     if (link.state !== "synced" || link.observer) return;
@@ -253,7 +255,7 @@ export class Learners {
     }
   }
 
-  // Bringing up to date
+  // Synchronization
 
   #afterCatchUp(cx: Context, link: LearnerLink): void {
     switch (link.catchUp?.state) {
@@ -266,15 +268,14 @@ export class Learners {
   }
 
   /**
-   * In the event in which the learner's history is the committed one. What is outstanding follows NEWLEADER: Java's 3.8
-   * forgets at NEWLEADER what it was proposed before, and breaks when that is committed before
-   * UPTODATE (ZOOKEEPER-4394).
+   * Called in the event in which the last committed txn was sent. Outstanding proposals follow NEWLEADER: Apache 3.8
+   * forgets earlier proposals at NEWLEADER, and fails if they are committed before UPTODATE (ZOOKEEPER-4394).
    */
   #startForwarding(cx: Context, link: LearnerLink): void {
     const sent = link.catchUp!.sent;
     link.catchUp = undefined;
     const w = new Writer(1024);
-    writePacket(w, PacketType.newLeader, packZxid(this.#epoch, 0), encodeUtf8(this.#configToTell.text()));
+    writePacket(w, PacketType.newLeader, packZxid(this.#epoch, 0), encodeUtf8(this.#configToSend.text()));
     if (this.#host.state.bugs.newleaderJumpsQueue) writeCommittedAfter(w, this.#host.committedLog, sent);
     const outstanding = link.observer ? 0 : (this.#broadcast?.outstanding ?? 0);
     for (let i = 0; i < outstanding; i++) {
@@ -283,24 +284,24 @@ export class Learners {
     }
     this.table.send(cx, link, w);
     this.table.goLive(link);
-    // Whether it acknowledges what it was sent to catch up is its own affair.
+    // The learner need not acknowledge the txns of its synchronization.
     link.acknowledged = this.#broadcast?.lastCommitted ?? ZXID_ZERO;
     link.silentUntil = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
 
   /**
-   * In force at the learner from UPTODATE on. A leader that is about to begin completes what was proposed before it;
-   * later a proposed configuration is in force when it is committed, and comes to the learner with what else is
-   * outstanding. (Java tells it in both cases: one server alone may then go by a configuration that no quorum has
+   * The configuration that NEWLEADER carries, which the learner activates at UPTODATE. A new leader completes a pending
+   * reconfig, so it sends that one. An established leader sends the active one, and a pending one follows as a
+   * proposal. (Java sends the pending one in both cases, so one server may activate a configuration that no quorum has
    * agreed to.)
    */
-  get #configToTell(): QuorumConfig {
+  get #configToSend(): QuorumConfig {
     const { current, lastSeen } = this.#host.view;
     return this.#broadcast === undefined ? lastSeen : current;
   }
 
-  /** Only observers are turned away for it: nothing depends on them. */
-  #isOneTooMany({ isSnapshot }: CatchUp): boolean {
+  /** Only observers are refused for this limit, since no quorum needs them. */
+  #exceedsSyncLimit({ isSnapshot }: CatchUp): boolean {
     const { maxConcurrentSnapSyncs, maxConcurrentDiffSyncs } = this.#host.ensemble;
     let count = 0;
     for (const { catchUp } of this.table.links) if (catchUp !== undefined && catchUp.isSnapshot === isSnapshot) count++;
@@ -312,9 +313,9 @@ export class Learners {
     link.catchUp = undefined;
   }
 
-  // What learners say
+  // Packets from learners
 
-  /** Why its connection must be closed, if it must. */
+  /** Returns a reason if the connection must be closed. */
   #onPacket(cx: Context, link: LearnerLink): string | undefined {
     const { type } = link.stream;
     switch (link.state) {
@@ -393,7 +394,7 @@ export class Learners {
       link.state = "acknowledged";
       return this.#leader.onAdopted(cx, link);
     }
-    // Of what it was sent to catch up: that was committed long ago.
+    // ACKs during the synchronization are for txns that are already committed.
     if (!link.isLive || link.observer) return;
     if (link.state === "forwarding" && this.#broadcast === undefined && this.#host.state.bugs.firstAckMustBeNewleader)
       link.state = "acknowledged";
@@ -409,7 +410,7 @@ export class Learners {
     link.supportsUntil = Math.max(link.supportsUntil, cx.now + this.#ticks(syncLimit));
   }
 
-  /** What is sent to it leaves this server, or it waits for others: its silence means nothing. */
+  /** Restarts the timeout of a learner that is receiving data or waiting for others, and so has nothing to send. */
   #extendWait(cx: Context, link: LearnerLink): void {
     link.silentUntil = cx.now + this.#ticks(this.#host.ensemble.initLimit);
   }
@@ -418,7 +419,7 @@ export class Learners {
     return count * this.#host.config.tickTime;
   }
 
-  // What the leader asks
+  // Queries
 
   /** Voting learners that are connected and not silent, and `myId`. */
   supporters(cx: Context, myId: number): Set<number> {
@@ -468,7 +469,7 @@ function writeCommittedAfter(w: Writer, log: CommittedLog, sent: Zxid): void {
   }
 }
 
-/** A function, for the compiler does not see that a call in between may have closed it. */
+/** A function, because the compiler's narrowing does not know that a call in between may have closed the link. */
 function isClosed(state: LinkState): boolean {
   return state === "closed";
 }

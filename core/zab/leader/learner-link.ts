@@ -1,7 +1,4 @@
-/**
- * A leader's end of the connection to one learner: its id, progress and timeouts (Java:
- * LearnerHandler's fields). What its packets mean is leader.ts's, what it is sent together with others learner-table.ts's.
- */
+/** The leader's state for one learner's connection: its id, progress and timeouts (Java: LearnerHandler's fields). */
 import type { Address, ConnId, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";
@@ -9,16 +6,16 @@ import { PacketStream } from "../../protocol/quorum-packets.ts";
 import type { CatchUp } from "./catch-up.ts";
 
 /**
- * The way of a learner, in this order:
+ * A learner's states, in order:
  * - `arriving`: has not sent its id;
- * - `announced`: has, and waits for the epoch (LEADERINFO);
- * - `invited`: was told the epoch, its promise (ACKEPOCH) is awaited;
- * - `promised`: waits until enough others have;
- * - `catching-up`: is sent what it lacks;
- * - `forwarding`: was sent NEWLEADER, and everything proposed from then on;
- * - `acknowledged`: has it all durable, and waits for UPTODATE;
- * - `synced`: may serve;
- * - `closed`: its connection was closed here, the host has not said so yet.
+ * - `announced`: has sent it, and waits for LEADERINFO;
+ * - `invited`: was sent LEADERINFO, and its ACKEPOCH is awaited;
+ * - `promised`: has sent ACKEPOCH, and waits for a quorum;
+ * - `catching-up`: is being sent a DIFF, TRUNC or SNAP;
+ * - `forwarding`: was sent NEWLEADER, and gets every proposal;
+ * - `acknowledged`: has acknowledged NEWLEADER, and waits for UPTODATE;
+ * - `synced`: may serve clients;
+ * - `closed`: closed by the leader, and the host's close event is still to come.
  */
 export type LinkState =
   | "arriving"
@@ -31,7 +28,7 @@ export type LinkState =
   | "synced"
   | "closed";
 
-/** Serves sessions, as far as the tracker knows: compared by identity, so a learner that returns is another one. */
+/** A learner as the owner of sessions. Compared by identity, so a learner that reconnects is a new owner. */
 export interface SessionOwner {
   readonly learner: number;
 }
@@ -45,28 +42,28 @@ export class LearnerLink {
   // From FOLLOWERINFO or OBSERVERINFO
   id = -1;
   observer = false;
-  /** Not a Java server: cuts its log as it should. */
+  /** Not Apache's server, so it truncates its log exactly. */
   isVivarium = false;
   takesExtensions = false;
   takesLineage = false;
   owner: SessionOwner = { learner: -1 };
-  /** From ACKEPOCH: where its history ended. */
+  /** From ACKEPOCH: its last zxid. */
   lastZxid: Zxid = ZXID_ZERO;
-  /** The same: it had promised the epoch before. */
+  /** From ACKEPOCH: it had already accepted this epoch. */
   isAgain = false;
 
   catchUp: CatchUp | undefined;
-  /** How much of what is shared by all learners of its kind in this event it has, or must not have. */
-  handedOver = 0;
-  /** Bytes sent since the host was last asked how many wait. */
-  sentUnasked = 0;
+  /** The offset up to which it has been sent, or must skip, this event's shared packets (learner-table.ts). */
+  sharedSent = 0;
+  /** Bytes sent since its queue length was last checked. */
+  sentSinceCheck = 0;
 
   heardAt: Millis = 0;
-  /** Nothing heard until then: it is given up. */
+  /** It is dropped if it sends nothing until then. */
   silentUntil: Millis;
   /** It counts as a supporter of this leader until then. */
   supportsUntil: Millis;
-  /** Its last acknowledgement, and one that is awaited: proposed at the latest then. */
+  /** Its last ACK, the zxid that it must acknowledge next within syncLimit, and since when. */
   acknowledged: Zxid = ZXID_ZERO;
   awaited: Zxid = ZXID_ZERO;
   awaitedSince: Millis = Infinity;

@@ -1,9 +1,7 @@
 /**
- * What a synced learner asks for its clients: writes, syncs, sessions that come back, sessions that are alive (Java:
- * LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession, LearnerSyncRequest). Each method
- * says why the connection must be closed, if it must.
- *
- * A forwarded request does not keep its session alive: only the table in a PING's reply does.
+ * Handles the packets that a synced learner sends for its clients: forwarded writes and syncs, session revalidations
+ * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
+ * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
  */
 import type { Context } from "../../actor.ts";
 import { Reader } from "../../jute/reader.ts";
@@ -52,7 +50,7 @@ export class LearnerRequests {
       case OpCode.createSession: {
         const timeout = body.int();
         if (body.failed || timeout < 0) return "it asks for a session without a timeout";
-        // Known from here on, so that what its client asks next finds it; in the tree when the txn is.
+        // Tracked at once, so that the client's next request finds the session before this txn is applied.
         this.#state.sessions.ensure(session, timeout, cx.now);
         this.#state.sessions.setOwner(session, link.owner);
         this.#broadcast.prepare.prepareCreateSession(cx, request, timeout);
@@ -60,7 +58,7 @@ export class LearnerRequests {
       }
       default:
         this.#broadcast.prepare.prepare(cx, request, body);
-        // By now it is known whose session it is.
+        // After prepare, which gives an unowned session its owner.
         if (!this.#state.bugs.requestsNotHeard) this.#state.sessions.heardThrough(link.owner, session, cx.now);
         return undefined;
     }

@@ -1,7 +1,8 @@
 /**
- * The learners of a leader, and what they are sent (Java: Leader.learners, forwardingFollowers, observingLearners,
- * LearnerHandler.queuedPackets). What all learners of a kind get is encoded once, gathered for the length of an event
- * and handed over at its end; what one learner gets alone goes at once, after what it shares with others.
+ * A leader's learners, and the sending of packets to them (Java: Leader.learners, forwardingFollowers,
+ * observingLearners, LearnerHandler.queuedPackets). Packets for all followers, or all observers, are encoded once into
+ * a shared buffer, which is sent at the end of the event. A packet for one learner is sent at once, after the shared
+ * packets so far.
  */
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -17,25 +18,25 @@ export class LearnerTable {
   #links: readonly LearnerLink[] = [];
   readonly #forFollowers = new Writer(1024);
   readonly #forObservers = new Writer(0);
-  readonly #alone = new Writer(1024);
+  readonly #scratch = new Writer(1024);
   #observersLive = 0;
   #followersLive = 0;
-  /** Learners that did not keep up with what they are sent, for the leader to close. */
+  /** Learners whose send queue is full, for the leader to close. */
   #overrun: LearnerLink[] = [];
 
-  /** `queueMax` bytes may wait for a learner on its way to the network (`EnsembleConfig.learnerQueueBytes`). */
+  /** At most `queueMax` bytes may be queued for a learner (`EnsembleConfig.learnerQueueBytes`). */
   constructor(queueMax: number) {
     this.#queueMax = queueMax;
   }
 
-  /** Closed ones included, until the host has said so. */
+  /** Includes closed links until the host's close event. */
   get links(): readonly LearnerLink[] {
     return this.#links;
   }
   find(conn: ConnId): LearnerLink | undefined {
     return this.#byConn.get(conn);
   }
-  /** The one that is connected and has said that it is `id`. */
+  /** The connected learner with this id. */
   withId(id: number): LearnerLink | undefined {
     return this.#links.find((link) => link.id === id && link.state !== "closed" && link.state !== "arriving");
   }
@@ -50,15 +51,15 @@ export class LearnerTable {
     this.#links = this.#links.filter((other) => other !== link);
   }
 
-  /** What is shared from here on is for `link` too. */
+  /** `link` gets the shared packets from now on. */
   goLive(link: LearnerLink): void {
     link.state = "forwarding";
     if (link.observer) this.#observersLive++;
     else this.#followersLive++;
-    link.handedOver = this.#shared(link).length;
+    link.sharedSent = this.#shared(link).length;
   }
 
-  /** Sends what is gathered for it, for at most `within`. It stays in the table until the host says that it is over. */
+  /** Sends its buffered packets, for at most `within`. It stays in the table until the host's close event. */
   close(cx: Context, link: LearnerLink, within: Millis | undefined): void {
     this.#leave(cx, link);
     cx.close(link.conn, within);
@@ -72,26 +73,26 @@ export class LearnerTable {
 
   #leave(cx: Context, link: LearnerLink): void {
     if (link.isLive) {
-      this.#handOver(cx, link);
+      this.#sendShared(cx, link);
       if (link.observer) this.#observersLive--;
       else this.#followersLive--;
     }
     link.state = "closed";
   }
 
-  // For all
+  // Packets for all learners
 
   propose(cx: Context, zxid: Zxid, payload: Uint8Array, start: number, end: number): void {
     if (this.#followersLive === 0) return;
     writePacket(this.#forFollowers, PacketType.proposal, zxid, payload, start, end);
-    if (this.#forFollowers.length > LEARNER_BATCH_BYTES) this.handOver(cx);
+    if (this.#forFollowers.length > LEARNER_BATCH_BYTES) this.sendShared(cx);
   }
 
   commit(cx: Context, zxid: Zxid, payload: Uint8Array): void {
     if (this.#followersLive > 0) writePacket(this.#forFollowers, PacketType.commit, zxid, null);
     if (this.#observersLive === 0) return;
     writePacket(this.#forObservers, PacketType.inform, zxid, payload);
-    if (this.#forObservers.length > LEARNER_BATCH_BYTES) this.handOver(cx);
+    if (this.#forObservers.length > LEARNER_BATCH_BYTES) this.sendShared(cx);
   }
 
   /** The commit of a reconfig: `designated` leads from now on. */
@@ -105,36 +106,36 @@ export class LearnerTable {
     if (this.#observersLive > 0) writePacket(this.#forObservers, PacketType.ping, lastProposed, null);
   }
 
-  /** Everything gathered becomes the host's: at the end of every event. */
-  handOver(cx: Context): void {
+  /** Sends the shared buffers. Called at the end of every event. */
+  sendShared(cx: Context): void {
     if (this.#forFollowers.length === 0 && this.#forObservers.length === 0) return;
     for (const link of this.#links) {
-      if (link.isLive) this.#handOver(cx, link);
-      link.handedOver = 0;
+      if (link.isLive) this.#sendShared(cx, link);
+      link.sharedSent = 0;
     }
     restart(this.#forFollowers);
     restart(this.#forObservers);
   }
 
-  // For one
+  // Packets for one learner
 
-  /** An empty writer, for packets that {@link send} is to send. Its content is gone at the next call of anything here. */
+  /** An empty scratch writer for {@link send}. It is valid until the next call of any method here. */
   packet(): Writer {
-    return this.#alone.clear();
+    return this.#scratch.clear();
   }
-  tell(cx: Context, link: LearnerLink, type: number, zxid: Zxid): void {
-    writePacket(this.#alone.clear(), type, zxid, null);
-    this.send(cx, link, this.#alone);
+  sendPacket(cx: Context, link: LearnerLink, type: number, zxid: Zxid): void {
+    writePacket(this.#scratch.clear(), type, zxid, null);
+    this.send(cx, link, this.#scratch);
   }
 
   /** Bytes of whole packets (or, during a SNAP, of the tree) for one learner. */
   send(cx: Context, link: LearnerLink, w: Writer): void {
-    if (link.isLive) this.#handOver(cx, link);
+    if (link.isLive) this.#sendShared(cx, link);
     this.#count(cx, link, w.length);
     cx.send(link.conn, w.bytes, 0, w.length);
   }
 
-  /** Learners that have more waiting for them than they may. */
+  /** The learners whose send queue has exceeded the limit. */
   takeOverrun(): readonly LearnerLink[] {
     if (this.#overrun.length === 0) return this.#overrun;
     const overrun = this.#overrun;
@@ -146,20 +147,20 @@ export class LearnerTable {
     return link.observer ? this.#forObservers : this.#forFollowers;
   }
 
-  #handOver(cx: Context, link: LearnerLink): void {
+  #sendShared(cx: Context, link: LearnerLink): void {
     const shared = this.#shared(link);
-    const from = link.handedOver;
+    const from = link.sharedSent;
     if (shared.length === from) return;
-    link.handedOver = shared.length;
+    link.sharedSent = shared.length;
     this.#count(cx, link, shared.length - from);
     cx.send(link.conn, shared.bytes, from, shared.length);
   }
 
-  /** The host is asked now and then only: it has to look. */
+  /** Checks the queue length only once per batch, because `cx.queued` is not free. */
   #count(cx: Context, link: LearnerLink, length: number): void {
-    link.sentUnasked += length;
-    if (link.sentUnasked < LEARNER_BATCH_BYTES) return;
-    link.sentUnasked = 0;
+    link.sentSinceCheck += length;
+    if (link.sentSinceCheck < LEARNER_BATCH_BYTES) return;
+    link.sentSinceCheck = 0;
     if (cx.queued(link.conn) > this.#queueMax) this.#overrun.push(link);
   }
 }

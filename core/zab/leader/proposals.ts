@@ -1,8 +1,8 @@
 /**
- * What a leader has proposed and not yet committed, with its acknowledgements (Java: Leader.outstandingProposals,
- * Leader.Proposal). In zxid order without gaps, so that an acknowledgement finds its proposal by counting.
+ * The leader's outstanding proposals and their ACKs (Java: Leader.outstandingProposals, Leader.Proposal). They are in
+ * zxid order without gaps, so an ACK finds its proposal by subtraction.
  *
- * Nearly always one majority decides: then a proposal's acknowledgements are the bits of one integer.
+ * With a plain majority quorum, the usual case, a proposal's ACKs are the bits of one integer.
  */
 import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -19,10 +19,10 @@ const BITS_MAX = 30;
 export class PendingProposal implements Proposal {
   readonly request: Request;
   readonly payload: Uint8Array;
-  /** A bit per voter, by its place among the voters, and how many are set. Unused where `set` is. */
+  /** A bit for each voter that has acknowledged, and their number. Unused if there is a `set`. */
   bits = 0;
   count = 0;
-  /** Where one majority does not decide: groups, very many voters, a reconfiguration under way. */
+  /** Used with hierarchical quorums, more than {@link BITS_MAX} voters, or a pending reconfiguration. */
   readonly set: AckSet | undefined;
 
   constructor(request: Request, payload: Uint8Array, set: AckSet | undefined) {
@@ -35,28 +35,27 @@ export class PendingProposal implements Proposal {
 export class Proposals {
   readonly #view: QuorumView;
   readonly #queue = new Deque<PendingProposal>();
-  /** Of the configuration in force, and how many of them are a quorum. */
+  /** The active configuration's voters, and how many of them are a quorum. */
   #voters: readonly number[] = [];
   #needed = 0;
-  #counts = true;
+  #usesBits = true;
 
   constructor(view: QuorumView) {
     this.#view = view;
     this.viewChanged();
   }
 
-  /** The configuration in force, or the one proposed, is another. Proposals keep the rule they were made under. */
+  /** The active or the proposed configuration has changed. Existing proposals keep their quorum rule. */
   viewChanged(): void {
     const { current, pending } = this.#view;
     this.#voters = current.voters;
     this.#needed = Math.floor(current.voters.length / 2) + 1;
-    this.#counts = !pending && !current.isHierarchical && current.voters.length <= BITS_MAX;
+    this.#usesBits = !pending && !current.isHierarchical && current.voters.length <= BITS_MAX;
   }
 
   /**
-   * The configuration that was proposed is in force. Every later leader has heard of it, so it alone decides about
-   * what was proposed behind it: servers that lost their vote leave, and acknowledge nothing more. (Java goes on asking
-   * for both quorums.)
+   * The proposed configuration is now active. Every later leader knows it, so its quorum alone commits the proposals
+   * after it: servers that lost their vote leave, and acknowledge nothing more. (Java still requires both quorums.)
    */
   viewActivated(): void {
     this.viewChanged();
@@ -78,12 +77,12 @@ export class Proposals {
       last === undefined || request.zxid === nextZxid(last.request.zxid),
       "proposals are numbered without gaps",
     );
-    const proposal = new PendingProposal(request, payload, this.#counts ? undefined : this.#view.ackSet());
+    const proposal = new PendingProposal(request, payload, this.#usesBits ? undefined : this.#view.ackSet());
     this.#queue.push(proposal);
     return proposal;
   }
 
-  /** Notes that `id` has logged `zxid`. False when that changes nothing: committed long ago, or never proposed. */
+  /** Records the ACK of `id`. False if it changes nothing, as for a zxid that is committed or was never proposed. */
   acknowledge(id: number, zxid: Zxid): boolean {
     const oldest = this.#queue.peek();
     if (oldest === undefined) return false;
@@ -101,7 +100,7 @@ export class Proposals {
     return true;
   }
 
-  /** What `id` has acknowledged counts no more, until it does so again. */
+  /** Removes all ACKs of `id`. */
   withdraw(id: number): void {
     const bit = 1 << this.#voters.indexOf(id);
     for (let i = 0; i < this.#queue.length; i++) {
@@ -114,7 +113,9 @@ export class Proposals {
     }
   }
 
-  /** Takes out the oldest one if it has its quorum: commits are in order, so one without holds up all after it. */
+  /**
+   * Removes and returns the oldest proposal if it has a quorum. Commits are in order, so no later one is considered.
+   */
   takeCommitted(): PendingProposal | undefined {
     const oldest = this.#queue.peek();
     if (oldest === undefined) return undefined;
@@ -122,7 +123,7 @@ export class Proposals {
     return complete ? this.#queue.shift() : undefined;
   }
 
-  /** All there are, oldest first; none are left. */
+  /** Removes and returns all proposals, oldest first. */
   takeAll(): PendingProposal[] {
     const all: PendingProposal[] = [];
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) all.push(next);

@@ -1,30 +1,29 @@
 /**
- * How a learner is brought to where its leader is: the decision alone (Java: LearnerHandler.syncFollower,
- * queueCommittedProposals). Carrying it out is catch-up.ts's.
+ * Chooses DIFF, TRUNC or SNAP for a learner (Java: LearnerHandler.syncFollower, queueCommittedProposals). catch-up.ts
+ * carries the plan out.
  *
- * What must hold, whatever the choice: the learner's history after it is the leader's. So a learner is only sent what
- * follows a txn that both have, everything it has beyond that one is cut off first, and where neither can be told it
- * gets the whole tree.
+ * Afterwards the learner's history must equal the leader's. So the learner is sent only the txns after one that both
+ * have, and first truncates everything beyond that one. If no common txn is known, it gets a snapshot.
  */
 import { ZXID_ZERO, counterOf, epochOf } from "../../base/zxid.ts";
 import type { Zxid } from "../../base/zxid.ts";
 
 export interface SyncFacts {
-  /** Where the learner's history ends, as it says. */
+  /** The learner's last zxid, from its ACKEPOCH. */
   readonly peer: Zxid;
-  /** Where the leader's tree is: the last committed txn, or the `E:0` it began its epoch with. */
+  /** The leader's last zxid: its last committed txn, or the `E:0` that began its epoch. */
   readonly last: Zxid;
   readonly committed: CommittedTxns;
-  /** The log on disk may be read. Whether it reaches back to the learner is found out by trying. */
+  /** The log on disk may be read. Only reading it shows whether it reaches back far enough. */
   readonly disk: boolean;
   /**
-   * The learner cuts its log before the first record beyond the zxid, whatever its snapshots hold. Java's cut after the
-   * first record at or beyond it, and keep newer snapshots (ZOOKEEPER-2832 and 1549): they get the tree instead.
+   * The learner truncates exactly after the zxid, and drops newer snapshots. Apache's servers may keep one record too
+   * many, and newer snapshots (ZOOKEEPER-2832 and 1549), so they get a snapshot instead.
    */
   readonly mayTruncate: boolean;
   /** `forceSnapshotSync` */
   readonly forced: boolean;
-  /** It has promised this epoch before. Then what it has may be of no use, and it says that it has nothing. */
+  /** The learner had already accepted this epoch. It may then report the zxid 0 to ask for a snapshot. */
   readonly isAgain?: boolean;
 }
 
@@ -39,11 +38,10 @@ export interface CommittedTxns {
 }
 
 /**
- * - `diff`: what the committed log has after `after`;
- * - `disk`: the same, but what the committed log has no longer comes from the log on disk first; the tree if that does
- *   not reach back far enough;
- * - `trunc`: a cut behind `after`, then like `diff`;
- * - `snap`: the tree.
+ * - `diff`: the txns after `after`, from the committed log;
+ * - `disk`: the same, starting in the log on disk, or a snapshot if that does not reach back far enough;
+ * - `trunc`: a truncation to `after`, then like `diff`;
+ * - `snap`: a snapshot.
  */
 export type SyncPlan =
   { readonly kind: "diff" | "disk" | "trunc"; readonly after: Zxid } | { readonly kind: "snap"; readonly why: string };
@@ -52,7 +50,7 @@ export function planSync(facts: SyncFacts): SyncPlan {
   const { peer, last, committed } = facts;
   if (facts.forced) return snap("forceSnapshotSync is set");
   if (peer === last && (peer > ZXID_ZERO || facts.isAgain !== true)) return { kind: "diff", after: peer };
-  // Not the end of an empty epoch: no history at all. Only a tree is sure to hold what came first (ZOOKEEPER-4352).
+  // The learner is empty. Only a snapshot is sure to include the first txns (ZOOKEEPER-4352).
   if (peer <= ZXID_ZERO) return snap("the learner has no history");
   const endsEpoch = counterOf(peer) === 0;
   if (peer > committed.max && !endsEpoch) return truncate(facts, committed.max);
@@ -60,22 +58,22 @@ export function planSync(facts: SyncFacts): SyncPlan {
   if (committed.reaches(peer) && peer <= committed.max) return planWithin(facts, endsEpoch);
   if (committed.reaches(peer)) return snap("the learner's history has diverged");
   if (!facts.disk) return snap("the learner is too far behind");
-  // No txn is `E:0`: where the learner ends there, no record shows that the log reaches back to it, and where the
-  // committed log begins there (after the tree of a snapshot), none shows that it reaches up to that.
+  // No txn has the zxid `E:0`. So if the learner ends there, or the committed log begins there (after a snapshot), no
+  // log entry can prove that the log on disk connects the two.
   if (endsEpoch || (committed.base !== undefined && counterOf(committed.base) === 0)) {
     return snap("no log shows what the learner lacks");
   }
   return { kind: "disk", after: peer };
 }
 
-/** The learner's last txn lies among the leader's, and is none of them. */
+/** The learner's last zxid is within the range of the committed log, but is not in it. */
 function planWithin(facts: SyncFacts, endsEpoch: boolean): SyncPlan {
   const { peer, committed } = facts;
   const next = committed.indexAfter(peer);
-  // It was given a tree at the beginning of that epoch, and with it everything older.
+  // `E:0` means that it was synchronized at the start of that epoch, so it has everything older.
   if (endsEpoch) return { kind: "diff", after: peer };
-  // ZOOKEEPER-1154: txns that only the learner has must go. One leader proposed the whole epoch, so a learner that has a
-  // later txn of it has the earlier ones; across epochs that need not be.
+  // ZOOKEEPER-1154: txns that only the learner has must be truncated. One leader proposed the whole epoch, so a learner
+  // with a later txn of it has the earlier ones. That does not hold across epochs.
   const before = next > 0 ? committed.zxidAt(next - 1) : committed.base;
   if (before === undefined || epochOf(before) !== epochOf(peer)) return snap("the learner's history has diverged");
   return truncate(facts, before);

@@ -1,7 +1,7 @@
 /**
- * What a learner does with configurations: those of NEWLEADER and of reconfig txns become the newest proposed at once,
- * and come into force when the leader says so (Java: Learner.syncWithLeader, Follower.processPacket). With
- * reconfigEnabled=false they are only txns. Methods return why the role must end, if it must.
+ * A learner's handling of configurations (Java: Learner.syncWithLeader, Follower.processPacket). One from NEWLEADER or
+ * a reconfig txn counts as proposed at once, and becomes active at UPTODATE or its commit. With reconfigEnabled=false
+ * they are ignored. Methods return a reason if the role must end.
  */
 import type { Context } from "../../actor.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
@@ -14,14 +14,14 @@ import type { RoleHost } from "../role.ts";
 
 export class LearnerConfig {
   readonly #host: RoleHost;
-  /** NEWLEADER's, in force from UPTODATE on. */
+  /** NEWLEADER's configuration, which becomes active at UPTODATE. */
   #ofLeader: QuorumConfig | undefined;
 
   constructor(host: RoleHost) {
     this.#host = host;
   }
 
-  /** A txn was proposed: if it is a reconfig, its voters have a say from here on. */
+  /** If the proposed txn is a reconfig, its configuration is pending from now on. */
   onProposed(cx: Context, { txn, zxid }: Request): string | undefined {
     if (txn?.type !== OpCode.reconfig || !this.#host.config.reconfigEnabled) return undefined;
     // A DIFF may bring an old reconfig of the ensemble that the data was copied from.
@@ -41,9 +41,7 @@ export class LearnerConfig {
     return undefined;
   }
 
-  /**
-   * A reconfig of an earlier epoch that the leader of `epoch` does not know is in no history any more. (Java keeps it.)
-   */
+  /** Drops a pending reconfig of an earlier epoch that the new leader does not know. (Java keeps it.) */
   onNewLeader(cx: Context, epoch: number, data: Uint8Array | null): string | undefined {
     if (!this.#host.config.reconfigEnabled || data === null) return undefined;
     const config = QuorumConfig.parse(readTextData(data));
@@ -55,7 +53,7 @@ export class LearnerConfig {
     return undefined;
   }
 
-  /** True when the role is over by it. */
+  /** Returns true if the activation ends the role. */
   onUpToDate(cx: Context): boolean {
     const config = this.#ofLeader;
     if (config === undefined || !this.#host.activateConfig(cx, config, undefined)) return false;

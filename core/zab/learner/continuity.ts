@@ -1,6 +1,7 @@
 /**
- * A learner applies no txn across a gap. Inside an epoch the zxids show one, and between epochs the leader's lineage does.
- * Where neither proves that a txn continues the tree here, its digest has to. Methods return why the role must end.
+ * Keeps a learner from applying txns across a gap in its history. Inside an epoch the zxids show a gap, and between
+ * epochs the leader's lineage does (storage/lineage.ts). Where neither proves that a txn continues the tree, its digest
+ * must match. Methods return a reason if the role must end.
  */
 import type { Context, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -30,7 +31,7 @@ export class Continuity {
   #sync: Synchronization | undefined;
   /** The leader forwards txns as it proposes them, and does not read them from a log that may lack a file. */
   #isLive = false;
-  /** Each txn up to here, or else the next one, has to give the tree its digest. */
+  /** The digest of each txn up to here, or else of the next one, must match the tree's. */
   #doubtUntil: number | undefined;
 
   constructor(host: Host) {

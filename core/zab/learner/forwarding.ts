@@ -1,10 +1,10 @@
 /**
- * What clients of a learner ask and only the leader can answer: written to it as it came, and remembered until what
- * answers it arrives (Java: Learner.request, FollowerRequestProcessor, CommitProcessor's queue of local writes,
- * Follower.pendingSyncs, LearnerZooKeeperServer.pendingRevalidations).
+ * Forwards a learner's writes, syncs and session revalidations to the leader, and matches the answers to them (Java:
+ * Learner.request, FollowerRequestProcessor, CommitProcessor's queue of local writes, Follower.pendingSyncs,
+ * LearnerZooKeeperServer.pendingRevalidations).
  *
- * Nothing is sent twice: when the connection breaks the outcome of a request is unknown, and its client must be told
- * so by losing its own connection.
+ * Nothing is sent twice. If the connection to the leader breaks, a request's outcome is unknown, which its client
+ * learns by losing its own connection.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -26,13 +26,13 @@ export class Forwarding {
   /** Where packets for the leader are gathered. */
   readonly #out: Writer;
   /**
-   * Forwarded and not seen again, by session. The leader proposes what one session asks in the order in which it was
-   * asked, also what fails.
+   * Forwarded writes that have not been proposed yet, by session. The leader proposes a session's writes in order,
+   * including those that fail.
    */
   readonly #writes = new Map<SessionId, Deque<Request>>();
-  /** SYNC carries no id: the oldest is meant. */
+  /** SYNC carries no id, and answers the oldest. */
   readonly #syncs = new Deque<Request>();
-  /** By session, which may be asked about twice: after a failover there can be as many as there are clients. */
+  /** By session, which may have two pending. After a failover there can be one for each client. */
   readonly #validations = new Map<SessionId, ValidityAnswer[]>();
   readonly #scratch = new Writer(4);
   readonly #arena = new ByteArena();
@@ -41,9 +41,9 @@ export class Forwarding {
     this.#out = out;
   }
 
-  /** `body` is lent; what is left of it goes to the leader unchanged. */
+  /** `body` is valid during the call only. Its unread bytes go to the leader unchanged. */
   write(request: Request, body: Reader): void {
-    // A multi's txn does not say which of its creates are answered with a Stat: what was asked for does.
+    // Only the request shows which creates of a multi are answered with a Stat, so it is kept.
     if (request.type === OpCode.multi) {
       request.body ??= this.#arena.keep(body.bytes, body.offset, body.end);
     }
@@ -72,20 +72,20 @@ export class Forwarding {
   }
 
   /**
-   * The request of a client here that became the txn of this header, and forgets it; undefined where the txn is another
-   * server's. Txns must be asked about in the order of their zxids.
+   * Removes and returns the local request that became this txn; undefined if the txn came from another server. Call it
+   * for txns in zxid order.
    */
   match(header: TxnHeader): Request | undefined {
     const queue = this.#writes.get(header.clientId);
     if (queue === undefined) return undefined;
     const request = queue.peek();
-    // A server's own closeSession has cxid 0, as has a createSession: they must not be taken for each other.
+    // An expiry's closeSession and a createSession both have cxid 0, and must not be confused.
     const isOurs =
       request !== undefined &&
       request.xid === header.cxid &&
       (request.type === OpCode.createSession) === (header.type === OpCode.createSession);
     if (isOurs) queue.shift();
-    // The last that comes of a session is its closeSession, or the refusal of what came behind that.
+    // A session's last txn is its closeSession, or the error txn of a request after that.
     const mayBeLast = header.type === OpCode.closeSession || header.type === OpCode.error;
     if (mayBeLast && queue.length === 0) this.#writes.delete(header.clientId);
     return isOurs ? request : undefined;

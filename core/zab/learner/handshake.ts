@@ -1,6 +1,6 @@
 /**
- * A learner's handshake with its leader: its id, the epoch, its last zxid (Java:
- * Learner.registerWithLeader). A promise (acceptedEpoch) is durable before it is given.
+ * A learner's handshake with its leader: FOLLOWERINFO, LEADERINFO and ACKEPOCH (Java: Learner.registerWithLeader).
+ * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent.
  */
 import type { Context } from "../../actor.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
@@ -17,9 +17,11 @@ import {
 } from "../../protocol/quorum-packets.ts";
 import type { RoleHost } from "../role.ts";
 
-/** What a history without any txn ends with. */
+/** The last zxid of an empty history. */
 const NO_HISTORY = ZXID_ZERO;
-/** This epoch was promised before, possibly to a leader that came to nothing: this server's history does not count. */
+/**
+ * The currentEpoch in an ACKEPOCH if this epoch was already accepted, possibly for another leader. It is not counted.
+ */
 const ALREADY_PROMISED = -1;
 
 /** FOLLOWERINFO, or OBSERVERINFO. */
@@ -50,10 +52,10 @@ export function writePromise(out: Writer, host: RoleHost): void {
 export type EpochAnswer = { readonly refused: string } | "answered" | "promising";
 
 /**
- * LEADERINFO names an epoch. "promising": the promise has to reach the disk first, and `promised` is called when it has
- * (the role may be over by then); "answered": it was given before, and ACKEPOCH has been written to `out`.
- * A server that needs a snapshot reports no history. It can do so only where its answer does
- * not count: otherwise a leader would be told of a history that falls short of what this server has acknowledged.
+ * Answers LEADERINFO. "promising": acceptedEpoch is being written, and `promised` is called when it is durable (the
+ * role may be over by then). "answered": the epoch was already accepted, and ACKEPOCH has been written to `out`. A
+ * server that needs a snapshot reports an empty history. It may do so only in an ACKEPOCH that is not counted, or a
+ * leader could be established without txns that this server has acknowledged.
  */
 export function answerEpoch(
   cx: Context,
@@ -89,7 +91,7 @@ export function answerEpoch(
   return "promising";
 }
 
-/** currentEpoch as NEWLEADER's acknowledgement claims it, durable before `then`. Without a vote, it may be later here. */
+/** Makes currentEpoch durable before the ACK of NEWLEADER. A server without a vote may already have a later one. */
 export function adoptEpoch(cx: Context, host: RoleHost, epoch: number, then: (cx: Context) => void): void {
   if (host.epochs.current >= epoch) return then(cx);
   host.epochs.setCurrent(cx, epoch, (later, ok) => {

@@ -1,9 +1,8 @@
 /**
- * A learner's connection to its leader: making it, what was read and not yet understood, what is to be written, how
- * long the leader may be silent, and when it is asked to wait (Java: Learner.connectToLeader, readPacket, writePacket).
- * What the packets mean is the learner's.
+ * A learner's connection to its leader: connecting with retries, input and output buffers, the read timeout and
+ * backpressure (Java: Learner.connectToLeader, readPacket, writePacket).
  *
- * Everything that one event has for the leader leaves in one send, at the end of that event.
+ * All packets of one event go to the leader in one send, at the end of that event.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -16,14 +15,14 @@ const OUT_KEPT_BYTES: number = 1024 * 1024;
 
 /** Reasons for not reading more of what the leader sends; any of them suffices. */
 export const Pause = {
-  /** What came first is not durable yet and must be before more is appended (SNAP, TRUNC). */
+  /** A SNAP or TRUNC must be durable before later txns are logged. */
   installing: 1,
   /** The disk is behind. */
   backlog: 2,
 } as const;
 
 export interface LeaderLinkOptions {
-  /** Where the leader may be reached, in the order in which to try. Asked at every try. */
+  /** The leader's addresses, in the order to try. Called for every try. */
   readonly addresses: () => readonly Address[];
   readonly retryDelay: Millis;
   /** For all tries together. */
@@ -39,7 +38,7 @@ export class LeaderLink {
   readonly #options: LeaderLinkOptions;
   #conn: ConnId | undefined;
   #connected = false;
-  /** Anything came on this connection. */
+  /** Bytes have arrived on this connection. */
   #heard = false;
   #tries = 0;
   #addresses: readonly Address[] = [];
@@ -48,7 +47,7 @@ export class LeaderLink {
   #connectBy: Millis = Infinity;
   /** When all tries together have taken too long. */
   #giveUpAt: Millis = Infinity;
-  /** How long the leader may be silent, and since when it is. */
+  /** The read timeout, and when the leader last sent bytes. */
   #silenceMax: Millis = Infinity;
   #heardAt: Millis = 0;
   #pauses = 0;
@@ -88,9 +87,9 @@ export class LeaderLink {
   }
 
   /**
-   * Why there will be no connection any more; undefined while there is another try. What ends before a word was heard is
-   * a failed try: whatever forwards connections accepts them for a leader that does not listen yet, and Java's leaders
-   * begin to listen well after we know that they are elected. A server that is still electing holds the connection
+   * Returns a reason if the role must end, or undefined if there is another try. A connection that closes before any
+   * bytes arrive counts as a failed try: a proxy accepts connections for a leader that is not listening yet, and
+   * Apache's leaders begin to listen well after the election. A server that is still electing holds the connection
    * before it closes it, which uses up the tries that would have fitted into that time.
    */
   onClosed(cx: Context, cause: CloseCause): string | undefined {
@@ -113,12 +112,12 @@ export class LeaderLink {
   }
 
   deadline(): Millis {
-    // A leader that was asked to wait is not silent.
+    // The timeout does not run while reading is paused.
     const silent = this.#connected && this.#pauses === 0 ? this.#heardAt + this.#silenceMax : Infinity;
     return Math.min(this.#retryAt, this.#connectBy, silent);
   }
 
-  /** Why the role must end, if it must. */
+  /** Returns a reason if the role must end. */
   onDeadline(cx: Context): string | undefined {
     if (cx.now >= this.#connectBy && this.#nextAddress < this.#addresses.length) {
       cx.close(this.#conn!);
@@ -142,12 +141,12 @@ export class LeaderLink {
     if (this.#conn !== undefined) cx.resume(this.#conn);
   }
 
-  /** Says that everything up to `zxid` is durable: at the end of this event. */
+  /** Queues an ACK, which is sent at the end of this event. */
   ack(zxid: Zxid): void {
     this.#acks[this.#ackCount++] = zxid;
   }
 
-  /** Hands over what the event has for the leader. */
+  /** Sends this event's packets. */
   flush(cx: Context): void {
     for (let i = 0; i < this.#ackCount; i++) {
       const zxid = this.#acks[i]!;
@@ -174,7 +173,7 @@ export class LeaderLink {
     this.out.clear();
   }
 
-  /** Undefined, or why there was nothing left to try. */
+  /** Returns a reason if no try is left. */
   #try(cx: Context): string | undefined {
     this.#retryAt = Infinity;
     this.#connectBy = this.#giveUpAt;

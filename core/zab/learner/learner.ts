@@ -1,11 +1,9 @@
 /**
- * Following a leader, as a voter or without a vote, and observing one: connect, agree on the epoch, be brought up to
- * date, then log and apply what the leader proposes and commits (Java: Follower, Observer, Learner,
- * LearnerZooKeeperServer). Owns the order of these steps and what may come in each; the steps themselves are in
- * handshake.ts, sync-receiver.ts, log.ts and forwarding.ts.
+ * The phases of a follower or an observer (Java: Follower, Observer, Learner, LearnerZooKeeperServer). It connects to
+ * the leader, accepts its epoch, is synchronized, and then logs and applies the leader's txns. This file decides which
+ * packet is allowed in each phase; the steps are in handshake.ts, sync-receiver.ts, log.ts and forwarding.ts.
  *
- * What a leader must not say ends the role, with one line that says why; the next election starts from what the log
- * holds.
+ * An unexpected packet ends the role, with one line in the log. The next election starts from what the log holds.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -44,17 +42,17 @@ type Phase =
   | "connecting"
   /** FOLLOWERINFO is sent. LEADERINFO comes next. */
   | "introduced"
-  /** acceptedEpoch is on its way to the disk; the leader waits for us. */
+  /** acceptedEpoch is being written. ACKEPOCH is sent next. */
   | "promising"
   /** DIFF, TRUNC or SNAP comes next. */
   | "choosing"
-  /** Another history is being received, and brought to the disk: sync-receiver.ts. */
+  /** A SNAP or TRUNC is being received and made durable: sync-receiver.ts. */
   | "receiving"
   /** Txns, then NEWLEADER. */
   | "syncing"
-  /** NEWLEADER's history, then its epoch, on their way to the disk; txns may come. */
+  /** After NEWLEADER: the history is made durable, then currentEpoch. Txns may come. */
   | "adopting"
-  /** Acknowledged. Txns, then UPTODATE. */
+  /** NEWLEADER is acknowledged. Txns, then UPTODATE. */
   | "adopted"
   | "broadcasting"
   | "ended";
@@ -76,7 +74,7 @@ export class Learner implements Role {
   readonly #ownHistory: OwnHistory;
   readonly #continuity: Continuity;
   readonly #bugs: Bugs;
-  /** Why the role ends as soon as memory and disk are one history again. */
+  /** The reason for leaving, if the role must first wait for an install to finish. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
   #pingAnsweredAt: Millis = 0;
@@ -157,7 +155,7 @@ export class Learner implements Role {
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): boolean {
     if (!this.#link.is(conn)) return false;
     this.#link.heard(cx);
-    if (this.#receiver.isLoading) this.#leave(cx, this.#receiver.onBytes(cx, bytes));
+    if (this.#receiver.isLoading) this.#leaveOnError(cx, this.#receiver.onBytes(cx, bytes));
     else {
       this.#link.stream.accept(bytes);
       this.#read(cx);
@@ -167,7 +165,7 @@ export class Learner implements Role {
 
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): boolean {
     if (!this.#link.is(conn)) return false;
-    this.#leave(cx, this.#link.onClosed(cx, cause));
+    this.#leaveOnError(cx, this.#link.onClosed(cx, cause));
     return true;
   }
 
@@ -182,7 +180,7 @@ export class Learner implements Role {
     return Math.min(this.#link.deadline(), this.#receiver.install?.job.wakeAt ?? Infinity, this.#log.deadline());
   }
   onDeadline(cx: Context): void {
-    this.#leave(cx, this.#link.onDeadline(cx));
+    this.#leaveOnError(cx, this.#link.onDeadline(cx));
     if (this.#phase === "ended") return;
     this.#receiver.install?.job.onDeadline(cx);
     this.#log.onDeadline(cx);
@@ -194,7 +192,7 @@ export class Learner implements Role {
       this.#host.released(cx);
     }
     const { epochs, view, myId } = this.#host;
-    // Without a vote it may follow an earlier epoch than it promised. Once it has one, or may get one, its promise counts.
+    // A non-voter may follow an earlier epoch than it has accepted. Once it is or may become a voter, it must not.
     if (this.#epoch > 0 && epochs.accepted > this.#epoch && view.isVoter(myId)) {
       this.#leave(cx, `this server may have a vote, and has promised epoch ${epochs.accepted}`);
     }
@@ -216,7 +214,7 @@ export class Learner implements Role {
     return undefined;
   }
 
-  // What clients ask
+  // Requests of local clients
 
   submitWrite(_cx: Context, request: Request, body: Reader): void {
     this.#log.outstanding++;
@@ -237,7 +235,7 @@ export class Learner implements Role {
     return this.#bugs.learnerOutlastsSession ? now : this.#pingAnsweredAt;
   }
 
-  // What the leader says
+  // Packets from the leader
 
   #read(cx: Context): void {
     const { stream } = this.#link;
@@ -294,7 +292,7 @@ export class Learner implements Role {
       this.#reported = { progress: 0, at: cx.now };
       this.#continuity.begin({ ...leader, how: "snap", zxid, isProven: true });
       const keepsFiles = this.#ownHistory.keepsFiles(spans, zxid);
-      return this.#leave(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, spans, keepsFiles }));
+      return this.#leaveOnError(cx, this.#receiver.beginSnapshot(cx, { epoch: this.#epoch, zxid, spans, keepsFiles }));
     }
     const how = type === PacketType.diff ? "diff" : type === PacketType.trunc ? "trunc" : undefined;
     if (how === undefined || repair.needsSnapshot) return this.#leaveForType(cx, packet);
@@ -306,7 +304,7 @@ export class Learner implements Role {
     this.#continuity.begin({ ...leader, how, zxid, isProven: this.#ownHistory.isProven(spans) });
     this.#phase = "receiving";
     if (how === "trunc") return this.#receiver.beginTruncation(cx, zxid, spans);
-    // A DIFF's zxid says where the leader is. What is here moves only by what is received (ZOOKEEPER-2355).
+    // A DIFF's zxid is the leader's. The local zxid advances only with the txns received (ZOOKEEPER-2355).
     if (this.#bugs.memoryZxidFromDiff) {
       this.#host.state.tree.lastProcessedZxid = zxid;
       this.#log = this.#newLog();
@@ -315,7 +313,7 @@ export class Learner implements Role {
     else this.#phase = "syncing";
   }
 
-  /** The history that was received is durable, and this server's. */
+  /** The SNAP or TRUNC is durable, or was refused. */
   #onInstalled(cx: Context, result: InstallResult): void {
     if ("refused" in result) return this.#requestSnapshot(cx, result.refused);
     const { how, zxid } = result;
@@ -343,7 +341,7 @@ export class Learner implements Role {
     writePingReply(this.#link.out, zxid, state.sessions.takeTouched(), config.juteMaxBuffer);
   }
 
-  /** Once it is known what this server's history goes on from: the same packets before UPTODATE and after. */
+  /** The packets after DIFF, TRUNC or SNAP, both before UPTODATE and after it. */
   #onHistoryPacket(cx: Context, packet: PacketStream): void {
     const { zxid, data } = packet;
     const type = packet.type as PacketType;
@@ -356,10 +354,10 @@ export class Learner implements Role {
           return cx.facts.log("warn", `an observer was sent ${packetName(type)}`, { zxid: formatZxid(zxid) });
         }
         if (type === PacketType.commit) {
-          if (!isLive && this.#forgetsCommit()) return;
-          return this.#leave(cx, this.#log.commit(cx, zxid));
+          if (this.#bugs.commitsDroppedInSyncWindow && !isLive && this.#phase !== "syncing") return;
+          return this.#leaveOnError(cx, this.#log.commit(cx, zxid));
         }
-        return this.#leave(cx, this.#log.propose(cx, zxid, data));
+        return this.#leaveOnError(cx, this.#log.propose(cx, zxid, data));
       case PacketType.ping:
         // Java's learners do not answer before UPTODATE either, and no leader expects it.
         if (isLive) this.#answerPing(cx, zxid);
@@ -408,21 +406,17 @@ export class Learner implements Role {
     this.#leave(cx, "the leader has handed over");
   }
 
-  #forgetsCommit(): boolean {
-    return this.#phase !== "syncing" && this.#bugs.commitsDroppedInSyncWindow;
-  }
-
   #onActivation(cx: Context, packet: PacketStream): void {
     const informs = packet.type === PacketType.informAndActivate;
     if (informs && !this.#isObserver) return this.#leaveForType(cx, packet);
     const activation = readActivate(packet.data);
     if (activation === undefined) return this.#leave(cx, "the leader's reconfiguration is cut short");
     if (informs) this.#inform(cx, packet.zxid, activation.proposal, activation.designated);
-    else this.#leave(cx, this.#log.commit(cx, packet.zxid, activation.designated));
+    else this.#leaveOnError(cx, this.#log.commit(cx, packet.zxid, activation.designated));
   }
 
   #inform(cx: Context, zxid: Zxid, data: Uint8Array | null, designated?: number): void {
-    this.#leave(cx, this.#log.propose(cx, zxid, data) ?? this.#log.commit(cx, zxid, designated));
+    this.#leaveOnError(cx, this.#log.propose(cx, zxid, data) ?? this.#log.commit(cx, zxid, designated));
   }
 
   #onSync(cx: Context): void {
@@ -439,7 +433,7 @@ export class Learner implements Role {
     this.#forwarding.onRevalidated(cx, reply.session, reply.valid);
   }
 
-  // What this server claims in its acknowledgement of NEWLEADER is on its disk, in this order: history, epoch
+  // NEWLEADER is acknowledged only after the history, and then currentEpoch, are durable
 
   #onNewLeader(cx: Context, zxid: Zxid, data: Uint8Array | null): void {
     if (zxid !== packZxid(this.#epoch, 0)) {
@@ -447,12 +441,12 @@ export class Learner implements Role {
     }
     const reason = this.#continuity.onNewLeader(cx, this.#log.last) ?? this.#config.onNewLeader(cx, this.#epoch, data);
     if (reason !== undefined) return this.#leave(cx, reason);
-    // Its leader may count it for the configuration that it completes.
+    // The leader may count this ACK for the pending configuration that it completes.
     if (!this.#logs && this.#host.view.isVoter(this.#host.myId)) {
       return this.#leave(cx, "this server may get a vote: from here on it keeps a log");
     }
-    const patience = this.#bugs.silencePutUpWith ? 10 : 1;
-    this.#link.silenceMax = patience * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
+    const factor = this.#bugs.silencePutUpWith ? 10 : 1;
+    this.#link.silenceMax = factor * this.#host.ensemble.syncLimit * this.#host.config.tickTime;
     this.#phase = "adopting";
     if (this.#bugs.epochBeforeLog) {
       return adoptEpoch(cx, this.#host, this.#epoch, (then) =>
@@ -466,7 +460,7 @@ export class Learner implements Role {
     if (this.#phase !== "adopting") return;
     if (this.#host.repair.isNeeded) return this.#host.repair.finish(cx, (then) => this.#onAdopted(then));
     this.#phase = "adopted";
-    // The first acknowledgement of all: Java's leader counts no other as this one (ZOOKEEPER-4685).
+    // This must be the first ACK: Apache's leader takes the first one for NEWLEADER's (ZOOKEEPER-4685).
     this.#link.ack(packZxid(this.#epoch, 0));
     this.#log.beginAcks();
   }
@@ -485,14 +479,18 @@ export class Learner implements Role {
     return new LearnerLog(this.#host, this.#link, this.#forwarding, this.#config, options);
   }
 
-  // The end
+  // Leaving the role
 
   #leaveForType(cx: Context, packet: PacketStream): void {
     this.#leave(cx, `the leader sent ${packetName(packet.type)}, which cannot come while ${this.#phase}`);
   }
 
-  #leave(cx: Context, reason: string | undefined): void {
-    if (reason === undefined || this.#phase === "ended") return;
+  #leaveOnError(cx: Context, error: string | undefined): void {
+    if (error !== undefined) this.#leave(cx, error);
+  }
+
+  #leave(cx: Context, reason: string): void {
+    if (this.#phase === "ended") return;
     if (this.#receiver.abandon(cx)) return this.#host.leave(cx, reason);
     this.#leaveOnceInstalled ??= reason;
     this.#link.close(cx);

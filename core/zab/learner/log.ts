@@ -1,9 +1,9 @@
 /**
- * A learner's history as it grows: what the leader proposes is appended on receipt, made durable, acknowledged, and
- * applied when it is committed (Java: FollowerZooKeeperServer.logRequest and commit, pendingTxns, SyncRequestProcessor
- * with SendAckRequestProcessor). One path for what comes while a learner is brought up to date and for what comes after.
+ * A learner's handling of txns: a proposal is logged on receipt, acknowledged once it is durable, and applied when it
+ * is committed (Java: FollowerZooKeeperServer.logRequest and commit, pendingTxns, SyncRequestProcessor with
+ * SendAckRequestProcessor). Synchronization and broadcast take the same path.
  *
- * What makes no sense is returned as the reason why the role must end; ending it is the learner's.
+ * For an invalid packet, methods return the reason why the role must end.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -41,7 +41,7 @@ export interface LearnerLogOptions {
   readonly acknowledges: boolean;
   /** False: an observer that keeps nothing on disk (syncEnabled=false). */
   readonly logs: boolean;
-  /** The digests of txns tell nothing yet: the tree came from a snapshot that was taken while it changed. */
+  /** The tree came from a fuzzy snapshot, so digests cannot be compared yet. */
   readonly isFuzzy: boolean;
   readonly continuity: Continuity;
 }
@@ -60,23 +60,23 @@ export class LearnerLog implements LogSink {
   #late: PendingTxn[] | undefined = [];
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
-  /** The newest of those, while they are kept out of the log: the first digest may show that they are of another history. */
+  /** The newest pending txns, not yet logged because the first digest may show that the histories have diverged. */
   readonly #held: PendingTxn[] = [];
   #isFuzzy: boolean;
-  /** The newest txn there is here, and the newest committed one. */
+  /** The newest txn received, and the newest committed one. */
   #last: Zxid;
   #committed: Zxid;
-  /** Bytes appended since nothing waited for the disk. */
+  /** Bytes appended since the log was last fully durable. */
   #backlog = 0;
   #onSettled: ((cx: Context) => void) | undefined;
 
-  #acksFlow = false;
-  /** The history that NEWLEADER stands for ends here. Later txns are acknowledged one by one, whatever becomes of them. */
+  #sendsAcks = false;
+  /** The last zxid that the ACK of NEWLEADER covers. Later txns are acknowledged one by one. */
   #adopted: Zxid | undefined;
-  /** Later ones, durable before the first acknowledgement could go. */
+  /** Later txns that became durable before NEWLEADER was acknowledged. */
   readonly #early: Zxid[] = [];
 
-  /** Requests of clients here that are on their way, and whether one has arrived in this event. */
+  /** Local clients' writes in flight, and whether a request has been answered in this event. */
   outstanding = 0;
   released = false;
 
@@ -105,9 +105,9 @@ export class LearnerLog implements LogSink {
     return this.#last;
   }
 
-  /** `data` is lent. A txn that is here already is passed over. Returns why the role must end, if it must. */
+  /** `data` is valid during the call only. A known txn is skipped. Returns a reason if the role must end. */
   propose(cx: Context, zxid: Zxid, data: Uint8Array | null): string | undefined {
-    // A snapshot may hold more than its zxid says, and be followed by what it holds.
+    // Txns that a snapshot already holds may be sent again after it.
     if (zxid <= this.#last) return undefined;
     const payload = this.#arena.keep(data ?? NO_BYTES);
     const entry = readTxnEntry(this.#reader.reset(payload, 0, payload.length));
@@ -140,7 +140,7 @@ export class LearnerLog implements LogSink {
     this.#logAndSync.logTxn(cx, request, payload, payload.length);
     this.#backlog += payload.length;
     if (this.#backlog > this.#host.state.limits.learnerBacklogBytes) this.#link.pause(cx, Pause.backlog);
-    if (this.#acksFlow && this.#bugs.ackProposalBeforeSync) this.#link.ack(request.zxid);
+    if (this.#sendsAcks && this.#bugs.ackProposalBeforeSync) this.#link.ack(request.zxid);
   }
 
   #appendHeld(cx: Context, count: number = Infinity): void {
@@ -148,8 +148,8 @@ export class LearnerLog implements LogSink {
   }
 
   /**
-   * Applies it at once. `designated`: it is a reconfig, and names the leader from now on. Returns why the role must end,
-   * if it must; it may have ended already.
+   * Applies the txn at once. `designated` is the next leader, if it is a reconfig. Returns a reason if the role must
+   * end; a reconfig may have ended it already.
    */
   commit(cx: Context, zxid: Zxid, designated?: number): string | undefined {
     if (zxid <= this.#committed) return undefined;
@@ -188,8 +188,8 @@ export class LearnerLog implements LogSink {
   }
 
   /**
-   * NEWLEADER: what is here is what it stands for. `then` is called once all of that is durable: now, if it is. By now
-   * the leader has also committed everything that its snapshot may have held too early.
+   * For NEWLEADER: calls `then` once all txns received so far are durable. The leader has now committed every txn that
+   * its snapshot reflected, so the tree is no longer fuzzy.
    */
   adopt(cx: Context, then: (cx: Context) => void): void {
     this.#appendHeld(cx);
@@ -205,8 +205,8 @@ export class LearnerLog implements LogSink {
   /** The acknowledgement of NEWLEADER has been written: those of txns may follow. */
   beginAcks(): void {
     invariant(this.#adopted !== undefined, "txns are acknowledged only after NEWLEADER");
-    this.#acksFlow = this.#options.acknowledges;
-    if (!this.#acksFlow) return;
+    this.#sendsAcks = this.#options.acknowledges;
+    if (!this.#sendsAcks) return;
     for (let i = 0; i < this.#pending.length; i++) {
       const { zxid } = this.#pending.at(i)!.request;
       if (zxid <= this.#adopted) this.#link.ack(zxid);
@@ -228,7 +228,7 @@ export class LearnerLog implements LogSink {
     return true;
   }
 
-  /** What is in the log, or on its way there, and not committed. Nothing more happens here. */
+  /** Returns the txns that were logged and not committed. */
   stop(): readonly Proposal[] {
     this.#onSettled = undefined;
     if (!this.#options.logs) return [];
@@ -238,7 +238,7 @@ export class LearnerLog implements LogSink {
     return left;
   }
 
-  // What the log says
+  // LogSink
 
   onLogged(cx: Context, request: Request): void {
     if (request.txn === undefined) {
@@ -247,7 +247,7 @@ export class LearnerLog implements LogSink {
       return then?.(cx);
     }
     if (!this.#options.acknowledges) return;
-    if (this.#acksFlow || this.#bugs.firstAckMustBeNewleader) this.#link.ack(request.zxid);
+    if (this.#sendsAcks || this.#bugs.firstAckMustBeNewleader) this.#link.ack(request.zxid);
     else if (this.#adopted !== undefined && request.zxid > this.#adopted) this.#early.push(request.zxid);
   }
 
@@ -256,7 +256,7 @@ export class LearnerLog implements LogSink {
   }
 
   onLogFull(cx: Context): void {
-    // Others have room: they go on without this server, and it comes back to them when it has room again.
+    // The others continue without this server, which rejoins after a restart.
     cx.halt(EXIT_UNEXPECTED_ERROR, `no room for the transaction log: ${this.#host.log.failure}`);
   }
 
@@ -267,11 +267,12 @@ export class LearnerLog implements LogSink {
     request.txn = txn;
     request.zxid = header.zxid;
     request.time = header.time;
-    if (digest !== undefined && this.#tells(digest)) request.digest = (digest.high & 0x1f_ffff) * TWO_32 + digest.low;
+    if (digest !== undefined && this.#isComparable(digest))
+      request.digest = (digest.high & 0x1f_ffff) * TWO_32 + digest.low;
     return request;
   }
 
-  #tells(digest: TxnDigest): boolean {
+  #isComparable(digest: TxnDigest): boolean {
     return !this.#isFuzzy && digest.version === DIGEST_VERSION && this.#host.config.digestEnabled;
   }
 

@@ -1,6 +1,7 @@
 /**
- * What becomes of a learner's files when its leader synchronizes it. The leader chooses DIFF, TRUNC or SNAP by zxids alone,
- * as Apache's does, so the learner checks that the two have one history. docs/internals/histories.md has the rules.
+ * Checks that a learner's history has not diverged from its leader's, and decides whether a SNAP must keep the old
+ * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, as Apache's does, so the learner compares their
+ * lineages (storage/lineage.ts). docs/internals/histories.md has the rules.
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
@@ -13,12 +14,12 @@ import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "lineage" | "state">;
 
-/** Planted bugs of a leader that this learner would correct. Like Apache's, where they were found, it then checks nothing. */
+/** The checks here would mask these planted bugs, so they are skipped then, as in Apache. */
 export function trustsZxids(bugs: Bugs): boolean {
   return bugs.otherHistoryMixed || bugs.diffWhenAbsent || bugs.diskLogTrusted;
 }
 
-/** Ask it before the history changes. */
+/** Its methods must be called before the history changes. */
 export class OwnHistory {
   readonly #host: Host;
   /** A leader has asked to cut off committed txns. By its next SNAP it may have reused their zxids. */
@@ -41,7 +42,7 @@ export class OwnHistory {
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
     // Every standalone server uses the zxids of epoch 0.
     const isCheckable = this.isProven(theirs) || (state.config.digestEnabled && epochOf(last) > 0);
-    // With a leader that records nothing, one SNAP after a start has to do.
+    // If the leader keeps no lineage, one SNAP after each start is the only check.
     if (
       theirs === undefined
         ? isCheckable || lineage.hasServed
@@ -60,7 +61,9 @@ export class OwnHistory {
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
 
-  /** For a SNAP at `zxid`. The result says of the leader's tree whether the files here have to be kept. */
+  /**
+   * For a SNAP at `zxid`. Returns a function that decides, from the received tree, whether to keep the present files.
+   */
   keepsFiles(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => boolean {
     const { lineage, state } = this.#host;
     const { committed } = lineage;

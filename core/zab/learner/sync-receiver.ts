@@ -1,10 +1,9 @@
 /**
- * How a learner gets a history that does not merely continue its own: the leader's snapshot out of the stream (SNAP),
- * or its own log, cut (TRUNC) (Java: Learner.syncWithLeader). What comes behind it on the connection waits there until
- * the new history is durable: nothing may be appended before.
+ * A learner's side of SNAP and TRUNC (Java: Learner.syncWithLeader). The connection is paused until the new history is
+ * durable, because nothing may be logged before.
  *
- * A large tree is freed before its successor is loaded, so that memory never holds both. The files stay as they are. The
- * role does not end, and so the server neither votes nor serves, until memory holds a history from disk again.
+ * A large tree is freed before its successor is loaded, so that memory never holds both. The files stay as they are.
+ * The role does not end, and so the server neither votes nor serves, until memory holds a history from disk again.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -69,7 +68,7 @@ export class SyncReceiver {
     };
   }
 
-  /** What is read from the connection is a snapshot's, not packets. */
+  /** The bytes on the connection are a snapshot, not packets. */
   get isLoading(): boolean {
     return this.#snapshot !== undefined;
   }
@@ -87,7 +86,7 @@ export class SyncReceiver {
     return this.onBytes(cx, this.#link.stream.takeRest());
   }
 
-  /** The snapshot's next bytes, lent. Returns why the role must end, if it must. */
+  /** The snapshot's next bytes, borrowed. Returns why the role must end, if it must. */
   onBytes(cx: Context, bytes: Uint8Array): string | undefined {
     const snapshot = this.#snapshot!;
     const { reader } = snapshot;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkAcl, fixupAcl, maskDigestIds, NOBODY } from "../../../core/auth/acl.ts";
+import { checkAcl, fixupAcl, maskDigestIds, NO_IDS } from "../../../core/auth/acl.ts";
 import { AuthProviders } from "../../../core/auth/providers.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
@@ -25,8 +25,8 @@ test("the world may what a world entry lets it, and no more", () => {
   expect(may(OPEN_ACL_UNSAFE, Perms.ADMIN)).toBe(true);
   expect(may(READ_ACL_UNSAFE, Perms.READ)).toBe(true);
   expect(may(READ_ACL_UNSAFE, Perms.WRITE)).toBe(false);
-  expect(may(READ_ACL_UNSAFE, Perms.READ, NOBODY)).toBe(true);
-  expect(may([entry(Perms.ALL, "digest", "anyone")], Perms.READ, NOBODY)).toBe(false);
+  expect(may(READ_ACL_UNSAFE, Perms.READ, NO_IDS)).toBe(true);
+  expect(may([entry(Perms.ALL, "digest", "anyone")], Perms.READ, NO_IDS)).toBe(false);
 });
 
 test("any one of several bits asked for suffices", () => {

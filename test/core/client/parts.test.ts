@@ -232,8 +232,8 @@ test("what one listener watches in two ways, it hears of once", () => {
   registry.add("persistent", "/a", listener);
   registry.add("persistentRecursive", "/", listener);
   registry.add("data", "/a", other);
-  expect([...registry.takeConcerned(3, "/a")]).toEqual([listener, other]);
-  expect([...registry.takeConcerned(3, "/a")]).toEqual([listener]);
+  expect([...registry.takeListeners(3, "/a")]).toEqual([listener, other]);
+  expect([...registry.takeListeners(3, "/a")]).toEqual([listener]);
   expect([...registry.takeAll()]).toEqual([listener]);
   expect(registry.batches()).toEqual([]);
 });

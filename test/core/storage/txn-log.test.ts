@@ -314,10 +314,10 @@ test("a header that a crash cut short marks the file as holding nothing; a wrong
   const bytes = logWith(40);
   for (let length = 0; length < 16; length++) {
     const cut = entriesOf(bytes.slice(0, length));
-    expect([cut.end, cut.reader.isStillborn]).toEqual(["end", true]);
+    expect([cut.end, cut.reader.lacksHeader]).toEqual(["end", true]);
     const padded = new Uint8Array(600);
     padded.set(bytes.subarray(0, length));
-    expect(entriesOf(padded).reader.isStillborn).toBe(length < 8);
+    expect(entriesOf(padded).reader.lacksHeader).toBe(length < 8);
   }
   const wrong = bytes.slice();
   wrong[0] = 0;

@@ -38,7 +38,7 @@ test("after any order of changes the lists close both ways and every figure can 
         else if (kind === "remove") index.remove(record, path, mode);
         else if (kind === "leave") index.removeWatcher(record);
         else if (before.length > 0) {
-          index.fire(index.head(path)!, { tell: (one) => void told.push(one) });
+          index.fire(index.head(path)!, { notify: (one) => void told.push(one) });
           expect(told).toEqual(before);
         }
         const all = PATHS.flatMap((one) => listOf(index, one));

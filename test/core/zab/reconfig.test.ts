@@ -6,7 +6,7 @@ import type { ReconfigRequest } from "../../../core/protocol/requests.ts";
 import { AckSet } from "../../../core/quorum/ack-set.ts";
 import { QuorumConfig } from "../../../core/quorum/config.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
-import { designatedLeader, membershipOf, nextConfig, whatBecomes } from "../../../core/zab/reconfig.ts";
+import { designatedLeader, membershipOf, nextConfig, roleAfterReconfig } from "../../../core/zab/reconfig.ts";
 import type { ReconfigContext } from "../../../core/zab/reconfig.ts";
 import { anyConfig, parsed, servers } from "../quorum/arbitraries.ts";
 
@@ -211,39 +211,59 @@ test("a designated leader has acknowledged the reconfig and votes in the new con
 test("a role ends when it, or the leader, becomes another one", () => {
   const before = servers(4, 1, 4);
   const after = servers(4, 2, 3);
-  expect(whatBecomes(2, "following", 1, before, after, 1)).toEqual({
+  expect(roleAfterReconfig(2, "following", 1, before, after, 1)).toEqual({
     membership: "participant",
     ends: false,
     leader: 1,
   });
-  expect(whatBecomes(3, "following", 1, before, after, 1)).toEqual({ membership: "observer", ends: true, leader: 1 });
-  expect(whatBecomes(4, "observing", 1, before, after, 1)).toMatchObject({ membership: "observer", ends: false });
-  expect(whatBecomes(2, "following", 1, before, after, 2)).toEqual({
+  expect(roleAfterReconfig(3, "following", 1, before, after, 1)).toEqual({
+    membership: "observer",
+    ends: true,
+    leader: 1,
+  });
+  expect(roleAfterReconfig(4, "observing", 1, before, after, 1)).toMatchObject({ membership: "observer", ends: false });
+  expect(roleAfterReconfig(2, "following", 1, before, after, 2)).toEqual({
     membership: "participant",
     ends: true,
     leader: 2,
   });
-  expect(whatBecomes(1, "leading", 1, before, after, 2)).toMatchObject({ ends: true, leader: 2 });
-  expect(whatBecomes(1, "leading", 1, before, after, 1)).toMatchObject({ ends: false });
+  expect(roleAfterReconfig(1, "leading", 1, before, after, 2)).toMatchObject({ ends: true, leader: 2 });
+  expect(roleAfterReconfig(1, "leading", 1, before, after, 1)).toMatchObject({ ends: false });
   const five = servers(5, 2);
-  expect(whatBecomes(4, "observing", 1, before, five, 1)).toEqual({ membership: "participant", ends: true, leader: 1 });
+  expect(roleAfterReconfig(4, "observing", 1, before, five, 1)).toEqual({
+    membership: "participant",
+    ends: true,
+    leader: 1,
+  });
 });
 
 test("who is removed goes on without a vote, and who joined is what the list says", () => {
   const before = servers(4, 1, 4);
   const after = servers(2, 2);
   expect(membershipOf(3, after)).toBe("participant");
-  expect(whatBecomes(3, "following", 1, before, after, 1)).toMatchObject({ membership: "participant", ends: false });
-  expect(whatBecomes(4, "observing", 1, before, after, 1)).toMatchObject({ membership: "participant", ends: true });
+  expect(roleAfterReconfig(3, "following", 1, before, after, 1)).toMatchObject({
+    membership: "participant",
+    ends: false,
+  });
+  expect(roleAfterReconfig(4, "observing", 1, before, after, 1)).toMatchObject({
+    membership: "participant",
+    ends: true,
+  });
 });
 
 test("a configuration that came without a commit ends a role only where the leader is gone or moved", () => {
   const before = servers(3, 1);
   const moved = parsed("server.1=a:2999:3888,server.2=b:2888:3888,version=2");
-  expect(whatBecomes(2, "following", 1, before, servers(5, 2), undefined)).toMatchObject({ ends: false, leader: 1 });
-  expect(whatBecomes(2, "following", 1, before, moved, undefined)).toMatchObject({ ends: true, leader: undefined });
-  expect(whatBecomes(2, "following", 3, before, servers(2, 2), undefined)).toMatchObject({ ends: true });
+  expect(roleAfterReconfig(2, "following", 1, before, servers(5, 2), undefined)).toMatchObject({
+    ends: false,
+    leader: 1,
+  });
+  expect(roleAfterReconfig(2, "following", 1, before, moved, undefined)).toMatchObject({
+    ends: true,
+    leader: undefined,
+  });
+  expect(roleAfterReconfig(2, "following", 3, before, servers(2, 2), undefined)).toMatchObject({ ends: true });
   // Not newer, or nothing but the version is new.
-  expect(whatBecomes(2, "following", 1, servers(3, 5), servers(5, 5), 2)).toMatchObject({ ends: false });
-  expect(whatBecomes(2, "following", 1, before, servers(3, 2), 2)).toMatchObject({ ends: false });
+  expect(roleAfterReconfig(2, "following", 1, servers(3, 5), servers(5, 5), 2)).toMatchObject({ ends: false });
+  expect(roleAfterReconfig(2, "following", 1, before, servers(3, 2), 2)).toMatchObject({ ends: false });
 });

@@ -49,12 +49,12 @@ const forgetsWatches = returning(Watching, "batches", []);
 test.each<[string, string, Scenario, () => unknown]>([
   ["does not set its watches again", "K2", missesChange(watchedRead), forgetsWatches],
   ["does not set them again on a standalone server", "K2", missesChange(watchedRead, STANDALONE), forgetsWatches],
-  ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "tellOfGap")],
+  ["does not report a gap", "K2", missesChange({ op: "addWatch", path }), returning(Watching, "notifyGap")],
   [
     "does not notify watches of the session's end",
     "K2",
     plan(at(300, { op: "exists", path, watch: true }, { op: "closeSession" })),
-    returning(Watching, "tellOfEnd"),
+    returning(Watching, "notifyEnd"),
   ],
   [
     "does not send its last zxid",
