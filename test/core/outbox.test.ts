@@ -40,7 +40,7 @@ function event(outbox: Outbox, handler: (cx: Outbox) => void): string[] {
 }
 const create = (queued = 0): Outbox => new Outbox(NO_FACTS, () => queued);
 
-test("effects come in order, after the handler, and ids are never reused", () => {
+test("outbox: effects are emitted in order after the handler, and ids are never reused", () => {
   const outbox = create();
   const first = event(outbox, (cx) => {
     const conn = cx.connect("a:1" as Address);
@@ -83,7 +83,7 @@ test("effects come in order, after the handler, and ids are never reused", () =>
   ]);
 });
 
-test("bytes are copied when they are given, and neighbours become one effect", () => {
+test("outbox: sent bytes are copied, and adjacent sends are merged into one effect", () => {
   const scratch = bytes("abc");
   const conn = 1 as ConnId;
   const lines = event(create(), (cx) => {
@@ -98,7 +98,7 @@ test("bytes are copied when they are given, and neighbours become one effect", (
   expect(lines).toEqual(["send 1 abcxxx", "append log/a xx", "send 2 x", "send 1 x"]);
 });
 
-test("queued counts what the host holds and what this event has sent, at any moment", () => {
+test("outbox: queued() counts the host's backlog plus the bytes sent in this event", () => {
   const outbox = create(10);
   const [a, b] = [1 as ConnId, 2 as ConnId];
   const lines = event(outbox, (cx) => {
@@ -113,7 +113,7 @@ test("queued counts what the host holds and what this event has sent, at any mom
   event(outbox, (cx) => expect(cx.queued(a)).toBe(10));
 });
 
-test("a halt that was asked for keeps what came before it, any other drops the event", () => {
+test("outbox: a requested halt keeps the event's earlier effects, and any other halt drops them", () => {
   const outbox = create();
   const handler = (code: number) => (cx: Outbox) => {
     cx.send(1 as ConnId, bytes("bye"));
@@ -126,7 +126,7 @@ test("a halt that was asked for keeps what came before it, any other drops the e
   expect(event(create(), handler(3))).toEqual(["halt 3 over"]);
 });
 
-test("a discarded event leaves nothing behind", () => {
+test("outbox: a discarded event emits no effects", () => {
   const outbox = create();
   outbox.begin(1, 1);
   outbox.send(1 as ConnId, bytes("never"));
@@ -134,7 +134,7 @@ test("a discarded event leaves nothing behind", () => {
   expect(event(outbox, (cx) => cx.send(1 as ConnId, bytes("next")))).toEqual(["send 1 next"]);
 });
 
-test("events do not nest, time does not go back, and a context is good for one event", () => {
+test("outbox: nested events, time going backwards and reuse of a context are rejected", () => {
   const outbox = create();
   expect(() => outbox.close(1 as ConnId)).toThrow("one event only");
   outbox.begin(5, 5);
@@ -145,7 +145,7 @@ test("events do not nest, time does not go back, and a context is good for one e
   expect(() => outbox.send(1 as ConnId, bytes("abc"), 2, 4)).toThrow("bounds");
 });
 
-test("a large event is held whole", () => {
+test("outbox: an event with a large output is buffered completely", () => {
   const large = new Uint8Array(5_000_000).fill(97);
   const outbox = create();
   outbox.begin(1, 1);

@@ -21,7 +21,7 @@ function fixup(acl: readonly RawAcl[] | null, ids: readonly Id[] = [IP]): readon
   return fixupAcl(AUTH, acl, ids);
 }
 
-test("the world may what a world entry lets it, and no more", () => {
+test("ACL: a world entry grants its permissions to every client, and no others", () => {
   expect(may(OPEN_ACL_UNSAFE, Perms.ADMIN)).toBe(true);
   expect(may(READ_ACL_UNSAFE, Perms.READ)).toBe(true);
   expect(may(READ_ACL_UNSAFE, Perms.WRITE)).toBe(false);
@@ -29,17 +29,17 @@ test("the world may what a world entry lets it, and no more", () => {
   expect(may([entry(Perms.ALL, "digest", "anyone")], Perms.READ, NO_IDS)).toBe(false);
 });
 
-test("any one of several bits asked for suffices", () => {
+test("ACL: a check for several permissions passes if any one is granted", () => {
   expect(may(READ_ACL_UNSAFE, Perms.READ | Perms.ADMIN)).toBe(true);
 });
 
-test("bits of one entry do not help another", () => {
+test("ACL: the permissions of one entry do not apply to the id of another", () => {
   const acl = [entry(Perms.READ, "digest", "bob:hash"), entry(Perms.WRITE, "digest", "eve:hash")];
   expect(may(acl, Perms.WRITE, [IP, BOB])).toBe(false);
   expect(may(acl, Perms.READ, [IP, BOB])).toBe(true);
 });
 
-test("an empty list, skipACL and super let everything through", () => {
+test("ACL: an empty list, skipACL and the super user pass every check", () => {
   const closed = [entry(0, "world", "anyone")];
   expect(may([], Perms.WRITE)).toBe(true);
   expect(may(closed, Perms.WRITE)).toBe(false);
@@ -76,18 +76,18 @@ test.each<[string, RawAcl[] | null]>([
   ["with a digest that is none", [entry(31, "digest", "a")]],
   ["with auth and nobody authenticated", [...CREATOR_ALL_ACL]],
   ["with a bad entry behind a good one", [entry(31, "world", "anyone"), entry(31, "ip", "x")]],
-])("a list that is %s is invalid", (_what, acl) => {
+])("ACL: a list that is %s is invalid", (_what, acl) => {
   expect(fixup(acl)).toBe(Code.INVALIDACL);
 });
 
-test("a null id is a marshalling error, except under auth, which does not look at it", () => {
+test("ACL: a null id is a marshalling error, except in the auth scheme, which ignores the id", () => {
   for (const scheme of ["world", "digest", "ip", "x509"]) {
     expect(fixup([{ perms: 1, scheme, id: null }]), scheme).toBe(Code.MARSHALLINGERROR);
   }
   expect(fixup([{ perms: 1, scheme: "auth", id: null }], [BOB])).toEqual([entry(1, "digest", "bob:hash")]);
 });
 
-test("auth becomes one entry per authenticated id, with its permissions; the address is none", () => {
+test("ACL: an auth entry expands to one entry per authenticated id, excluding the IP address", () => {
   const alice: Id = { scheme: "x509", id: "CN=alice" };
   expect(fixup(CREATOR_ALL_ACL, [IP, BOB, { scheme: "super", id: "" }, alice])).toEqual([
     entry(31, "digest", "bob:hash"),
@@ -95,24 +95,24 @@ test("auth becomes one entry per authenticated id, with its permissions; the add
   ]);
 });
 
-test("expanding auth may repeat an entry that is given too", () => {
+test("ACL: expanding an auth entry may duplicate an explicit entry", () => {
   const acl = [entry(31, "digest", "bob:hash"), ...CREATOR_ALL_ACL];
   expect(fixup(acl, [BOB])).toEqual([entry(31, "digest", "bob:hash"), entry(31, "digest", "bob:hash")]);
 });
 
-test("entries that only look alike when run together are not duplicates", () => {
+test("ACL: entries whose concatenated scheme and id are equal are not duplicates", () => {
   const acl = [entry(1, "ip", "1.2.3.4"), entry(1, "digest", "a:b"), entry(11, "ip", "1.2.3.4")];
   expect(fixup(acl)).toEqual(acl);
 });
 
-test("a list of a packet's size is checked in no time, and auth cannot blow it up", () => {
+test("ACL: a packet-sized list is validated quickly, and the expansion of auth entries is bounded", () => {
   const many = Array.from({ length: 60_000 }, (_, i) => entry(i, "auth", ""));
   const ids = Array.from({ length: 100 }, (_, i) => ({ scheme: "digest", id: `user${i}:hash` }));
   expect(fixup(many, ids)).toBe(Code.INVALIDACL);
   expect(fixup(many, [BOB])).toHaveLength(60_000);
 });
 
-test("a long list is gone through once for each connection, and each gets its own answer", () => {
+test("ACL: a long list is scanned once per connection, and results are not shared between connections", () => {
   const acl = Array.from({ length: 50_000 }, (_, i) => entry(Perms.READ, "ip", `10.1.${i >> 8}.${i & 255}`));
   const [stranger, known]: Id[][] = [[IP], [{ scheme: "ip", id: "10.1.100.1" }]];
   const ask = (): void => {
@@ -128,7 +128,7 @@ test("a long list is gone through once for each connection, and each gets its ow
   expect(may([...acl, entry(Perms.READ, "world", "anyone")], Perms.READ, stranger)).toBe(true);
 });
 
-test("neither is a short list gone through again and again for a connection with many ids", () => {
+test("ACL: a short list is not scanned repeatedly for a connection with many ids", () => {
   const acl = Array.from({ length: 60 }, (_, i) => entry(Perms.READ, "digest", `owner${i}:hash`));
   const ids = Array.from({ length: 1500 }, (_, i) => ({ scheme: "digest", id: `user${i}:hash` }));
   let allowed = 0;
@@ -139,7 +139,7 @@ test("neither is a short list gone through again and again for a connection with
   expect(allowed).toBe(0);
 });
 
-test("digests are masked from the first colon on, other schemes shown", () => {
+test("ACL: digest ids are masked from the first colon on, and ids of other schemes are shown", () => {
   const acl = [entry(31, "digest", "bob:hash:more"), entry(1, "x509", "a:b"), entry(2, "digest", "bare")];
   expect(maskDigestIds(acl).map(({ id }) => id)).toEqual(["bob:x", "a:b", "bare"]);
   expect(maskDigestIds(OPEN_ACL_UNSAFE)).toBe(OPEN_ACL_UNSAFE);

@@ -9,7 +9,7 @@ test.each([
   ['O="a, b; c",CN=x'],
   ["CN="],
   [""],
-])("%s is a name", (text) => {
+])("%s is a valid distinguished name", (text) => {
   expect(canonicalName(text)).toBeDefined();
 });
 
@@ -24,11 +24,11 @@ test.each([
   ["CN=#16016"],
   ["CN=a\\"],
   ["CN=a<b"],
-])("%s is none", (text) => {
+])("%s is not a valid distinguished name", (text) => {
   expect(canonicalName(text)).toBeUndefined();
 });
 
-test("blanks around separators and the case of keywords do not matter, values do", () => {
+test("name comparison ignores blanks around separators and keyword case, but not value case", () => {
   const name = canonicalName("CN=alice,O=Example");
   expect(canonicalName(" cn = alice ; o=Example ")).toBe(name);
   expect(canonicalName("CN=Alice,O=Example")).not.toBe(name);
@@ -36,7 +36,7 @@ test("blanks around separators and the case of keywords do not matter, values do
   expect(canonicalName("CN=alice+O=Example")).not.toBe(name);
 });
 
-test("an escaped blank at the end of a value belongs to it", () => {
+test("an escaped trailing blank is part of an attribute value", () => {
   expect(canonicalName("CN=a\\ ,O=b")).not.toBe(canonicalName("CN=a,O=b"));
   expect(canonicalName("CN=a\\\\ ,O=b")).toBe(canonicalName("CN=a\\\\,O=b"));
 });

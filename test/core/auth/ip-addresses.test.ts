@@ -43,7 +43,7 @@ test("IPv6 addresses may leave out one run of zeros; dotted tails and zones are 
     expect(bytes(bad), bad).toBeUndefined();
 });
 
-test("the bits of a range lie between 0 and the length of its address", () => {
+test("a CIDR prefix length must lie between 0 and the length of the address", () => {
   expect(parseIpRange("10.0.0.0/8")?.bits).toBe(8);
   expect(parseIpRange("10.0.0.0")?.bits).toBe(32);
   expect(parseIpRange("::1")?.bits).toBe(128);
@@ -53,7 +53,7 @@ test("the bits of a range lie between 0 and the length of its address", () => {
   }
 });
 
-test("an address is in a range when their first bits are equal, bit by bit", () => {
+test("an address is in a CIDR range if the prefix bits are equal", () => {
   const address = fc.uint8Array({ minLength: 4, maxLength: 4 });
   const textOf = (one: Uint8Array): string => one.join(".");
   const binary = (one: Uint8Array): string => Array.from(one, (byte) => byte.toString(2).padStart(8, "0")).join("");
@@ -68,7 +68,7 @@ test("an address is in a range when their first bits are equal, bit by bit", () 
   );
 });
 
-test("families do not match each other, not even with no bits asked", () => {
+test("IPv4 and IPv6 never match each other, even with prefix length 0", () => {
   expect(inRange(parseIp("::1")!, parseIpRange("0.0.0.0/0")!)).toBe(false);
   expect(inRange(parseIp("1.2.3.4")!, parseIpRange("::/0")!)).toBe(false);
   expect(inRange(parseIp("1.2.3.4")!, parseIpRange("9.9.9.9/0")!)).toBe(true);
@@ -84,6 +84,6 @@ test.each([
   ["client-a", "client-a"],
   ["::1", "0:0:0:0:0:0:0:1"],
   ["[::1", "0:0:0:0:0:0:0:1"],
-])("the host of %s reads %s, as Java prints it", (remote, host) => {
+])("the host of %s is formatted as %s, as in Java", (remote, host) => {
   expect(hostAddress(remote as Address)).toBe(host);
 });

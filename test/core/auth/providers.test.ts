@@ -48,7 +48,7 @@ test("a digest packet adds the id it computes, once", () => {
   expect(auth.authenticate("digest", encodeUtf8("bob:pw"), HERE, ids)).toEqual({ kind: "ok", add: [] });
 });
 
-test("the configured super digest adds super beside the digest id; without the property nobody is super", () => {
+test("the super digest adds the super id beside the digest id, only if it is configured", () => {
   const packet = encodeUtf8("super:adm");
   expect(providers({ superDigest: SUPER_DIGEST }).authenticate("digest", packet, HERE, [])).toEqual({
     kind: "ok",
@@ -71,14 +71,14 @@ test("unknown schemes, world, and a digest without a body fail", () => {
   });
 });
 
-test("ip always succeeds and adds nothing a connection does not have", () => {
+test("ip authentication always succeeds and adds no new id", () => {
   const auth = providers();
   const ids = auth.connectionIds(HERE);
   expect(ids).toEqual([{ scheme: "ip", id: "10.0.0.7" }]);
   expect(auth.authenticate("ip", null, HERE, ids)).toEqual({ kind: "ok", add: [] });
 });
 
-test("garbage in a packet is somebody's odd name, never an exception", () => {
+test("garbage in an auth packet becomes a user name and never throws", () => {
   const result = providers().authenticate("digest", Uint8Array.of(0xff, 0xfe, 0x3a, 0xc3), HERE, []);
   expect(result.kind).toBe("ok");
 });
@@ -126,13 +126,13 @@ test("an x509 entry matches the same name, and the super user matches every entr
   ]);
 });
 
-test("an x509 packet counts only for a connection that came with a certificate", () => {
+test("x509 authentication succeeds only on a connection with a client certificate", () => {
   const auth = providers();
   expect(auth.authenticate("x509", null, HERE, auth.connectionIds(HERE)).kind).toBe("failed");
   expect(auth.authenticate("x509", null, HERE, auth.x509Ids("CN=alice"))).toEqual({ kind: "ok", add: [] });
 });
 
-test("a client that wants another ensemble is misdirected; one that does not say is welcome", () => {
+test("ensemble authentication rejects another ensemble's name and accepts a client that gives none", () => {
   const auth = providers({ ensembleNames: ["one", "uno"] });
   expect(auth.authenticate("ensemble", encodeUtf8("uno"), HERE, [])).toEqual({ kind: "ok", add: [] });
   expect(auth.authenticate("ensemble", encodeUtf8("two"), HERE, [])).toEqual({ kind: "misdirected" });
@@ -140,7 +140,7 @@ test("a client that wants another ensemble is misdirected; one that does not say
   expect(providers().authenticate("ensemble", encodeUtf8("two"), HERE, []).kind).toBe("ok");
 });
 
-test("whoAmI names users, hides hashes, and has nothing to say of super", () => {
+test("whoAmI lists user names, without password hashes or the super id", () => {
   const ids = [
     { scheme: "ip", id: "10.0.0.7" },
     { scheme: "digest", id: "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=" },
@@ -155,7 +155,7 @@ test("whoAmI names users, hides hashes, and has nothing to say of super", () => 
   ]);
 });
 
-test("enforcement wants an id of one of its schemes, and its schemes must exist", () => {
+test("enforced authentication requires an id of an enforced scheme, and those schemes must exist", () => {
   const auth = providers({ enforcedSchemes: ["digest", "x509"] });
   expect(auth.satisfiesEnforcement([{ scheme: "ip", id: "10.0.0.7" }])).toBe(false);
   expect(auth.satisfiesEnforcement([{ scheme: "x509", id: "CN=alice" }])).toBe(true);
@@ -164,7 +164,7 @@ test("enforcement wants an id of one of its schemes, and its schemes must exist"
   expect(providers({ enforcedSchemes: ["digest", "nonsense"] }).unknownEnforcedSchemes()).toEqual(["nonsense"]);
 });
 
-test("ids are a set", () => {
+test("the ids of a connection have no duplicates", () => {
   const bob = { scheme: "digest", id: "bob:x" };
   const ids = mergeIds([bob], [{ ...bob }, { scheme: "digest", id: "eve:x" }]);
   expect(ids.map(({ id }) => id)).toEqual(["bob:x", "eve:x"]);

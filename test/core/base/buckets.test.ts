@@ -31,7 +31,7 @@ test("expired keys come oldest bucket first, and within a bucket in the order in
   expect(buckets.takeExpired(30)).toEqual(["early", "b", "a", "late"]);
 });
 
-test("entries show each bucket with its keys, soonest first", () => {
+test("entries lists each bucket with its keys, earliest deadline first", () => {
   const buckets = new Buckets<string>(10);
   buckets.touch("b", 15);
   buckets.touch("a", 5);
@@ -43,7 +43,7 @@ test("entries show each bucket with its keys, soonest first", () => {
   expect(buckets.bucketCount).toBe(2);
 });
 
-test("buckets equal a map from keys to rounded deadlines", () => {
+test("expiry buckets behave like a map from keys to rounded deadlines", () => {
   const key = fc.nat(6);
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ kind: fc.constant("touch" as const), key, at: fc.nat(100) }) },

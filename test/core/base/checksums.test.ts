@@ -26,7 +26,7 @@ function naiveCrc32(bytes: Uint8Array, state = 0): number {
 
 const bytes = fc.oneof(fc.uint8Array({ maxLength: 200 }), fc.uint8Array({ maxLength: 3000, size: "max" }));
 
-test("both sums equal the naive ones for any bytes, any start and any piece", () => {
+test("adler32 and crc32 match naive implementations for any bytes, offset and length", () => {
   fc.assert(
     fc.property(bytes, fc.nat(), fc.nat(), (bytes, x, y) => {
       const start = x % (bytes.length + 1);
@@ -39,7 +39,7 @@ test("both sums equal the naive ones for any bytes, any start and any piece", ()
   );
 });
 
-test("a sum goes on from that of the bytes before", () => {
+test("a checksum can be continued from that of the preceding bytes", () => {
   fc.assert(
     fc.property(bytes, bytes, (first, second) => {
       const whole = new Uint8Array([...first, ...second]);
@@ -50,7 +50,7 @@ test("a sum goes on from that of the bytes before", () => {
   );
 });
 
-test("adler32 does not overflow on the heaviest bytes", () => {
+test("adler32 does not overflow on a long run of 0xff bytes", () => {
   for (const length of [5551, 5552, 5553, 11_104, 70_000]) {
     const heaviest = new Uint8Array(length).fill(0xff);
     for (const running of [1, 0xfff0fff0]) {
@@ -59,7 +59,7 @@ test("adler32 does not overflow on the heaviest bytes", () => {
   }
 });
 
-test("both sums give the published values", () => {
+test("adler32 and crc32 match the published test vectors", () => {
   expect(adler32(encodeUtf8("Wikipedia"))).toBe(0x11e60398);
   expect(crc32(encodeUtf8("123456789"))).toBe(0xcbf43926);
   expect(adler32(new Uint8Array(0))).toBe(1);

@@ -34,7 +34,7 @@ test("a deque behaves like an array through any pushes, shifts and clears", () =
   );
 });
 
-test("a deque works on after it grew far and was emptied", () => {
+test("a deque still works after it has grown large and been emptied", () => {
   const deque = new Deque<number>();
   for (let round = 0; round < 3; round++) {
     for (let i = 0; i < 10_000; i++) deque.push(i);

@@ -31,18 +31,18 @@ function naiveDraws(count: number): number[] {
 
 const draw = (prng: Prng, count: number) => Array.from({ length: count }, () => prng.next());
 
-test("a seed gives the numbers it always gave", () => {
+test("PRNG: the numbers for a given seed never change", () => {
   // Seeds are kept in scenarios and bug reports: a change here makes all of them worthless.
   expect(draw(new Prng(0), 4)).toEqual([680060660, 1578252952, 2746778504, 3358690110]);
   expect(draw(new Prng(7).fork("network"), 4)).toEqual([2586759728, 316191798, 920996731, 2684404595]);
   expect(new Prng(-1).below(1000)).toBe(18);
 });
 
-test("draws are those of xoshiro128**", () => {
+test("PRNG: the output matches xoshiro128**", () => {
   expect(draw(new Prng(0), 1000)).toEqual(naiveDraws(1000));
 });
 
-test("every bit of the seed counts", () => {
+test("PRNG: every bit of the seed affects the output", () => {
   const firsts = new Set<string>();
   for (let bit = 0; bit < 53; bit++) firsts.add(draw(new Prng(2 ** bit), 2).join());
   for (const seed of [0, -1, -2, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER]) {
@@ -60,7 +60,7 @@ test("draws are unsigned 32-bit integers spread over the whole range", () => {
   for (const count of counts) expect(Math.abs(count - 1000)).toBeLessThan(150);
 });
 
-test("below stays in range and reaches every outcome", () => {
+test("PRNG: below() stays in range and produces every value", () => {
   fc.assert(
     fc.property(fc.maxSafeInteger(), fc.integer({ min: 1, max: 40 }), (seed, n) => {
       const prng = new Prng(seed);
@@ -75,7 +75,7 @@ test("below stays in range and reaches every outcome", () => {
   expect(new Prng(1).below(0x1_0000_0000)).toBe(new Prng(1).next());
 });
 
-test("chance keeps to its odds and draws even when they are none", () => {
+test("PRNG: chance() matches its probability, and consumes a number even at probability 0", () => {
   const prng = new Prng(3);
   let hits = 0;
   for (let i = 0; i < 10_000; i++) if (prng.chance(1, 4)) hits++;
@@ -87,7 +87,7 @@ test("chance keeps to its odds and draws even when they are none", () => {
   expect(never.next()).toBe(other.next());
 });
 
-test("bytes fills lengths that are no multiple of a word", () => {
+test("PRNG: bytes() fills lengths that are not a multiple of 4", () => {
   for (const count of [0, 1, 3, 4, 5, 17]) expect(new Prng(1).bytes(count)).toHaveLength(count);
   expect(new Prng(1).bytes(5).subarray(0, 4)).toEqual(new Prng(1).bytes(4));
   expect(new Set(new Prng(1).bytes(4096)).size).toBe(256);

@@ -10,7 +10,7 @@ test("an empty table has no deadline and nothing expired", () => {
   expect(timers.takeExpired(Infinity)).toBeUndefined();
 });
 
-test("a timer expires at its deadline, once", () => {
+test("a timer expires exactly once, at its deadline", () => {
   const timers = new TimerTable<"flush">();
   timers.arm("flush", 10);
   expect(timers.takeExpired(9)).toBeUndefined();
@@ -19,7 +19,7 @@ test("a timer expires at its deadline, once", () => {
   expect(timers.isArmed("flush")).toBe(false);
 });
 
-test("arming again moves a timer in either direction", () => {
+test("re-arming a timer moves its deadline earlier or later", () => {
   const timers = new TimerTable<"a" | "b">();
   timers.arm("a", 10);
   timers.arm("b", 20);
@@ -42,7 +42,7 @@ test("expired timers come most overdue first, and ties in the order in which nam
   expect(order).toEqual(["first", "late", "second"]);
 });
 
-test("a table equals a map searched for its minimum", () => {
+test("the timer table behaves like a map that is searched for its earliest deadline", () => {
   const name = fc.constantFrom("a" as const, "b" as const, "c" as const, "d" as const);
   const step = fc.oneof(
     fc.record({ kind: fc.constant("arm" as const), name, at: fc.nat(20) }),

@@ -41,7 +41,7 @@ const nodeData = (w: Writer): void => {
 };
 const THREE = ["a:1", "b:2", "c:3"] as Address[];
 
-test("a first handshake asks for a new session and takes what the server decided", () => {
+test("client: the first handshake requests a new session and adopts the server's id and timeout", () => {
   const bench = new ClientBench();
   expect(bench.peer.server).toBe("a:2181");
   const request = bench.establish({ timeOut: 6000 });
@@ -52,7 +52,7 @@ test("a first handshake asks for a new session and takes what the server decided
   expect(bench.client.sessionTimeout).toBe(6000);
 });
 
-test("nothing but the handshake is sent before the server has answered it", () => {
+test("client: only the handshake is sent until the server answers it", () => {
   const bench = new ClientBench();
   const early = bench.call(getData("/early"));
   bench.connected();
@@ -66,7 +66,7 @@ test("nothing but the handshake is sent before the server has answered it", () =
   expect(early.settled).toBe(false);
 });
 
-test("what a call sends is what its data was when it was made", () => {
+test("client: changing a buffer after the call does not change the data that is sent", () => {
   const bench = new ClientBench();
   const data = ascii("before");
   bench.call(setData("/a", data));
@@ -76,7 +76,7 @@ test("what a call sends is what its data was when it was made", () => {
   expect([body.string(), body.buffer()]).toEqual(["/a", ascii("before")]);
 });
 
-test("replies are read wherever the stream is cut", () => {
+test("client: replies are decoded wherever the stream is split", () => {
   const stream = joined(
     reply(1, 7, 0, nodeData),
     reply(2, 8, Code.NONODE),
@@ -96,7 +96,7 @@ test("replies are read wherever the stream is cut", () => {
   }
 });
 
-test("a stream that comes byte by byte is read the same", () => {
+test("client: replies that arrive byte by byte are decoded correctly", () => {
   const bench = new ClientBench();
   bench.connected();
   for (const byte of connectResponse({})) bench.deliver(Uint8Array.of(byte));
@@ -105,7 +105,7 @@ test("a stream that comes byte by byte is read the same", () => {
   expect(call.value).toEqual({ data: ascii("hi"), stat: STAT });
 });
 
-test("a reply out of order ends the connection and leaves the outcome of every call unknown", () => {
+test("client: an out-of-order reply closes the connection, and pending calls have an unknown outcome", () => {
   const bench = new ClientBench();
   bench.establish();
   const first = bench.call(create("/a"));
@@ -131,7 +131,7 @@ test.each([
   ["that nobody asked for", reply(9, 5)],
   ["to credentials that were never sent", reply(Xids.auth, 0)],
   ["that is a notification cut short", reply(Xids.notification, -1, 0, (w) => w.int(1))],
-])("a packet %s ends the connection, not the client", (_, bytes) => {
+])("client: a packet %s closes the connection, and the client keeps running", (_, bytes) => {
   const bench = new ClientBench();
   bench.establish();
   const call = bench.call(getData("/a"));
@@ -144,7 +144,7 @@ test.each([
   expect(bench.client.state).toBe("connected");
 });
 
-test("a lost connection settles calls in order, then later ones wait for the next connection", () => {
+test("client: on connection loss pending calls fail in order, and later calls wait for the next connection", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.call(getData("/a"), "a");
@@ -162,7 +162,7 @@ test("a lost connection settles calls in order, then later ones wait for the nex
   expect(later.value?.data).toEqual(ascii("hi"));
 });
 
-test("a call that could not be sent is given up when every server has been tried, and was certainly not done", () => {
+test("client: an unsent call fails as not executed once every server has been tried", () => {
   const bench = new ClientBench({ servers: THREE });
   bench.establish();
   bench.drop();
@@ -175,7 +175,7 @@ test("a call that could not be sent is given up when every server has been tried
   expect(call.error).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: false, path: "/a" });
 });
 
-test("servers are tried in turn, in an order that the seed decides", () => {
+test("client: servers are tried round-robin, in an order that the seed decides", () => {
   const orders = new Set<string>();
   for (let seed = 1; seed <= 40; seed++) {
     const bench = new ClientBench({ servers: THREE }, seed);
@@ -191,7 +191,7 @@ test("servers are tried in turn, in an order that the seed decides", () => {
   expect(orders.size).toBe(6);
 });
 
-test("attempts come further and further apart, until a connection has lasted", () => {
+test("client: the reconnect backoff grows until a connection stays up", () => {
   const bench = new ClientBench({ connectTimeout: Infinity });
   /** Milliseconds until the next attempt. */
   const wait = (): number => {
@@ -219,7 +219,7 @@ test("attempts come further and further apart, until a connection has lasted", (
   expect(refused()).toBeLessThanOrEqual(100);
 });
 
-test("a server that does not answer is left after its share of the session's timeout", () => {
+test("client: an unresponsive server is abandoned after its share of the session timeout", () => {
   const bench = new ClientBench({ servers: THREE });
   bench.advance(2999);
   expect(bench.peer.closed).toBe(false);
@@ -234,7 +234,7 @@ test("a server that does not answer is left after its share of the session's tim
   expect(bench.peers[1]!.closed).toBe(true);
 });
 
-test("an idle connection is pinged in time and given up after two thirds of the timeout in silence", () => {
+test("client: an idle connection is pinged, and closed after two thirds of the timeout without a reply", () => {
   const bench = new ClientBench();
   bench.establish({ timeOut: 9000 });
   bench.advance(1999);
@@ -250,7 +250,7 @@ test("an idle connection is pinged in time and given up after two thirds of the 
   expect(bench.client.lastZxidSeen).toBe(0);
 });
 
-test("a server that knows the session no more ends the client", () => {
+test("client: shuts down when a server reports the session as expired", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.call(getData("/a", bench.listener("watch")), "read");
@@ -273,7 +273,7 @@ test("a server that knows the session no more ends the client", () => {
   expect(bench.client.deadline()).toBe(Infinity);
 });
 
-test("without word from any server the session is over after four thirds of its timeout", () => {
+test("client: the session expires locally after four thirds of its timeout without server contact", () => {
   const bench = new ClientBench();
   bench.establish({ timeOut: 9000 });
   bench.advance(11_999);
@@ -282,14 +282,14 @@ test("without word from any server the session is over after four thirds of its 
   expect(bench.client.state).toBe("expired");
 });
 
-test("a client that was not given a local end goes on until a server tells", () => {
+test("client: with expireLocally off, only a server can expire the session", () => {
   const bench = new ClientBench({ expireLocally: false });
   bench.establish();
   bench.advance(60_000);
   expect(bench.client.state).toBe("connecting");
 });
 
-test("after a pause longer than the session the client knows before it speaks to anyone", () => {
+test("client: after a pause longer than the session timeout, the session expires before any reconnect", () => {
   const bench = new ClientBench();
   bench.establish({ timeOut: 9000 });
   bench.now += 3_600_000;
@@ -299,7 +299,7 @@ test("after a pause longer than the session the client knows before it speaks to
   expect(bench.peers.length).toBe(1);
 });
 
-test("a session of another client is resumed, or its password refused", () => {
+test("client: resumes another client's session, or is refused for a wrong password", () => {
   const session = { id: SESSION, password: PASSWORD };
   const bench = new ClientBench({ session, lastZxidSeen: zxid(77) });
   expect(bench.connected()).toMatchObject({ sessionId: SESSION, passwd: PASSWORD, lastZxidSeen: 77 });
@@ -307,7 +307,7 @@ test("a session of another client is resumed, or its password refused", () => {
   expect(bench.client.state).toBe("expired");
 });
 
-test("the highest zxid that was seen goes into the next handshake, be it a notification's", () => {
+test("client: the next handshake carries the highest zxid seen, including those of notifications", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.call(getData("/a"));
@@ -321,7 +321,7 @@ test("the highest zxid that was seen goes into the next handshake, be it a notif
   expect(bench.connected().lastZxidSeen).toBe(0x5_0000_0009);
 });
 
-test("no server within the time given for the first connection ends the client, and later calls hear of the end", () => {
+test("client: shuts down if the first connection times out, and later calls fail accordingly", () => {
   const bench = new ClientBench({ connectTimeout: 5000 });
   const call = bench.call(getData("/a"));
   bench.advance(4999);
@@ -333,7 +333,7 @@ test("no server within the time given for the first connection ends the client, 
   expect(bench.call(getData("/a")).error?.code).toBe("SESSIONEXPIRED");
 });
 
-test("a request that is not answered in time fails by itself and takes its connection along", () => {
+test("client: a request timeout fails that request and closes its connection", () => {
   const bench = new ClientBench({ requestTimeout: 1000 });
   bench.establish();
   const first = bench.call(getData("/a"));
@@ -346,7 +346,7 @@ test("a request that is not answered in time fails by itself and takes its conne
   expect(second.error).toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });
 });
 
-test("a request's time begins when it is sent, not while it waits for a connection", () => {
+test("client: the request timeout starts when the request is sent, not while it waits for a connection", () => {
   const bench = new ClientBench({ requestTimeout: 1000 });
   const call = bench.call(getData("/a"));
   bench.advance(900);
@@ -357,7 +357,7 @@ test("a request's time begins when it is sent, not while it waits for a connecti
   expect(call.error?.code).toBe("REQUESTTIMEOUT");
 });
 
-test("closing answers what was asked before, then ends the session, and refuses what comes later", () => {
+test("client: close finishes earlier calls, then closes the session, and rejects later calls", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.call(getData("/a"), "a");
@@ -371,7 +371,7 @@ test("closing answers what was asked before, then ends the session, and refuses 
   expect(bench.close().settled).toBe(true);
 });
 
-test("closing during the handshake ends the session that it makes", () => {
+test("client: close during the handshake closes the session that the handshake creates", () => {
   const bench = new ClientBench();
   bench.connected();
   const close = bench.close();
@@ -384,7 +384,7 @@ test("closing during the handshake ends the session that it makes", () => {
   expect(bench.client.state).toBe("closed");
 });
 
-test("closing does not wait for a server that says nothing, nor for a connection", () => {
+test("client: close does not wait for an unresponsive server or for a connection", () => {
   const silent = new ClientBench();
   silent.establish();
   const close = silent.close();
@@ -395,7 +395,7 @@ test("closing does not wait for a server that says nothing, nor for a connection
   expect(alone.peer.closed).toBe(true);
 });
 
-test("closing does not wait for a read-only server either, which cannot end a session", () => {
+test("client: close does not wait for a read-only server, which cannot close a session", () => {
   const bench = new ClientBench({ readOnly: true });
   bench.establish({ readOnly: true });
   const close = bench.close();
@@ -403,7 +403,7 @@ test("closing does not wait for a read-only server either, which cannot end a se
   expect([close.settled, bench.client.state]).toEqual([true, "closed"]);
 });
 
-test("a host that stops the client has the session closed first", () => {
+test("client: a stop from the host closes the session first", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.run((cx) => bench.client.onStopRequested(cx));
@@ -413,14 +413,14 @@ test("a host that stops the client has the session closed first", () => {
   expect(bench.halted).toBe(0);
 });
 
-test("xids go round after the largest without ever being negative or zero", () => {
+test("client: xids wrap around without becoming negative or zero", () => {
   const calls = new Calls(0x7fff_fffd);
   expect([calls.nextXid(), calls.nextXid(), calls.nextXid(), calls.nextXid()]).toEqual([
     0x7fff_fffe, 0x7fff_ffff, 1, 2,
   ]);
 });
 
-test("a missing node is an answer to exists and to nothing else", () => {
+test("client: a missing node is a normal result for exists, and an error for other calls", () => {
   const bench = new ClientBench();
   bench.establish();
   const found = bench.call(exists("/a"));
@@ -438,7 +438,7 @@ test("a missing node is an answer to exists and to nothing else", () => {
   expect(denied.error?.code).toBe("NOAUTH");
 });
 
-test("a code that no ZooKeeper has defined yet is an error like any other", () => {
+test("client: an unknown error code is reported like any other error", () => {
   const bench = new ClientBench();
   bench.establish();
   const call = bench.call(getData("/a"));

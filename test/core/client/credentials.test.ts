@@ -28,7 +28,7 @@ test("credentials are sent on every connection, before watches and requests, in 
   expect(second).toMatchObject({ settled: true, error: undefined });
 });
 
-test("credentials given twice are sent once, and known ones are accepted at once", () => {
+test("client: duplicate credentials are sent once, and already accepted ones succeed at once", () => {
   const bench = new ClientBench();
   bench.establish();
   const first = bench.addCredentials("digest", "a:1");
@@ -40,7 +40,7 @@ test("credentials given twice are sent once, and known ones are accepted at once
   expect(bench.requests()).toEqual([]);
 });
 
-test("refused credentials end the client and everything that waits on it", () => {
+test("client: rejected credentials shut the client down and fail all pending calls", () => {
   const bench = new ClientBench();
   bench.establish();
   const call = bench.call(create("/a"));
@@ -56,7 +56,7 @@ test("refused credentials end the client and everything that waits on it", () =>
 
 const TWO = ["a:1", "b:2"] as Address[];
 
-test("a read-only server is used while the others are asked, ever more rarely, for one with a quorum", () => {
+test("client: on a read-only server, the other servers are probed with backoff for a read-write one", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
   expect(bench.connected().readOnly).toBe(true);
   const main = bench.peer;
@@ -78,7 +78,7 @@ test("a read-only server is used while the others are asked, ever more rarely, f
   expect(asked).toEqual([1, 101, 301, 701, 1501, 3101]);
 });
 
-test("a server with a quorum is moved to, with a session of its own for a read-only one's", () => {
+test("client: moves from a read-only to a read-write server, and replaces a read-only session with a new one", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
   bench.connected();
   const first = bench.peer;
@@ -102,7 +102,7 @@ test("a server with a quorum is moved to, with a session of its own for a read-o
   expect(bench.peers.length).toBe(3);
 });
 
-test("a server that is asked for a quorum and says nothing does not hold up the search", () => {
+test("client: an unresponsive server does not block the search for a read-write server", () => {
   const bench = new ClientBench({ servers: TWO, readOnly: true });
   bench.connected();
   const main = bench.peer;

@@ -29,7 +29,7 @@ test.each([
   ["a/app", ["a:2181"], "/app"],
   ["a:1/", ["a:1"], "/"],
   ["[::1],[fe80::1]:99/x/y", ["[::1]:2181", "[fe80::1]:99"], "/x/y"],
-])("the connect string %s is understood", (text, servers, chroot) => {
+])("the connect string %s is parsed", (text, servers, chroot) => {
   expect(parseConnectString(text)).toEqual({ servers, chroot });
 });
 
@@ -53,7 +53,7 @@ test.each([
   expect(() => parseConnectString(text)).toThrow(ZooKeeperError);
 });
 
-test("a chroot maps paths there and back, and leaves alone what is not under it", () => {
+test("a chroot maps paths in both directions, and leaves paths outside it unchanged", () => {
   const none = new Chroot("/");
   expect([none.toServer("/"), none.toServer("/a"), none.toClient("/a")]).toEqual(["/", "/a", "/a"]);
   const app = new Chroot("/app");
@@ -72,7 +72,7 @@ test("a chroot maps paths there and back, and leaves alone what is not under it"
   ]);
 });
 
-test("a preferred server is next, and the round goes on from there", () => {
+test("a preferred server is tried next, and the rotation continues from it", () => {
   const servers = ["a:1", "b:1", "c:1"] as Address[];
   const hosts = new HostList(servers, new Prng(3));
   const round = [hosts.next(), hosts.next(), hosts.next()];
@@ -82,7 +82,7 @@ test("a preferred server is next, and the round goes on from there", () => {
   expect(hosts.next()).toBe(round[1]);
 });
 
-test("frames come out whole wherever the stream is cut", () => {
+test("frames are reassembled wherever the stream is split", () => {
   const frames = fc.array(fc.uint8Array({ maxLength: 12 }), { maxLength: 8 });
   fc.assert(
     fc.property(frames, fc.array(fc.nat(60), { maxLength: 12 }), (payloads, cuts) => {
@@ -110,7 +110,7 @@ test("frames come out whole wherever the stream is cut", () => {
   );
 });
 
-test("a frame's claim to be long takes no memory before its bytes have come", () => {
+test("a large frame length allocates no memory before the bytes arrive", () => {
   const reader = new FrameReader(0x7fff_ffff);
   const before = process.memoryUsage().arrayBuffers;
   const readers = Array.from({ length: 100 }, () => new FrameReader(0x7fff_ffff));
@@ -119,7 +119,7 @@ test("a frame's claim to be long takes no memory before its bytes have come", ()
   expect(reader.push(Uint8Array.of(0x80, 0, 0, 0), () => true)).toBe(false);
 });
 
-test("a kept copy of a Node buffer is a copy", () => {
+test("the copy of a Node Buffer does not share its memory", () => {
   const buffer = Buffer.from("abc");
   const kept = keep(buffer, false)!;
   buffer.fill(0);
@@ -132,7 +132,7 @@ test.each([
   [10_000, 2333, 6666],
   [30_000, 9000, 20_000],
   [120_000, 10_000, 80_000],
-])("a session of %i ms is pinged after %i ms and its silence borne for %i ms", (timeout, ping, silence) => {
+])("a session of %i ms has a ping interval of %i ms and a read timeout of %i ms", (timeout, ping, silence) => {
   const times = new SessionTimes(configOf("a", {}), 3);
   times.negotiated(timeout, 0);
   expect([times.pingAt, times.silentAt]).toEqual([ping, silence]);
@@ -140,7 +140,7 @@ test.each([
   expect(times.attempt).toBe(Math.floor(timeout / 3));
 });
 
-test("options that cannot be meant are refused", () => {
+test("invalid client options are rejected", () => {
   for (const options of [
     { sessionTimeout: 0 },
     { sessionTimeout: Number.NaN },
@@ -158,14 +158,14 @@ test("options that cannot be meant are refused", () => {
   });
 });
 
-test("credentials are the client's own: whoever wipes theirs is still known after a reconnect", () => {
+test("the client copies credentials, so zeroing the caller's buffer does not break a reconnect", () => {
   const auth = Buffer.from("a:b");
   const [kept] = configOf("a", { auth: [{ scheme: "digest", auth }] }).credentials;
   auth.fill(0);
   expect(kept!.auth).toEqual(Uint8Array.of(97, 58, 98));
 });
 
-test("errors tell what happened by ZooKeeper's names", () => {
+test("client errors carry ZooKeeper's error names", () => {
   const error = new ZooKeeperError(Code.NONODE, "/a");
   expect(error).toMatchObject({ name: "ZooKeeperError", code: "NONODE", errno: -101, path: "/a" });
   expect(error.message).toBe("NONODE for /a: the node does not exist");
@@ -174,7 +174,7 @@ test("errors tell what happened by ZooKeeper's names", () => {
   expect(isZooKeeperError(new Error("NONODE"))).toBe(false);
 });
 
-test("a failed transaction's reply is OK in its header and names the culprit in its body", () => {
+test("the reply to a failed transaction has an OK header and names the failed operation in its body", () => {
   const w = new Writer();
   const [ok, culprit, behind] = [Code.OK, Code.BADVERSION, Code.RUNTIMEINCONSISTENCY];
   writeMultiResponse(
@@ -196,7 +196,7 @@ test("a failed transaction's reply is OK in its header and names the culprit in 
   ]);
 });
 
-test("the array of a transaction, or of several reads, is the caller's again at once", () => {
+test("the caller may reuse the array of a transaction or multi-read right after the call", () => {
   const reply = (write: (w: Writer) => void): Parameters<Operation<unknown>["read"]>[0] => {
     const w = new Writer();
     write(w);
@@ -215,7 +215,7 @@ test("the array of a transaction, or of several reads, is the caller's again at 
   expect(readMultiReadRequest(new Reader(request.take()))).toHaveLength(1);
 });
 
-test("a transaction's reply with another number of results than operations does not decode", () => {
+test("a transaction reply whose result count differs from its operation count fails to decode", () => {
   const w = new Writer();
   writeMultiResponse(w, [{ type: OpCode.delete }]);
   const reader = new Reader(w.take());
@@ -223,7 +223,7 @@ test("a transaction's reply with another number of results than operations does 
   expect(reader.failed).toBe(true);
 });
 
-test("what one listener watches in two ways, it hears of once", () => {
+test("a listener with two matching watches is notified once", () => {
   const registry = new WatchRegistry();
   const listener = (): void => {};
   const other = (): void => {};

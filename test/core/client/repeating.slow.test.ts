@@ -118,7 +118,7 @@ function produce(producer: Application, isOver: () => boolean): Produced {
   return produced;
 }
 
-test("what is repeated is carried out once, or the caller is told that nobody knows", () => {
+test("a retried call takes effect exactly once, or fails with an unknown outcome", () => {
   let unknown = 0;
   for (let seed = 1; seed <= 6; seed++) {
     const boot: EnsembleOptions["boot"] = (config, bootSeed) => new Peer(config, bootSeed);

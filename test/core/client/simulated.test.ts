@@ -35,7 +35,7 @@ test("the promise API runs on the simulated host as it does on TCP", async () =>
   expect(await story).toEqual(["nodeDataChanged", "/a/b-0000000000"]);
 });
 
-test("who hears that a client is being closed may close it too, and hears it once", async () => {
+test("a listener for the client's close may call close itself, and is notified once", async () => {
   const world = new Simulator({ seed: 3 });
   const zk = new ZooKeeper(SERVER, {}, 1, (actor) => {
     const host = world.addHost({ name: "app", boot: () => actor });

@@ -53,21 +53,21 @@ function watching(zxidSeen = 50, chroot = "/"): ClientBench {
   return bench;
 }
 
-test("a one-shot watch hears of one change, with the zxid if the server tells it", () => {
+test("client watches: a one-shot watch fires once, with the zxid if the server sends it", () => {
   const bench = watching();
   bench.deliver(notification("nodeDataChanged", "/d", 60));
   bench.deliver(notification("nodeDataChanged", "/d", 61));
   expect(bench.events).toEqual([{ type: "nodeDataChanged", state: "connected", path: "/d", zxid: 60 }]);
 });
 
-test("a notification comes before the reply behind it, as the server ordered them", () => {
+test("client watches: a notification is delivered before the reply that follows it", () => {
   const bench = watching();
   bench.call(getData("/d"), "read");
   bench.deliver(joined(notification("nodeDataChanged", "/d"), reply(6, 60, 0, nodeData)));
   expect(bench.log).toEqual(["d: nodeDataChanged /d", "read: ok"]);
 });
 
-test("a watch on a missing node hears that it was created; one that failed to be set hears nothing", () => {
+test("client watches: a watch on a missing node fires on creation, and the watch of a failed call never fires", () => {
   const bench = watching();
   bench.call(getData("/x", bench.listener("x")));
   bench.deliver(reply(6, 60, Code.NONODE));
@@ -75,7 +75,7 @@ test("a watch on a missing node hears that it was created; one that failed to be
   expect(bench.log).toEqual(["e: nodeCreated /e"]);
 });
 
-test("a deletion uses up data and child watches, and tells a listener of both once", () => {
+test("client watches: a delete consumes data and child watches, and notifies a listener of both once", () => {
   const bench = watching();
   const both = bench.listener("both");
   bench.call(getData("/b", both));
@@ -86,7 +86,7 @@ test("a deletion uses up data and child watches, and tells a listener of both on
   expect(bench.log).toEqual(["both: nodeDeleted /b"]);
 });
 
-test("data watches do not hear of children, nor child watches of data", () => {
+test("client watches: data watches ignore child changes, and child watches ignore data changes", () => {
   const bench = watching();
   bench.deliver(joined(notification("nodeChildrenChanged", "/d"), notification("nodeDataChanged", "/c")));
   expect(bench.log).toEqual([]);
@@ -94,7 +94,7 @@ test("data watches do not hear of children, nor child watches of data", () => {
   expect(bench.log).toEqual(["c: nodeChildrenChanged /c", "d: nodeDeleted /d"]);
 });
 
-test("persistent watches stay; recursive ones hear of all below, but never of children as such", () => {
+test("client watches: persistent watches keep firing; recursive ones fire for descendants, but not with child events", () => {
   const bench = watching();
   bench.deliver(
     joined(
@@ -117,7 +117,7 @@ test("persistent watches stay; recursive ones hear of all below, but never of ch
   ]);
 });
 
-test("a recursive watch on the root hears of everything", () => {
+test("client watches: a recursive watch on the root fires for every path", () => {
   const bench = watching();
   bench.call(addWatch("/", "persistentRecursive", bench.listener("root")));
   bench.deliver(reply(6, 60, 0, ok));
@@ -125,7 +125,7 @@ test("a recursive watch on the root hears of everything", () => {
   expect(bench.log).toEqual(["root: nodeCreated /", "root: nodeCreated /a/b"]);
 });
 
-test("after a reconnect every watch is set again before anything else is asked", () => {
+test("client watches: after a reconnect, all watches are re-registered before any other request", () => {
   const bench = watching(50);
   // More of the same change may have been under way.
   bench.deliver(notification("nodeChildrenChanged", "/p", 51));
@@ -149,7 +149,7 @@ test("after a reconnect every watch is set again before anything else is asked",
   });
 });
 
-test("what changed in between is told first, and uses its watch up", () => {
+test("client watches: a change missed while disconnected is delivered first and consumes its watch", () => {
   const bench = watching();
   bench.drop();
   bench.advance(1000);
@@ -179,7 +179,7 @@ test("what changed in between is told first, and uses its watch up", () => {
   });
 });
 
-test("persistent watches are told that there was a gap; one-shot ones have none and are not", () => {
+test("client watches: a reconnect sends a gap event to persistent watches, but not to one-shot ones", () => {
   const bench = watching();
   bench.drop();
   bench.advance(1000);
@@ -187,7 +187,7 @@ test("persistent watches are told that there was a gap; one-shot ones have none 
   expect(bench.log).toEqual(["connecting", "connected", "p: none connected", "r: none connected"]);
 });
 
-test("without persistent watches the older request is used, which servers before 3.6 know", () => {
+test("client watches: without persistent watches, the setWatches request of servers before 3.6 is used", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.call(getData("/d", bench.listener()));
@@ -205,7 +205,7 @@ test("without persistent watches the older request is used, which servers before
   });
 });
 
-test("many watches are set again in packets of bounded size, all relative to the same zxid", () => {
+test("client watches: many watches are re-registered in packets of bounded size, all with the same zxid", () => {
   const bench = new ClientBench();
   bench.establish();
   const paths = Array.from({ length: 3000 }, (_, i) => `/${String(i).padStart(99, "0")}`);
@@ -223,7 +223,7 @@ test("many watches are set again in packets of bounded size, all relative to the
   expect(batches.flatMap((batch) => batch.dataWatches!)).toEqual(paths);
 });
 
-test("a change that a watch was to be told of is not forgotten when the connection breaks before it is set again", () => {
+test("client watches: a missed change is still delivered if the connection breaks again before re-registration", () => {
   const bench = watching(50);
   const again = (): number => {
     bench.drop();
@@ -238,7 +238,7 @@ test("a change that a watch was to be told of is not forgotten when the connecti
   expect(bench.client.lastZxidSeen).toBe(60);
 });
 
-test("a server that does not set the watches again is left", () => {
+test("client watches: the client disconnects from a server that fails to re-register its watches", () => {
   const bench = watching();
   bench.drop();
   bench.advance(1000);
@@ -248,7 +248,7 @@ test("a server that does not set the watches again is left", () => {
   expect(bench.client.state).toBe("connecting");
 });
 
-test("under a chroot every path is the server's on the wire and the application's everywhere else", () => {
+test("client watches: with a chroot, paths are prefixed on the wire and unprefixed in the API", () => {
   const bench = watching(50, "/app");
   bench.deliver(joined(notification("nodeDataChanged", "/app/d"), notification("nodeCreated", "/app/r/x")));
   bench.deliver(joined(notification("nodeChildrenChanged", "/c"), notification("nodeChildrenChanged", "/apple")));
@@ -276,7 +276,7 @@ test("under a chroot every path is the server's on the wire and the application'
   });
 });
 
-test("the ensemble's configuration is outside every chroot, and so is its watch", () => {
+test("client watches: the config node and its watch ignore the chroot", () => {
   const bench = new ClientBench({ chroot: "/app" });
   bench.establish();
   const listener = bench.listener("config");
@@ -294,7 +294,7 @@ test("the ensemble's configuration is outside every chroot, and so is its watch"
   expect(removal).toMatchObject({ settled: true, error: undefined });
 });
 
-test("removing the only watch of a path asks the server to forget all of it", () => {
+test("client watches: removing the last watch of a path removes the path's watches on the server", () => {
   const bench = new ClientBench();
   bench.establish();
   const listener = bench.listener("w");
@@ -312,7 +312,7 @@ test("removing the only watch of a path asks the server to forget all of it", ()
   expect(bench.events.length).toBe(1);
 });
 
-test("removing one of several listeners leaves the server's watch alone", () => {
+test("client watches: removing one of several listeners keeps the watch on the server", () => {
   const bench = new ClientBench();
   bench.establish();
   const [one, other] = [bench.listener("one"), bench.listener("other")];
@@ -326,7 +326,7 @@ test("removing one of several listeners leaves the server's watch alone", () => 
   expect(bench.log.slice(-2)).toEqual(["one: dataWatchRemoved /a", "other: nodeDataChanged /a"]);
 });
 
-test("removing a listener leaves alone a watch that another call is just setting", () => {
+test("client watches: removing a listener keeps a watch that a concurrent call is setting", () => {
   const bench = new ClientBench();
   bench.establish();
   const one = bench.listener("one");
@@ -340,7 +340,7 @@ test("removing a listener leaves alone a watch that another call is just setting
   expect(bench.log.slice(-2)).toEqual(["one: dataWatchRemoved /a", "other: nodeDataChanged /a"]);
 });
 
-test("a persistent watch that was given up before it was set is taken back, unless others watch the path", () => {
+test("client watches: a persistent watch cancelled while being set is removed, unless the path has other listeners", () => {
   const bench = watching();
   bench.call(addWatch("/x", "persistentRecursive", bench.listener("x"))).withdrawn = true;
   bench.call(addWatch("/d", "persistent", bench.listener("d"))).withdrawn = true;
@@ -352,7 +352,7 @@ test("a persistent watch that was given up before it was set is taken back, unle
   expect(bench.log).toEqual([]);
 });
 
-test("a one-shot watch is removed without touching a persistent one on the same path", () => {
+test("client watches: removing a one-shot watch keeps a persistent watch on the same path", () => {
   const bench = watching();
   bench.call(getData("/p", bench.listener("once")));
   bench.deliver(reply(6, 60, 0, nodeData));
@@ -366,7 +366,7 @@ test("a one-shot watch is removed without touching a persistent one on the same 
   expect(bench.log).toEqual(["once: dataWatchRemoved /p", "p: persistentWatchRemoved /p"]);
 });
 
-test("a one-shot watch that a persistent one covers is not set, for on 3.8 it would take its place", () => {
+test("client watches: a one-shot watch covered by a persistent one is not sent, since on 3.8 it would replace it", () => {
   const bench = watching(60);
   bench.call(getData("/p", bench.listener("data")));
   bench.call(getChildren("/p", bench.listener("children")));
@@ -398,7 +398,7 @@ test("a one-shot watch that a persistent one covers is not set, for on 3.8 it wo
   expect(readSetWatchesRequest(setWatches!.body)).toEqual(again);
 });
 
-test("a one-shot watch that was asked for before what covers it was gone is set", () => {
+test("client watches: a queued one-shot watch is sent if the persistent watch that covered it has been removed", () => {
   const bench = watching(60);
   const removal = bench.removeWatches("/p", "persistent");
   bench.call(getData("/p", bench.listener("data")));
@@ -409,7 +409,7 @@ test("a one-shot watch that was asked for before what covers it was gone is set"
   expect(bench.requests()).toEqual([]);
 });
 
-test("a persistent watch is set again behind a one-shot one that did not know of it", () => {
+test("client watches: a persistent watch is re-registered after a concurrent one-shot watch on the same path", () => {
   const bench = watching(60);
   bench.call(addWatch("/x", "persistent", bench.listener("x")));
   bench.call(getData("/x", bench.listener("once")));
@@ -437,7 +437,7 @@ test("a persistent watch is set again behind a one-shot one that did not know of
   expect(bench.log).toEqual(["y: none connected"]);
 });
 
-test("a recursive watch and one for children are set in the order in which 3.8 keeps both", () => {
+test("client watches: a recursive watch and a child watch are sent in the order in which 3.8 keeps both", () => {
   const bench = watching(60);
   bench.call(getChildren("/r", bench.listener("children")));
   bench.requests();
@@ -457,7 +457,7 @@ test("a recursive watch and one for children are set in the order in which 3.8 k
   expect(readSetWatchesRequest(children!)).toMatchObject({ childWatches: ["/c", "/r"] });
 });
 
-test("a removal that the connection does not survive has happened, for the watch died with it", () => {
+test("client watches: a removal interrupted by connection loss succeeds, since the server dropped the watch", () => {
   const bench = watching();
   const removal = bench.removeWatches("/d", "any");
   bench.drop();
@@ -468,7 +468,7 @@ test("a removal that the connection does not survive has happened, for the watch
   expect(readSetWatches2Request(bench.request().body)).toMatchObject({ dataWatches: [], existWatches: [] });
 });
 
-test("removing what is not there is refused without asking", () => {
+test("client watches: removing an unknown watch fails without a request to the server", () => {
   const bench = watching();
   expect(bench.removeWatches("/d", "children").error?.code).toBe("NOWATCHER");
   expect(bench.removeWatches("/nowhere", "any").error?.code).toBe("NOWATCHER");
@@ -476,7 +476,7 @@ test("removing what is not there is refused without asking", () => {
   expect(bench.requests()).toEqual([]);
 });
 
-test("a watch that fires on the way of its removal tells so, and the removal finds nothing", () => {
+test("client watches: a watch that fires during its removal is delivered, and the removal finds no watch", () => {
   const bench = watching();
   const removal = bench.removeWatches("/d", "data");
   const { xid } = bench.request();
@@ -485,7 +485,7 @@ test("a watch that fires on the way of its removal tells so, and the removal fin
   expect(bench.log).toEqual(["d: nodeDataChanged /d"]);
 });
 
-test("closing tells every watch that it is over, once", () => {
+test("client watches: closing the client sends every watch one end event", () => {
   const bench = watching();
   bench.close();
   const { xid } = bench.request();

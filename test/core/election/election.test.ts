@@ -96,7 +96,7 @@ test("without answers the vote is sent again, at intervals that double up to the
   expect(sent).toEqual([200, 600, 1400, 2400, 3400]);
 });
 
-test("votes of an earlier round are answered with the present vote and not counted", () => {
+test("votes of an earlier round are answered with the current vote and not counted", () => {
   const server = lookingServer();
   server.event((cx) => server.election.lookForLeader(cx));
   server.heard(2);
@@ -130,7 +130,7 @@ test("vote reminders: a voter that sends a worse vote gets the proposal again, o
   expect(server.heard(2)).toEqual([]);
 });
 
-test("fail-over: with the leader dead, the two that are left decide in one round trip", () => {
+test("fail-over: the two survivors of a dead leader elect a new one in one round trip", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
   server.pass(60_000);
@@ -149,7 +149,7 @@ test("fail-over: with the leader dead, the two that are left decide in one round
   expect(server.elected).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
 });
 
-test("a settled server answers a looking one with its vote, that vote's round and the established epoch", () => {
+test("a leader or follower answers a looking server with its vote, that vote's round and the epoch", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 1 }));
   server.election.setVoteEpoch(2);
@@ -160,7 +160,7 @@ test("a settled server answers a looking one with its vote, that vote's round an
   expect(server.heard(2)).toEqual([]);
 });
 
-test("a running ensemble is joined on the word of a quorum that includes its leader", () => {
+test("a server joins a running ensemble when a quorum, including the leader, reports the same leader", () => {
   const server = lookingServer({ config: FIVE });
   answers(server, 2, { round: 12, zxid: z(3, 1), peerEpoch: 4 });
   server.pass(0);
@@ -168,7 +168,7 @@ test("a running ensemble is joined on the word of a quorum that includes its lea
   expect(server.election.vote).toEqual(server.elected[0]);
 });
 
-test("an election that others have decided in this round is joined the same way", () => {
+test("a server joins a leader that the others have already elected in the current round", () => {
   const server = lookingServer();
   server.say(2, { state: following, leader: 3, round: 1 });
   server.pass(0);
@@ -215,7 +215,7 @@ test("non-voter queries: the answer is the proposal, not the previous leader", (
   expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
 });
 
-test("an observer asks with a vote that cannot win, and follows what a quorum says", () => {
+test("an observer sends a vote that cannot win, and follows the leader that a quorum reports", () => {
   const server = lookingServer({ config: configOf([2, 3, 4], [1]), zxid: z(5, 5), epoch: 5 });
   server.pass(200);
   const nothing = { leader: LONG_MIN, zxid: LONG_MIN, peerEpoch: LONG_MIN };
@@ -233,7 +233,7 @@ test("an observer asks with a vote that cannot win, and follows what a quorum sa
   expect(server.heard(2)).toMatchObject([{ state: observing, leader: 4, round: 6 }]);
 });
 
-test("an observer keeps asking every two seconds at least", () => {
+test("an observer asks for the leader at least every two seconds", () => {
   const server = lookingServer({ config: configOf([2, 3], [1]) });
   server.pass(60_000);
   server.heard(2);
@@ -257,7 +257,7 @@ test("a server without a history (zxid -1) neither counts votes nor is counted",
   expect(server.elected).toEqual([]);
 });
 
-test("the configuration goes with every vote; a newer one ends the election and begins another", () => {
+test("every vote carries the configuration, and a newer configuration restarts the election", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   const newer = configOf([1, 2, 3, 4], [], "version=200000000");
   server.vote(2, 2, { config: newer.text() });
@@ -273,7 +273,7 @@ test("the configuration goes with every vote; a newer one ends the election and 
   expect(server.newerConfigs).toHaveLength(2);
 });
 
-test("a vote may come in all three sizes", () => {
+test("notifications of 28, 40 and 48 bytes are all accepted", () => {
   const server = lookingServer();
   const full = frameOf({ leader: 3, zxid: z(2, 1), peerEpoch: 2 });
   const wire = server.wireOf(3);
@@ -288,7 +288,7 @@ test("a vote may come in all three sizes", () => {
   }
 });
 
-test("while a new configuration is pending, it takes a quorum of both", () => {
+test("while a reconfig is pending, an election needs a quorum of both configurations", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   server.view.lastSeen = configOf([1, 4, 5], [], "version=200000000");
   server.event((cx) => server.election.lookForLeader(cx));
@@ -350,7 +350,7 @@ test("reconfig rounds: a round that is joined gets its full length", () => {
   expect(new Set(server.heard(2).map(({ round }) => round))).toEqual(new Set([2]));
 });
 
-test("vote relay: a non-voter repeats the best vote that it hears", () => {
+test("vote relay: a non-voter forwards the best vote that it receives", () => {
   const server = lookingServer({ id: 4 });
   server.heard(3);
   server.vote(2, 2, { round: 3 });
@@ -360,7 +360,7 @@ test("vote relay: a non-voter repeats the best vote that it hears", () => {
   expect(server.elected).toEqual([]);
 });
 
-test("between two roles a server answers no notification", () => {
+test("a server that is changing roles answers no notification", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("leading"));
   server.vote(2, 2);
@@ -450,7 +450,7 @@ test("direct join: a leader's own claim suffices in any round, if its history co
   expect(same.elected).toMatchObject([{ leader: 5, round: 1 }]);
 });
 
-test("direct join: the leader just left is followed again on a quorum's word, in a later epoch, or when overdue", () => {
+test("direct join: the previous leader is rejoined only on a quorum's report, in a later epoch, or after a timeout", () => {
   const said = { state: leading, leader: 5, round: 4, peerEpoch: 2 };
   const left = (): Harness => {
     const server = lookingServer({ config: FIVE });
@@ -531,7 +531,7 @@ test("ZOOKEEPER-975: a reachable leader is followed only after it has said that 
   expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
-test("ZOOKEEPER-1514: others that decided for this server in its round make it the leader", () => {
+test("ZOOKEEPER-1514: a server leads if the others have elected it in its current round", () => {
   const server = lookingServer({ id: 3, zxid: z(1, 3), epoch: 1 });
   const vote = { state: following, leader: 3, zxid: z(1, 3), peerEpoch: 1 };
   server.say(1, { ...vote, round: 2 });
@@ -604,7 +604,7 @@ test("ZOOKEEPER-3769: a malformed notification is dropped, and the next one coun
   expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
-test("ZOOKEEPER-498: a server of weight 0 votes, and is not voted for", () => {
+test("ZOOKEEPER-498: a server of weight 0 votes, but is never elected", () => {
   const config = configOf([1, 2, 3], [], "group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0");
   const server = lookingServer({ config });
   server.vote(3, 3, { zxid: z(9, 9), peerEpoch: 9 });
@@ -616,7 +616,7 @@ test("ZOOKEEPER-498: a server of weight 0 votes, and is not voted for", () => {
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("stale and repeated messages change nothing once there is a leader", () => {
+test("stale and duplicate notifications change nothing once a leader is elected", () => {
   const server = lookingServer();
   server.vote(2, 3);
   server.vote(3, 3);

@@ -15,7 +15,7 @@ function permutations(ids: readonly number[]): number[][] {
   return ids.flatMap((id) => permutations(ids.filter((other) => other !== id)).map((rest) => [id, ...rest]));
 }
 
-test.each([3, 5, 7])("%i servers that start together agree within a few round trips", (n) => {
+test.each([3, 5, 7])("%i servers that start together elect a leader within a few round trips", (n) => {
   for (let seed = 1; seed <= 20; seed++) {
     const world = new World(configOf(range(n)), { seed }).start();
     expect(world.agreement(1000)).toBeLessThan(25);
@@ -24,7 +24,7 @@ test.each([3, 5, 7])("%i servers that start together agree within a few round tr
   }
 });
 
-test("three servers agree whatever the order and the times in which they start", () => {
+test("three servers elect a leader regardless of the order and timing of their starts", () => {
   for (const order of permutations([1, 2, 3])) {
     for (const gap of [0, 1, 3, 150, 1100, 5000]) {
       const world = new World(configOf([1, 2, 3]), { seed: gap + 1 });
@@ -39,7 +39,7 @@ test("three servers agree whatever the order and the times in which they start",
   }
 });
 
-test.each([3, 5, 7])("of %i servers the leader is killed: the others have another one within milliseconds", (n) => {
+test.each([3, 5, 7])("when the leader of %i servers is killed, the others elect a new one within milliseconds", (n) => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World(configOf(range(n)), { seed }).start();
     world.agreement(1000);
@@ -94,7 +94,7 @@ test("ZOOKEEPER-975, 1732: a server that restarts repeatedly joins the existing 
   }
 });
 
-test("a leader that is restarted at once does not lead by its followers' old votes", () => {
+test("a leader that restarts immediately is not re-elected by its followers' stale votes", () => {
   for (let down = 0; down < 30; down++) {
     const world = new World(configOf([1, 2, 3]), { seed: down + 1 }).start();
     world.agreement(1000);
@@ -165,7 +165,7 @@ test("observers find the leader, now and after a fail-over, and never lead", () 
   }
 });
 
-test("groups and weights decide what a quorum is, and who cannot lead", () => {
+test("groups and weights determine the quorum and which servers can lead", () => {
   const groups = "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9\nweight.9=0\nweight.7=0";
   const config: QuorumConfig = configOf(range(9), [], groups);
   const world = new World(config).start([1, 2, 3, 4, 9, 7]);

@@ -21,7 +21,7 @@ function settledServer(id: number): Harness {
   return server;
 }
 
-test("a connection begins with Java's greeting and the first vote, in one send", () => {
+test("election links: a connection starts with Java's greeting and the first vote, in one send", () => {
   const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
   expect(server.dialed()).toEqual(["server2:3888"]);
   const greeting = "ffffffffffff0000 0000000000000003 0000000c 736572766572333a33383838";
@@ -35,7 +35,7 @@ test("a connection begins with Java's greeting and the first vote, in one send",
   );
 });
 
-test("the smaller id greets, closes and waits to be called back", () => {
+test("election links: the server with the smaller id greets, closes and waits to be called back", () => {
   const server = new Harness({ id: 1, config: configOf([1, 2]) }).start();
   expect(server.dialed()).toEqual(["server2:3888"]);
   const [first] = [...server.wires.values()];
@@ -94,13 +94,13 @@ test("two servers that dial each other at once keep the first link of the larger
   expect([crossing.closed, link.closed]).toEqual([true, false]);
 });
 
-test("this server's own id is refused", () => {
+test("election links: a greeting with this server's own id is refused", () => {
   const server = settledServer(2);
   expect(server.connect(2).closed).toBe(true);
   expect(server.lines.filter((line) => line.startsWith("warn"))).toHaveLength(1);
 });
 
-test("anonymous observers are numbered, kept and answered", () => {
+test("election links: anonymous observers are assigned an id, stay connected and are answered", () => {
   const server = settledServer(2);
   const wires = [server.accept(), server.accept()];
   for (const wire of wires) {
@@ -111,7 +111,7 @@ test("anonymous observers are numbered, kept and answered", () => {
   }
 });
 
-test("a greeting may arrive in pieces, with frames behind it", () => {
+test("election links: a greeting may arrive in pieces, followed by frames", () => {
   const server = settledServer(1);
   const wire = server.accept();
   for (const byte of [...greetingOf(3), ...frameOf({ leader: 3 })]) server.give(wire, Uint8Array.of(byte));
@@ -119,7 +119,7 @@ test("a greeting may arrive in pieces, with frames behind it", () => {
   expect(notificationsIn(wire.sent)).toHaveLength(2);
 });
 
-test("the oldest greeting is an id and nothing else", () => {
+test("election links: the legacy greeting, which is only a server id, is accepted", () => {
   const server = settledServer(1);
   const wire = server.accept();
   server.give(wire, bytesOf("0000000000000003"));
@@ -132,7 +132,7 @@ test.each([
   ["no address", "ffffffffffff0000 0000000000000003 00000000"],
   ["an address too long", "ffffffffffff0000 0000000000000003 00000801"],
   ["text", "474554202f20485454502f312e310d0a0d0a"],
-])("a stranger's %s closes the connection with one line", (_name, greeting) => {
+])("election links: %s from an unknown peer closes the connection and logs one line", (_name, greeting) => {
   const server = settledServer(1);
   const lines = server.lines.length;
   const wire = server.accept();
@@ -171,7 +171,7 @@ test("non-members are limited in number, members are not", () => {
   expect(server.connect(3).closed).toBe(false);
 });
 
-test("a new link gets the last message again, brought up to date", () => {
+test("election links: a new link is sent an updated copy of the last message", () => {
   const server = new Harness().start();
   server.connect(3);
   server.heard(3);
@@ -230,7 +230,7 @@ test("a peer that closes every link without a byte is dialed with backoff, and l
   expect(server.dialed()).toEqual(["server2:3888"]);
 });
 
-test("in a role, a broken link is not dialed again", () => {
+test("election links: a leader or follower does not redial a broken link", () => {
   const server = settledServer(2);
   server.connect(3);
   server.lose(server.wireOf(3));
@@ -238,7 +238,7 @@ test("in a role, a broken link is not dialed again", () => {
   expect(server.dialed()).toEqual([]);
 });
 
-test("an attempt times out, and delays no other", () => {
+test("election links: a connection attempt times out without delaying others", () => {
   const server = new Harness({ id: 3, ensemble: { electionConnectTimeout: 700 } });
   const text = "server.1=silent:2888:3888\nserver.2=server2:2888:3888\nserver.3=server3:2888:3888";
   server.view.current = server.view.lastSeen = configFrom(text);
@@ -253,7 +253,7 @@ test("an attempt times out, and delays no other", () => {
   expect(server.dialed()).toEqual(["silent:3888"]);
 });
 
-test("of several addresses the next one is called when one refuses", () => {
+test("election links: if a peer refuses on one address, its next address is dialed", () => {
   const server = new Harness({ id: 3, down: [1] });
   server.view.current = server.view.lastSeen = configFrom(
     "server.2=server1:2888:3888|server2:2888:3888\nserver.3=server3:2888:3888",
@@ -263,7 +263,7 @@ test("of several addresses the next one is called when one refuses", () => {
   expect(server.wireOf(2).open).toBe(true);
 });
 
-test("ZOOKEEPER-3756: a wildcard is not called back; the configured address is, and before what a greeting says", () => {
+test("ZOOKEEPER-3756: a call-back prefers the configured address to the greeting's, and never dials a wildcard", () => {
   const view = new QuorumView(3, configOf([1, 2, 3]));
   expect(addressesOf(view, 1, usableAddresses(["0.0.0.0:3888" as Address]))).toEqual(["server1:3888"]);
   expect(addressesOf(view, 1, usableAddresses(["10.0.0.1:3888" as Address]))).toEqual([
@@ -287,7 +287,7 @@ test("a non-member is called back once, at the address in its greeting", () => {
   expect(desk9.dialed()).toEqual([]);
 });
 
-test("links to removed members are closed, and so is a connection before the start", () => {
+test("election links: links to removed members, and connections that arrive before the start, are closed", () => {
   const server = settledServer(1);
   const [two, three] = [server.connect(2), server.connect(3)];
   server.view.current = server.view.lastSeen = configOf([1, 3]);
@@ -296,7 +296,7 @@ test("links to removed members are closed, and so is a connection before the sta
   expect(new Harness().accept().closed).toBe(true);
 });
 
-test("connections of another owner are left alone", () => {
+test("election links: connections that belong to another component are ignored", () => {
   const server = settledServer(1);
   const conn = 999 as never;
   server.event((cx) => {

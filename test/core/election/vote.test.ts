@@ -17,20 +17,20 @@ const vote = (leader: number, zxid = 0, peerEpoch = 0, round = 1): Vote => ({
 });
 const cast = (state: PeerState, of: Vote, unversioned = false): CastVote => ({ ...of, state, unversioned });
 
-test("ZOOKEEPER-335: a later epoch beats a longer history, a longer history a larger id", () => {
+test("ZOOKEEPER-335: votes are ordered by epoch, then zxid, then server id", () => {
   expect(isBetter(view, vote(1, packZxid(1, 5), 2), vote(3, packZxid(1, 900), 1))).toBe(true);
   expect(isBetter(view, vote(1, packZxid(1, 6), 1), vote(3, packZxid(1, 5), 1))).toBe(true);
   expect(isBetter(view, vote(3, packZxid(1, 5), 1), vote(2, packZxid(1, 5), 1))).toBe(true);
   expect(isBetter(view, vote(3), vote(3))).toBe(false);
 });
 
-test("ZOOKEEPER-498: a server without weight is never better", () => {
+test("ZOOKEEPER-498: a vote for a server of weight 0 never wins", () => {
   const weighted = new QuorumView(1, configOf([1, 2, 3], [], "group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0"));
   expect(isBetter(weighted, vote(3, 100, 5), vote(1))).toBe(false);
   expect(isBetter(weighted, vote(2), vote(1))).toBe(true);
 });
 
-test("of two different votes exactly one is better, and better is transitive", () => {
+test("the order of votes is total and transitive", () => {
   const some = fc.record({
     leader: fc.integer({ min: 1, max: 3 }),
     zxid: fc.integer({ min: -1, max: 3 }).map((zxid) => zxid as Zxid),
@@ -47,7 +47,7 @@ test("of two different votes exactly one is better, and better is transitive", (
   );
 });
 
-test("ZOOKEEPER-1732: settled votes are equal by leader and epoch, and votes of an open election by every field", () => {
+test("ZOOKEEPER-1732: final votes are compared by leader and epoch, and election votes by every field", () => {
   const one = cast(PeerState.following, vote(3, 5, 2, 1));
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 2, 7)))).toBe(true);
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 3, 7)))).toBe(false);
@@ -62,7 +62,7 @@ test("an unversioned vote is compared with a versioned one by its leader alone",
   expect(isSame(old, cast(PeerState.leading, vote(3, 0, 2), true))).toBe(false);
 });
 
-test("ZOOKEEPER-975, 1514: a leader must have said so itself; this server leads only by the vote it cast", () => {
+test("ZOOKEEPER-975, 1514: a leader counts only if it reports leading, and this server only by its own vote", () => {
   const votes = new Map([
     [2, cast(PeerState.following, vote(3))],
     [4, cast(PeerState.following, vote(3))],

@@ -88,7 +88,7 @@ function errorOf(request: Request): number {
   return request.txn?.type === OpCode.error ? request.txn.err : Code.OK;
 }
 
-test("a session that a learner opened counts at once, and is the learner's", () => {
+test("prepare: a session opened through a learner is valid at once and owned by that learner", () => {
   openSession(LEARNER);
   expect(state.sessions.get(SESSION)).toMatchObject({ committed: false, owner: LEARNER, timeout: 10_000 });
   expect(errorOf(create("/a"))).toBe(Code.OK);
@@ -98,7 +98,7 @@ test("a session that a learner opened counts at once, and is the learner's", () 
   expect([state.tree.find("/a") >= 0, state.tree.find("/b")]).toEqual([true, -1]);
 });
 
-test("nobody's session may write: unknown, none at all, or one that is closing", () => {
+test("prepare: writes are refused with an unknown session, a closing session or no session", () => {
   expect(errorOf(create("/a"))).toBe(Code.SESSIONEXPIRED);
   expect(errorOf(create("/a", 0, LEARNER, SESSION_NONE))).toBe(Code.SESSIONEXPIRED);
   openSession(LEARNER);
@@ -106,12 +106,12 @@ test("nobody's session may write: unknown, none at all, or one that is closing",
   expect(errorOf(create("/a"))).toBe(Code.SESSIONEXPIRED);
 });
 
-test("each refusal takes a zxid", () => {
+test("prepare: each refused write takes a zxid", () => {
   const first = create("/a");
   expect(create("/a").zxid).toBe(first.zxid + 1);
 });
 
-test("under a new leader whoever asks first for a session serves it", () => {
+test("prepare: under a new leader, the first server to use a session becomes its owner", () => {
   openSession(LEARNER);
   applyAll();
   state.sessions.beginRole("leader", 0);
@@ -119,7 +119,7 @@ test("under a new leader whoever asks first for a session serves it", () => {
   expect(errorOf(create("/b"))).toBe(Code.SESSIONMOVED);
 });
 
-test("closeSession takes what the session owns and will own, and not what it will have deleted", () => {
+test("prepare: closeSession includes pending ephemeral creates and excludes pending deletes", () => {
   openSession(LEARNER);
   create("/kept", 1);
   create("/gone", 1);
@@ -133,7 +133,7 @@ test("closeSession takes what the session owns and will own, and not what it wil
   expect([state.tree.ephemeralCount, state.sessions.get(SESSION)]).toEqual([0, undefined]);
 });
 
-test("a closeSession too long for learners lists one child of each parent, and deletes everything", () => {
+test("prepare: a closeSession too large for learners lists one child per parent, and still deletes all ephemerals", () => {
   begin({ juteMaxBuffer: 100 });
   openSession(LEARNER);
   for (const parent of ["/a", "/b"]) create(parent);
@@ -150,7 +150,7 @@ test("a closeSession too long for learners lists one child of each parent, and d
   expect(state.tree.treeDigest.equals(prepare.pending.digest)).toBe(true);
 });
 
-test("the ephemerals of a session whose end is pending are gone for later requests", () => {
+test("prepare: later requests do not see the ephemerals of a session whose closeSession is pending", () => {
   const other = (SESSION + 1n) as SessionId;
   for (const session of [SESSION, other]) openSession(LEARNER, session);
   for (const parent of ["/a", "/b"]) create(parent);
@@ -172,7 +172,7 @@ test("the ephemerals of a session whose end is pending are gone for later reques
   expect(state.stats.counters.get("digest_mismatches_count")).toBeUndefined();
 });
 
-test("sessions that end together do not go through everything that is pending", () => {
+test("prepare: closing many sessions at once does not scan all pending changes for each", () => {
   openSession(LEARNER);
   const ops = Array.from({ length: 20_000 }, (_, i) => {
     return { type: OpCode.create, request: { path: `/${i}`, data: null, acl: OPEN_ACL_UNSAFE, flags: 1 } } as const;
@@ -184,7 +184,7 @@ test("sessions that end together do not go through everything that is pending", 
   expect(secondsOf(() => end(6000))).toBeLessThan(10);
 });
 
-test("closeSession is a txn also for a session nobody knows: so orphans end, on every server", () => {
+test("prepare: closeSession of an unknown session is still a txn, which deletes orphaned ephemerals", () => {
   openSession(LEARNER);
   create("/orphan", 1);
   applyAll();
@@ -197,20 +197,20 @@ test("closeSession is a txn also for a session nobody knows: so orphans end, on 
   expect([state.tree.find("/orphan"), state.sessions.orphans(state.tree)]).toEqual([-1, []]);
 });
 
-test("a check outside a multi is refused: its txn could be read by nobody", () => {
+test("prepare: a check outside a multi is refused, since its txn could not be decoded", () => {
   openSession(LEARNER);
   const request = from(LEARNER, OpCode.check, (w) => writeCheckVersionRequest(w, { path: "/", version: -1 }));
   expect(request.txn).toEqual({ type: OpCode.error, err: Code.UNIMPLEMENTED });
 });
 
-test("what is no write becomes an error", () => {
+test("prepare: a request that is not a write becomes an error txn", () => {
   openSession(LEARNER);
   for (const type of [OpCode.getData, OpCode.ping, OpCode.setWatches, 77, -5]) {
     expect(errorOf(from(LEARNER, type, (w) => writePathRequest(w, { path: "/" })))).toBe(Code.BADARGUMENTS);
   }
 });
 
-test("only the server itself reaps containers", () => {
+test("prepare: deleteContainer is accepted only from the server itself", () => {
   openSession(LEARNER);
   const container = { path: "/c", data: null, acl: OPEN_ACL_UNSAFE, flags: 4 };
   from(LEARNER, OpCode.createContainer, (w) => writeCreateRequest(w, container));
@@ -222,7 +222,7 @@ test("only the server itself reaps containers", () => {
   expect(from(LOCAL_OWNER, OpCode.deleteContainer, body, SESSION_NONE).txn).toMatchObject({ path: "/c" });
 });
 
-test("a learner's client is who the learner says it is", () => {
+test("prepare: a forwarded request is authorized with the ids that the learner sends", () => {
   openSession(LEARNER);
   const w = new Writer(64);
   const acl: readonly Acl[] = [{ perms: 31, scheme: "auth", id: "" }];
@@ -239,7 +239,7 @@ test("a learner's client is who the learner says it is", () => {
   expect(ask([{ scheme: "digest", id: "u:h" }])).toMatchObject({ acl: [{ perms: 31, scheme: "digest", id: "u:h" }] });
 });
 
-test("sizes of what is proposed are kept for people", () => {
+test("prepare: proposal sizes are recorded for monitoring", () => {
   openSession(LEARNER);
   const first = state.stats.proposalSizeLast;
   create("/a");
@@ -261,7 +261,7 @@ function reconfig(ids: Request["ids"] = [], session: SessionId = SESSION): Reque
   return request;
 }
 
-test("reconfig: first the switch, then the session, then what the gate says, then permission", () => {
+test("prepare: reconfig checks reconfigEnabled, then the session, then the new configuration, then the ACL", () => {
   const gate: ReconfigGate = { prepare: () => Code.NEWCONFIGNOQUORUM };
   begin({}, gate);
   expect(errorOf(reconfig())).toBe(Code.RECONFIGDISABLED);
@@ -278,7 +278,7 @@ test("reconfig: first the switch, then the session, then what the gate says, the
   expect(errorOf(reconfig(SUPER))).toBe(Code.UNIMPLEMENTED);
 });
 
-test("reconfig: the config node has the new text, for those who ask behind it too", () => {
+test("prepare: requests after a pending reconfig see the new text of the config node", () => {
   begin({ reconfigEnabled: true }, { prepare: () => RECONFIG });
   openSession(LEARNER);
   const { zxid } = reconfig(SUPER);

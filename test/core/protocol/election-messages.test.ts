@@ -38,13 +38,13 @@ const FIRST: Notification = {
   config: "version=0",
 };
 
-test("a greeting has the bytes that Java's servers send", () => {
+test("an election greeting is encoded as by Java's servers", () => {
   const golden = hex("ffffffffffff0000 0000000000000003 0000000e 3132372e302e302e313a33383930");
   expect(greeting(3, "127.0.0.1:3890")).toEqual(golden);
   expect(readGreeting(golden)).toEqual({ id: 3, addresses: ["127.0.0.1:3890"], length: golden.length });
 });
 
-test("greetings of all forms are understood, and frames may follow at once", () => {
+test("every form of election greeting is decoded, and frames may follow immediately", () => {
   expect(readGreeting(hex("0000000000000005 00000028"))).toEqual({ id: 5, addresses: [], length: 8 });
   expect(readGreeting(hex("7fffffffffffffff"))).toEqual({ id: "anonymous", addresses: [], length: 8 });
   expect(readGreeting(hex("ffffffffffff0001 0000000000000002 00000007 613a317c623a32 00000028"))).toEqual({
@@ -55,7 +55,7 @@ test("greetings of all forms are understood, and frames may follow at once", () 
   expect(readGreeting(hex("ffffffffffff0000 7fffffffffffffff 00000003 613a31"))).toMatchObject({ id: "anonymous" });
 });
 
-test("a greeting that is no greeting is malformed as soon as that shows", () => {
+test("an invalid election greeting is rejected as early as possible", () => {
   const malformed = [
     "ffffffffffff0002",
     "ffffffffffffffff",
@@ -69,7 +69,7 @@ test("a greeting that is no greeting is malformed as soon as that shows", () => 
   for (const bytes of malformed) expect([bytes, readGreeting(hex(bytes))]).toEqual([bytes, "malformed"]);
 });
 
-test("a greeting is partial until its last byte, and no bytes make the reader throw", () => {
+test("a greeting is incomplete until its last byte, and no input makes the reader throw", () => {
   fc.assert(
     fc.property(fc.nat(), fc.string({ minLength: 1, maxLength: 60 }), fc.uint8Array(), (id, address, noise) => {
       const bytes = greeting(id, address);
@@ -85,7 +85,7 @@ test("a greeting is partial until its last byte, and no bytes make the reader th
   );
 });
 
-test("a notification has the bytes that Java's servers send", () => {
+test("an election notification is encoded as by Java's servers", () => {
   const head = "00000000 0000000000000003 0000000000000000 0000000000000001 0000000000000000";
   expect(frame(FIRST)).toEqual(hex(`00000035 ${head} 00000002 00000009 76657273696f6e3d30`));
   expect(frame({ ...FIRST, config: undefined })).toEqual(hex(`00000028 ${head} 00000001`));
@@ -102,7 +102,7 @@ const notification: fc.Arbitrary<Notification> = fc.record({
   config: fc.option(text, { nil: undefined }),
 }) as fc.Arbitrary<Notification>;
 
-test("notifications come back as they went, also where they say that somebody may not vote", () => {
+test("election notifications round-trip, whatever bytes follow them", () => {
   fc.assert(
     fc.property(notification, fc.uint8Array({ maxLength: 10 }), (n, after) => {
       const bytes = frame(n);
@@ -115,7 +115,7 @@ test("notifications come back as they went, also where they say that somebody ma
   );
 });
 
-test("shorter forms of older servers are understood by their size alone", () => {
+test("the shorter notifications of older servers are recognized by their size", () => {
   const head = hex("00000002 0000000000000001 0000000700000009 0000000000000004");
   expect(readNotification(head)).toEqual({
     state: 2,
@@ -131,7 +131,7 @@ test("shorter forms of older servers are understood by their size alone", () => 
   expect(readNotification(v1)).toMatchObject({ peerEpoch: 8, config: undefined });
 });
 
-test("what Java drops is dropped: too short, an unknown state, a configuration that is not there", () => {
+test("as in Java, a notification is dropped if it is too short, has an unknown state or lacks its configuration", () => {
   const whole = frame(FIRST).subarray(4);
   for (let length = 0; length < whole.length; length++) {
     const short = readNotification(whole, 0, length);
@@ -153,7 +153,7 @@ test("what Java drops is dropped: too short, an unknown state, a configuration t
   expect(readNotification(changed(40, "00000000"))).toMatchObject({ config: "" });
 });
 
-test("no bytes make the reader of notifications throw", () => {
+test("no input makes the notification reader throw", () => {
   fc.assert(
     fc.property(notification, fc.uint8Array({ maxLength: 80 }), fc.nat(), (n, noise, at) => {
       readNotification(noise);

@@ -47,13 +47,13 @@ test("the connect request of a new session has the known bytes", () => {
   expect(readConnectRequest(new Reader(bytes))).toEqual(request);
 });
 
-test("the connect response to a client that ends before readOnly is one byte shorter", () => {
+test("the connect response is one byte shorter if the request had no readOnly field", () => {
   const response = { protocolVersion: 0, timeOut: 0, sessionId: SESSION_NONE, passwd: new Uint8Array(16) };
   expect(encode(writeConnectResponse, { ...response, readOnly: false, hasReadOnly: false })).toHaveLength(36);
   expect(encode(writeConnectResponse, { ...response, readOnly: false, hasReadOnly: true })).toHaveLength(37);
 });
 
-test("connect records survive the wire", () => {
+test("connect requests and responses round-trip", () => {
   const shared = { protocolVersion: int, timeOut: int, sessionId: session, passwd: bytesOrNull };
   checkCodec({
     value: fc.tuple(fc.record({ ...shared, lastZxidSeen: zxid }), readOnly).map(([a, b]) => ({ ...a, ...b })),
@@ -69,7 +69,7 @@ test("connect records survive the wire", () => {
   });
 });
 
-test("headers survive the wire and have their fixed sizes", () => {
+test("headers round-trip and have fixed sizes", () => {
   const request: Codec<RequestHeader> = {
     value: fc.record({ xid: int, type: int }),
     write: (w, { xid, type }) => writeRequestHeader(w, xid, type),
@@ -94,7 +94,7 @@ test("a notification of 3.8 has the known bytes", () => {
   expect([r.failed, r.remaining]).toEqual([false, 0]);
 });
 
-test("auth packets and watcher events survive the wire", () => {
+test("auth packets and watcher events round-trip", () => {
   checkCodec({
     value: fc.record({ type: int, scheme: textOrNull, auth: bytesOrNull }),
     write: writeAuthPacket,

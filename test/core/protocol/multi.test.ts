@@ -54,20 +54,20 @@ const result: fc.Arbitrary<MultiResult> = fc.oneof(
   fc.record({ type: fc.constant(OpCode.error), err: int }),
 );
 
-test("multi, multiRead and their responses survive the wire", () => {
+test("multi, multiRead and their responses round-trip", () => {
   const many = { maxLength: 4 };
   checkCodec({ value: fc.array(op, many), write: writeMultiRequest, read: readMultiRequest });
   checkCodec({ value: fc.array(readOp, many), write: writeMultiReadRequest, read: readMultiReadRequest });
   checkCodec({ value: fc.array(result, many), write: writeMultiResponse, read: readMultiResponse });
 });
 
-test("an empty multi is its closing header alone", () => {
+test("an empty multi is encoded as only its closing header", () => {
   expect(encode(writeMultiRequest, [])).toEqual(hex(END));
   expect(readMultiRequest(new Reader(hex(END)))).toEqual([]);
   expect(encode(writeMultiResponse, [])).toEqual(hex(END));
 });
 
-test("an error result carries its code in the header and again behind it", () => {
+test("an error result has its code in both the header and the body", () => {
   const results: MultiResult[] = [
     { type: OpCode.error, err: Code.OK },
     { type: OpCode.error, err: Code.NONODE },
@@ -88,7 +88,7 @@ test("a create marked as container is read as createContainer", () => {
   }
 });
 
-test("a create with flags that are none, or need a TTL, spoils the whole multi", () => {
+test("a create with invalid flags, or TTL flags without a TTL, makes the whole multi undecodable", () => {
   for (const flags of [-1, 5, 6, 7, 9]) {
     const request = { path: "/c", data: null, acl: [], flags };
     const bytes = encode(writeMultiRequest, [{ type: OpCode.create, request }]);
@@ -96,7 +96,7 @@ test("a create with flags that are none, or need a TTL, spoils the whole multi",
   }
 });
 
-test("a createTTL whose flags ask for no TTL is read as what they ask for", () => {
+test("a createTTL with non-TTL flags is decoded as the create that its flags specify", () => {
   const request = { path: "/t", data: null, acl: [], flags: CreateMode.persistent };
   // A negative ttl would otherwise pass as "none" and poison the log.
   const plain = encode(writeMultiRequest, [{ type: OpCode.createTTL, request: { ...request, ttl: -1 } }]);

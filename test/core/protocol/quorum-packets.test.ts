@@ -69,7 +69,7 @@ function packetsOf(bytes: Uint8Array, cuts: readonly number[] = []): { packets: 
   return { packets, malformed: false };
 }
 
-test("packets have the bytes that Java's servers send", () => {
+test("quorum packets: the encoding matches that of Java's servers", () => {
   const golden: readonly (readonly [string, (w: Writer) => void])[] = [
     ["00000011 0000000100000000 00000004 00010000 ffffffff", (w) => writeLeaderInfo(w, packZxid(1, 0))],
     ["00000012 0000000000000000 00000004 00000000 ffffffff", (w) => writeAckEpoch(w, 0 as Zxid, 0)],
@@ -109,7 +109,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
 }
 
-test("packets come out as they went in, wherever the chunks are cut", () => {
+test("quorum packets: packets round-trip wherever the stream is split", () => {
   fc.assert(
     fc.property(fc.array(packet, { maxLength: 6 }), fc.array(fc.nat()), (all, cuts) => {
       const bytes = joined(all.map((one) => one.bytes));
@@ -119,7 +119,7 @@ test("packets come out as they went in, wherever the chunks are cut", () => {
   );
 });
 
-test("packets come out as they went in when every byte comes alone", () => {
+test("quorum packets: packets round-trip when they arrive byte by byte", () => {
   fc.assert(
     fc.property(fc.array(packet, { maxLength: 3 }), (all) => {
       const bytes = joined(all.map((one) => one.bytes));
@@ -130,7 +130,7 @@ test("packets come out as they went in when every byte comes alone", () => {
   );
 });
 
-test("no bytes make the stream throw, and how they are cut changes nothing", () => {
+test("quorum packets: no input makes the decoder throw, and the result does not depend on chunk boundaries", () => {
   fc.assert(
     fc.property(
       packet,
@@ -152,7 +152,7 @@ test("no bytes make the stream throw, and how they are cut changes nothing", () 
   );
 });
 
-test("lengths that are negative or too large and zxids that are none are malformed at once", () => {
+test("quorum packets: negative or oversized lengths and invalid zxids are rejected immediately", () => {
   const head = "00000002 0000000100000001";
   const malformed = [
     `${head} fffffffe`,
@@ -173,14 +173,14 @@ test("lengths that are negative or too large and zxids that are none are malform
   expect(largest.packets).toEqual([{ type: 2, zxid: Number.MAX_SAFE_INTEGER, data: null, authinfo: [] }]);
 });
 
-test("what a client may prove of itself goes with its request, however short requests have to be", () => {
+test("quorum packets: a request's auth ids fit in its packet even with a small request size limit", () => {
   const ids = [{ scheme: "digest", id: "\uffee".repeat(64 * 1024 - 6) }];
   const stream = new PacketStream(DATA_MAX);
   stream.accept(written((w) => writeRequestPacket(w, 7n as SessionId, 1, 1, new Uint8Array(3), 0, 3, ids)));
   expect([stream.next(), stream.authinfo]).toEqual(["packet", ids]);
 });
 
-test("a learner with many sessions reports them in as many packets as its leader can take", () => {
+test("quorum packets: a learner with many sessions splits its ping reply into packets that the leader accepts", () => {
   const touches = Array.from({ length: 200 }, (_, i) => ({ id: BigInt(i) as SessionId, timeout: i }));
   const { packets, malformed } = packetsOf(written((w) => writePingReply(w, 5 as Zxid, touches, DATA_MAX)));
   expect([packets.length, malformed]).toEqual([3, false]);
@@ -190,7 +190,7 @@ test("a learner with many sessions reports them in as many packets as its leader
   ]);
 });
 
-test("a packet without identities costs a view of its data and nothing is copied", () => {
+test("quorum packets: a packet without auth ids is decoded as a view, without copying", () => {
   const bytes = written((w) => writePacket(w, PacketType.proposal, packZxid(1, 1), Uint8Array.of(1, 2, 3)));
   const stream = new PacketStream(DATA_MAX);
   stream.accept(bytes);
@@ -199,7 +199,7 @@ test("a packet without identities costs a view of its data and nothing is copied
   expect([stream.data?.byteOffset, stream.next(), stream.buffered]).toEqual([16, "partial", 0]);
 });
 
-test("what follows a SNAP is taken as it is, and what follows the snapshot is packets again", () => {
+test("quorum packets: the bytes after SNAP are passed through raw, and decoding resumes after the snapshot", () => {
   const snap = written((w) => writePacket(w, PacketType.snap, packZxid(1, 9), null));
   const newLeader = written((w) => writePacket(w, PacketType.newLeader, packZxid(2, 0), Uint8Array.of(0x61)));
   const raw = Uint8Array.of(9, 8, 7);
@@ -214,7 +214,7 @@ test("what follows a SNAP is taken as it is, and what follows the snapshot is pa
   expect(stream.takeRest()).toEqual(new Uint8Array(0));
 });
 
-test("our learners say who they are after what Java's leader reads", () => {
+test("quorum packets: Vivarium's learners append their extra info after the fields that Java's leader reads", () => {
   const ours = { serverId: 7, protocolVersion: 0x10000, configVersion: packZxid(3, 1), isVivarium: true };
   const data = written((w) => writeLearnerInfo(w, ours));
   expect(data).toEqual(hex("0000000000000007 00010000 0000000300000001 56495641"));
@@ -233,7 +233,7 @@ function dataOf(bytes: Uint8Array): Uint8Array | null {
   return packets[0]!.data;
 }
 
-test("what packets carry comes back, and too little of it is refused", () => {
+test("quorum packets: payloads round-trip, and truncated payloads are rejected", () => {
   fc.assert(
     fc.property(
       session,
@@ -265,7 +265,7 @@ test("what packets carry comes back, and too little of it is refused", () => {
   );
 });
 
-test("a forwarded request has session, cxid and type before its body", () => {
+test("quorum packets: a forwarded request has session id, cxid and type before its body", () => {
   const body = Uint8Array.of(0, 1, 2, 3, 4);
   const bytes = written((w) =>
     writeRequestPacket(w, -2n as SessionId, 7, 5, body, 1, 4, [{ scheme: "ip", id: "::1" }]),

@@ -14,7 +14,7 @@ function codec<T>(
   read: Codec<T>["read"],
   write: Codec<T>["write"],
 ): void {
-  test(`${read.name.replace("read", "")} survives the wire`, () => {
+  test(`${read.name.replace("read", "")} round-trips`, () => {
     checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
   });
 }
@@ -56,7 +56,7 @@ test("a createTTL request has its fields in jute's order", () => {
   );
 });
 
-test("null and empty stay apart, in strings, buffers and vectors", () => {
+test("null and empty strings, buffers and vectors stay distinct", () => {
   const nulls = hex("ffffffff ffffffff ffffffff 00000000");
   expect(requests.readCreateRequest(new Reader(nulls))).toEqual({ path: null, data: null, acl: null, flags: 0 });
   const empties = hex("00000000 00000000 00000000 00000000");
@@ -68,13 +68,13 @@ test("null and empty stay apart, in strings, buffers and vectors", () => {
   });
 });
 
-test("junk after a request is left unread", () => {
+test("trailing bytes after a request are left unread", () => {
   const r = new Reader(hex("00000002 2f61 ffffffff deadbeef"));
   expect(requests.readDeleteRequest(r)).toEqual({ path: "/a", version: -1 });
   expect([r.failed, r.remaining]).toEqual([false, 4]);
 });
 
-test("a count far beyond the bytes that follow fails instead of allocating", () => {
+test("a vector count that exceeds the remaining bytes fails instead of allocating", () => {
   const r = new Reader(hex("0000000000000000 7fffffff 00000000"));
   expect(requests.readSetWatchesRequest(r).dataWatches).toEqual([]);
   expect(r.failed).toBe(true);

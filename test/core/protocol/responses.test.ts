@@ -13,7 +13,7 @@ function codec<T>(
   read: Codec<T>["read"],
   write: Codec<T>["write"],
 ): void {
-  test(`${read.name.replace("read", "")} survives the wire`, () => {
+  test(`${read.name.replace("read", "")} round-trips`, () => {
     checkCodec({ value: fc.record(fields) as fc.Arbitrary<T>, read, write }, 60);
   });
 }
@@ -36,7 +36,7 @@ codec(
 );
 codec({ token: bytesOrNull }, responses.readSaslResponse, responses.writeSaslResponse);
 
-test("Stat survives the wire", () => {
+test("Stat round-trips", () => {
   checkCodec({ value: stat, read: readStat, write: writeStat });
 });
 

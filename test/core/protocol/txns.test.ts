@@ -105,7 +105,7 @@ test("the known log entry decodes, encodes to the same bytes and has the known c
   expect(encode(writeTxnEntry, decoded!)).toEqual(CREATE_A);
 });
 
-test("a create2 inside a multi is written as a create, because 3.8.0 skips a multi that holds one", () => {
+test("txn codec: create2 inside a multi is written as create, because 3.8.0 skips a multi that contains one", () => {
   const create = { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, ephemeral: false, parentCVersion: 1 };
   const header = { clientId: 1n as SessionId, cxid: 1, zxid: 2 as Zxid, time: 3, type: OpCode.multi };
   const entryOfMulti = (type: typeof OpCode.create | typeof OpCode.create2): TxnEntry => ({
@@ -117,7 +117,7 @@ test("a create2 inside a multi is written as a create, because 3.8.0 skips a mul
   expect(written).toEqual(entryOfMulti(OpCode.create));
 });
 
-test("every txn survives the log", () => {
+test("txn codec: every txn type round-trips", () => {
   checkCodec(
     {
       value: entry,
@@ -145,19 +145,19 @@ function closeMayEndAt(txn: Txn, length: number): number[] {
   return lengths;
 }
 
-test("a create from before parentCVersion existed says current + 1", () => {
+test("txn codec: an old create without parentCVersion decodes as the current cversion + 1", () => {
   const body = CREATE_A.subarray(TXN_HEADER_BYTES, -TXN_DIGEST_BYTES - 4);
   expect(readTxnEntry(entryOf(OpCode.create, body))?.txn).toMatchObject({ path: "/a", parentCVersion: -1 });
   expect(readTxnEntry(entryOf(OpCode.create2, body))).toBeUndefined();
 });
 
-test("a closeSession may have no body, with or without a digest behind it", () => {
+test("txn codec: closeSession may have no body, with or without a digest after it", () => {
   const closed = { type: OpCode.closeSession, paths: undefined };
   expect(readTxnEntry(entryOf(OpCode.closeSession))).toMatchObject({ txn: closed, digest: undefined });
   expect(readTxnEntry(entryOf(OpCode.closeSession, DIGEST))).toMatchObject({ txn: closed, digest: DIGEST_DECODED });
 });
 
-test("a closeSession with paths is not taken for one without", () => {
+test("txn codec: closeSession with paths is not mistaken for one without", () => {
   const paths = hex("00000001 00000002 2f61");
   const expected = { type: OpCode.closeSession, paths: ["/a"] };
   expect(readTxnEntry(entryOf(OpCode.closeSession, paths))).toMatchObject({ txn: expected, digest: undefined });
@@ -184,7 +184,7 @@ test("a failed multi keeps what was prepared before the failure", () => {
   expect(encode(writeTxn, { type: OpCode.multi, txns } as Txn)).toEqual(body);
 });
 
-test("a sub-txn can neither reach beyond its buffer nor hide a session or another multi", () => {
+test("txn codec: a sub-txn cannot overrun its buffer, be a session txn or be another multi", () => {
   const beyond = hex("00000001 00000002 00000005 00000002 2f61");
   const session = hex("00000001 fffffff6 00000004 00001388");
   const nested = hex("00000001 0000000e 00000004 00000000");
@@ -195,7 +195,7 @@ test("a sub-txn can neither reach beyond its buffer nor hide a session or anothe
   }
 });
 
-test("a txn that no tree could apply does not decode", () => {
+test("txn codec: a txn that cannot be applied to any tree fails to decode", () => {
   const ttlOf = (ttl: string) => hex(`00000002 2f61 ffffffff 00000000 00000001 ${ttl}`);
   expect(readTxnEntry(entryOf(OpCode.createTTL, ttlOf("000000ffffffffff")))).toBeDefined();
   for (const ttl of ["ffffffffffffffff", "0000000000000000", "0000010000000000"]) {
@@ -205,7 +205,7 @@ test("a txn that no tree could apply does not decode", () => {
   expect(readTxnEntry(entryOf(99, hex("00000000")))).toBeUndefined();
 });
 
-test("a null ACL is open and a null part of an entry matches nobody", () => {
+test("txn codec: a null ACL decodes as open, and an entry with a null field matches no id", () => {
   const body = (acl: string) => hex(`00000002 2f61 ffffffff ${acl} 00 00000001`);
   expect(readTxnEntry(entryOf(OpCode.create, body("ffffffff")))?.txn).toMatchObject({ acl: OPEN_ACL_UNSAFE });
   const nobody = [{ perms: 31, scheme: "", id: "" }];
@@ -213,7 +213,7 @@ test("a null ACL is open and a null part of an entry matches nobody", () => {
   expect(readTxnEntry(entryOf(OpCode.create, nulls))?.txn).toMatchObject({ acl: nobody });
 });
 
-test("a zxid that is no exact number does not decode", () => {
+test("txn codec: a zxid that is not a safe integer fails to decode", () => {
   const bytes = CREATE_A.slice();
   bytes.set(hex("7fffffffffffffff"), 12);
   expect(readTxnEntry(new Reader(bytes))).toBeUndefined();

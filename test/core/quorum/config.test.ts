@@ -8,7 +8,7 @@ function errorOf(text: string): string {
   return "error" in config ? config.error : `understood: ${config.text()}`;
 }
 
-test("a configuration comes back from its own text", () => {
+test("quorum config: a configuration round-trips through its text", () => {
   fc.assert(
     fc.property(anyConfig, (config) => {
       const again = parsed(config.text());
@@ -23,7 +23,7 @@ test("a configuration comes back from its own text", () => {
   );
 });
 
-test("text is as Java writes it: roles spelled out, client ports with a host, the version last", () => {
+test("quorum config: the text matches Java's, with explicit roles, client ports with a host, and the version last", () => {
   const config = parsed(
     "server.2=b:2888:3888;2182,server.1=a:2888:3888:observer\nserver.3=c:2888:3888:participant;10.0.0.3:2183,version=1a00000000",
   );
@@ -39,7 +39,7 @@ test("text is as Java writes it: roles spelled out, client ports with a host, th
   expect([config.isVoter(1), config.has(1), config.has(4)]).toEqual([false, true, false]);
 });
 
-test("several addresses are kept in the order of their hosts, IPv6 in Java's spelling", () => {
+test("quorum config: multiple addresses are sorted by host, with IPv6 formatted as in Java", () => {
   const config = parsed("server.1=zk1b:2888:3888|zk1a:2889:3889:participant\nserver.2=[::1]:2888:3888;[fe80::2]:2181");
   expect(config.text()).toBe(
     [
@@ -54,7 +54,7 @@ test("several addresses are kept in the order of their hosts, IPv6 in Java's spe
   expect(config.members.get(2)?.clientAddress).toBe("[fe80:0:0:0:0:0:0:2]:2181");
 });
 
-test("groups and weights are part of the text, every voter's weight too", () => {
+test("quorum config: the text includes the groups and the weight of every voter", () => {
   const text =
     "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\ngroup.2=3\ngroup.1=2:1\nweight.2=5\n# a, b: comment\nversion=ff";
   expect(parsed(text).text()).toBe(
@@ -72,7 +72,7 @@ test("groups and weights are part of the text, every voter's weight too", () => 
   );
 });
 
-test("what is wrong is said with what to write instead", () => {
+test("quorum config: parse errors say what is wrong and how to fix it", () => {
   expect(errorOf("")).toMatch(/^no server votes; at least one server.N=10.0.0.1:2888:3888 must be/);
   expect(errorOf("server.1=a:2888:3888:observer")).toMatch(/^no server votes/);
   expect(errorOf("server.1=a")).toBe('server.1: "a" is not of the form host:port:port; write e.g. 10.0.0.1:2888:3888');
@@ -96,7 +96,7 @@ test("what is wrong is said with what to write instead", () => {
   expect(errorOf("server.1=caf\u00e9:1:2")).toMatch(/^server.1: "caf\?:1:2"/);
 });
 
-test("groups must name every voter once, and somebody must have a weight", () => {
+test("quorum config: groups must contain every voter once, and at least one voter must have a weight", () => {
   const two = "server.1=a:1:2\nserver.2=b:1:2\n";
   expect(errorOf(`${two}group.1=1`)).toBe("server.2: is in no group; add 2 to a group.N");
   expect(errorOf(`${two}weight.1=1`)).toBe("server.1: is in no group; add 1 to a group.N");
@@ -108,7 +108,7 @@ test("groups must name every voter once, and somebody must have a weight", () =>
   expect(errorOf(`${two}group.1=1:2\nweight.1=0\nweight.2=0`)).toMatch(/^every server has weight 0/);
 });
 
-test("no text whatever makes the parser throw, and complaints stay short and printable", () => {
+test("quorum config: no input makes the parser throw, and error messages stay short and printable", () => {
   const pieces = fc.constantFrom(
     "server.1=",
     "a:1:2",
@@ -142,7 +142,7 @@ test("no text whatever makes the parser throw, and complaints stay short and pri
   );
 });
 
-test("two configurations are equal when their versions are, or their members are", () => {
+test("quorum config: two configurations are equal if their versions or their members are equal", () => {
   const three = servers(3, 5);
   expect(three.equals(servers(4, 5))).toBe(true);
   expect(three.equals(servers(3, 6))).toBe(true);
@@ -154,7 +154,7 @@ test("two configurations are equal when their versions are, or their members are
   expect(grouped.withVersion(three.version).equals(three)).toBe(true);
 });
 
-test("a quorum is more than half of the voters; observers and strangers do not count", () => {
+test("quorum config: a quorum is a majority of the voters, not counting observers and non-members", () => {
   const config = servers(5, 0, 5);
   expect(config.containsQuorum(new Set([1, 2]))).toBe(false);
   expect(config.containsQuorum(new Set([1, 2, 5, 6]))).toBe(false);
@@ -163,7 +163,7 @@ test("a quorum is more than half of the voters; observers and strangers do not c
   expect(QuorumConfig.EMPTY.containsQuorum([])).toBe(false);
 });
 
-test("a quorum of groups is more than half of the groups, each by more than half of its weight", () => {
+test("quorum config: a hierarchical quorum is a majority of the groups, each by a majority of its weight", () => {
   const base = servers(9).linesForFile().join("\n");
   const config = parsed(`${base}\ngroup.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9\nweight.7=0\nweight.8=0\nweight.9=0`);
   // The third group has no weight: two of two groups are needed.

@@ -4,7 +4,7 @@ import { AckSet } from "../../../core/quorum/ack-set.ts";
 import { QuorumView } from "../../../core/quorum/view.ts";
 import { anyConfig, parsed, servers } from "./arbitraries.ts";
 
-test("while a reconfiguration is pending everything needs a quorum of both configurations", () => {
+test("while a reconfig is pending, a quorum of both configurations is required", () => {
   const view = new QuorumView(1, servers(3, 1));
   expect([view.pending, view.containsQuorum([1, 2])]).toEqual([false, true]);
   view.lastSeen = servers(7, 2);
@@ -17,7 +17,7 @@ test("while a reconfiguration is pending everything needs a quorum of both confi
   expect(view.configs()).toEqual([view.current]);
 });
 
-test("a view knows the members of both configurations, and prefers the addresses in force", () => {
+test("a quorum view has the members of both configurations, and prefers the active one's addresses", () => {
   const view = new QuorumView(1, servers(3, 1, 3), parsed("server.2=x:1:2\nserver.4=d:2888:3888:observer\nversion=2"));
   expect([view.voters(), view.members()]).toEqual([
     [1, 2],
@@ -29,7 +29,7 @@ test("a view knows the members of both configurations, and prefers the addresses
   expect(view.weightOf(1)).toBe(1);
 });
 
-test("acks are complete exactly when every configuration has a quorum of those who sent them", () => {
+test("an ack set is complete exactly when it contains a quorum of every configuration", () => {
   fc.assert(
     fc.property(
       anyConfig,
@@ -56,7 +56,7 @@ test("acks are complete exactly when every configuration has a quorum of those w
   );
 });
 
-test("acks that came before a configuration had a say count in it", () => {
+test("acks received before a configuration was added also count for that configuration", () => {
   const [three, seven] = [servers(3), servers(7)];
   const acks = new AckSet([three]);
   acks.add(1);

@@ -36,7 +36,7 @@ function answer(server: ScriptedServer, valid: boolean, which = 0): void {
   server.act((cx) => question!.answer(cx, valid));
 }
 
-test("a new session at a learner has the learner's id, and is welcomed when its txn is committed there", () => {
+test("sessions: a new session on a learner has the learner's server id, and is confirmed once its txn commits there", () => {
   const server = follower();
   server.slow = true;
   const peer = server.bench.accept();
@@ -52,7 +52,7 @@ test("a new session at a learner has the learner's id, and is welcomed when its 
   expect(server.leader!.state.sessions.get(welcome.sessionId)).toMatchObject({ owner: server, committed: true });
 });
 
-test("a client that comes back to a learner waits for the leader, also one the learner has never heard of", () => {
+test("sessions: a learner revalidates a resumed session with the leader, even one that it does not know", () => {
   const server = follower();
   const session = 0x0300_0000_0000_0007n as SessionId;
   const peer = comingBack(server, session);
@@ -67,7 +67,7 @@ test("a client that comes back to a learner waits for the leader, also one the l
   expect(server.state.sessions.takeTouched()).toEqual([{ id: session, timeout: 9000 }]);
 });
 
-test("what the leader does not know has expired", () => {
+test("sessions: a session that the leader does not know is reported as expired", () => {
   const server = follower();
   const peer = comingBack(server, 7n as SessionId);
   answer(server, false);
@@ -76,14 +76,14 @@ test("what the leader does not know has expired", () => {
   expect(server.state.sessions.get(7n as SessionId)).toBeUndefined();
 });
 
-test("the password is checked before anybody is asked", () => {
+test("sessions: a learner checks the password before it asks the leader", () => {
   const server = follower();
   const peer = comingBack(server, 7n as SessionId, { passwd: new Uint8Array(16) });
   expect(welcomeOf(peer)).toMatchObject(EXPIRED);
   expect(server.asked).toEqual([]);
 });
 
-test("a client that leaves before the answer leaves nothing behind", () => {
+test("sessions: a client that disconnects before its connect response leaves no state", () => {
   const server = follower();
   const { bench, state, port } = server;
   for (const valid of [true, false]) {
@@ -105,7 +105,7 @@ test("a client that leaves before the answer leaves nothing behind", () => {
   expect(welcomeOf(again)).toMatchObject({ timeOut: 9000 });
 });
 
-test("of two connections that ask for one session the later gets it, whatever comes when", () => {
+test("sessions: if two connections resume the same session, the later one gets it in any order of events", () => {
   const server = follower();
   const first = comingBack(server, 7n as SessionId);
   const second = comingBack(server, 7n as SessionId, { timeout: 8000 });
@@ -117,7 +117,7 @@ test("of two connections that ask for one session the later gets it, whatever co
   expect(second.closed).toBe(false);
 });
 
-test("a session that ends while its client waits ends the waiting", () => {
+test("sessions: a session that closes while it is being resumed ends the wait of its client", () => {
   const leader = new ScriptedLeader();
   const [here, there] = [follower({}, leader), follower({ config: { serverId: 2 } }, leader)];
   const client = new RawClient(there.bench);
@@ -129,7 +129,7 @@ test("a session that ends while its client waits ends the waiting", () => {
   expect(peer.takeBytes().length).toBe(0);
 });
 
-test("who is never answered is closed like any connection without a session", () => {
+test("sessions: a connect request that is never answered times out like any connection without a session", () => {
   const server = follower();
   const peer = comingBack(server, 7n as SessionId);
   server.bench.pass(20_001);
@@ -138,7 +138,7 @@ test("who is never answered is closed like any connection without a session", ()
   expect(server.port.deadline()).toBe(Infinity);
 });
 
-test("the end of a role closes whoever has a session or waits for one, and nobody else", () => {
+test("sessions: a role change closes only the connections that have or await a session", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
@@ -161,7 +161,7 @@ test("the end of a role closes whoever has a session or waits for one, and nobod
   expect(welcomeOf(silent)!.timeOut).toBe(10_000);
 });
 
-test("between two roles nobody gets a session", () => {
+test("sessions: no session is granted during a role change", () => {
   const server = follower();
   server.act((cx) => server.port.unserve(cx));
   server.serving = false;
@@ -170,7 +170,7 @@ test("between two roles nobody gets a session", () => {
   expect([peer.closed, peer.takeBytes().length]).toEqual([true, 0]);
 });
 
-test("a session moves from a learner to another: the first loses its connection with the next write, unanswered", () => {
+test("sessions: after a session moves between learners, a write on the old connection closes it without a reply", () => {
   const leader = new ScriptedLeader();
   const [here, there] = [follower({}, leader), follower({ config: { serverId: 2 } }, leader)];
   const client = new RawClient(here.bench);
@@ -185,7 +185,7 @@ test("a session moves from a learner to another: the first loses its connection 
   expect(leader.state.tree.ephemeralsOf(client.session)).toEqual(["/mine"]);
 });
 
-test("a multi of a session that has moved ends the connection as well", () => {
+test("sessions: a multi on the old connection of a moved session also closes that connection", () => {
   const leader = new ScriptedLeader();
   const server = follower({}, leader);
   const client = new RawClient(server.bench);
@@ -193,7 +193,7 @@ test("a multi of a session that has moved ends the connection as well", () => {
   expect(() => client.multi([{ type: OpCode.delete, request: { path: "/a", version: -1 } }])).toThrow("closed");
 });
 
-test("a leader takes its own clients' sessions over at once", () => {
+test("sessions: the leader takes ownership of a session resumed on it immediately", () => {
   const server = new ScriptedServer({ mode: "leader" });
   const client = new RawClient(server.bench);
   client.peer.cut();
@@ -203,7 +203,7 @@ test("a leader takes its own clients' sessions over at once", () => {
   expect(again.create("/a").err).toBe(0);
 });
 
-test("a closeSession from elsewhere closes the connection that was left here", () => {
+test("sessions: a closeSession through another server closes the session's connection on this one", () => {
   const leader = new ScriptedLeader();
   const [here, there] = [follower({}, leader), follower({ config: { serverId: 2 } }, leader)];
   const client = new RawClient(here.bench);
@@ -216,7 +216,7 @@ test("a closeSession from elsewhere closes the connection that was left here", (
   expect(elsewhere.phase).toBe("closing");
 });
 
-test("what a learner's client says after closeSession is not heard, and its reply comes first", () => {
+test("sessions: a learner ignores requests after closeSession, and sends its reply before closing", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
@@ -228,7 +228,7 @@ test("what a learner's client says after closeSession is not heard, and its repl
   expect(server.leader!.state.tree.find("/late")).toBe(-1);
 });
 
-test("on a learner every kind of create in a multi is answered as it was asked for", () => {
+test("sessions: on a learner, each kind of create in a multi gets the matching result type", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   const request = { path: "/a", data: null, acl: OPEN_ACL_UNSAFE, flags: 0 };
@@ -251,7 +251,7 @@ test("on a learner every kind of create in a multi is answered as it was asked f
   ]);
 });
 
-test("learners' trees become the leader's, whoever asked", () => {
+test("sessions: the learners' trees match the leader's, whichever server received the writes", () => {
   const leader = new ScriptedLeader();
   const server = follower({}, leader);
   const client = new RawClient(server.bench);

@@ -36,14 +36,14 @@ function used(bench: ServerBench): number {
   return bench.names().reduce((sum, name) => sum + bench.files.get(name)!.position, 0);
 }
 
-test("the connection of a write that was lost is closed: its client must not believe anything about it", () => {
+test("full disk: the connection of a lost write is closed, since the outcome is unknown to its client", () => {
   const { reader, writer } = full();
   expect(writer.closed).toBe(true);
   expect(writer.take()).toEqual([]);
   expect(reader.closed).toBe(false);
 });
 
-test("while the disk is full writes are refused with NOTREADONLY and reads, watches and pings served", () => {
+test("full disk: writes are refused with NOTREADONLY, while reads, watches and pings are served", () => {
   const { bench, reader, writer } = full();
   expect(reader.dataOf("/a")).toBe("kept");
   expect(reader.create("/b")).toMatchObject({ err: Code.NOTREADONLY, zxid: 4 });
@@ -58,7 +58,7 @@ test("while the disk is full writes are refused with NOTREADONLY and reads, watc
   expect(ask(bench, "ruok")).toBe("imok");
 });
 
-test("who comes while the disk is full may read, and keeps the session, like any other, once there is room", () => {
+test("full disk: a new client may read, and keeps its session once there is space again", () => {
   const { bench } = full();
   const client = new RawClient(bench, { timeout: 60_000 });
   expect([client.dataOf("/a"), client.create("/b").err]).toEqual(["kept", Code.NOTREADONLY]);
@@ -73,7 +73,7 @@ test("who comes while the disk is full may read, and keeps the session, like any
   expect(new RawClient(bench).children("/")).toEqual(["a", "mine", "zookeeper"]);
 });
 
-test("who came while the disk was full is told that the session is over when the room does not last for it", () => {
+test("full disk: a session opened meanwhile expires if the disk fills again before it is logged", () => {
   const { bench } = full();
   const client = new RawClient(bench, { timeout: 60_000 });
   const { capacity } = bench;
@@ -89,7 +89,7 @@ test("who came while the disk was full is told that the session is over when the
   expect(new RawClient(bench).dataOf("/a")).toBe("kept");
 });
 
-test("when there is room again writes are taken by themselves, under zxids that go on where they had stopped", () => {
+test("full disk: writes resume automatically when there is space, with consecutive zxids", () => {
   const { bench, reader } = full();
   bench.pass(10_000);
   expect(reader.create("/b").err).toBe(Code.NOTREADONLY);
@@ -103,7 +103,7 @@ test("when there is room again writes are taken by themselves, under zxids that 
   expect(again.children("/")).toEqual(["a", "b", "mine", "zookeeper"]);
 });
 
-test("a disk that is slow as well may take any time to cut off what it had no room for", () => {
+test("full disk: truncating the failed write on a slow disk has no time limit", () => {
   const { bench, reader, writer } = withClients();
   bench.capacity = used(bench) + 10;
   bench.diskHeld = true;
@@ -116,7 +116,7 @@ test("a disk that is slow as well may take any time to cut off what it had no ro
   expect(reader.create("/b").err).toBe(0);
 });
 
-test("where there is no room even to cut, it is tried again every second", () => {
+test("full disk: if even the truncation fails for lack of space, it is retried every second", () => {
   const { bench, reader, writer } = withClients();
   const log = bench.names().findLast((name) => name.startsWith("log/"))!;
   let isFull = true;
@@ -130,7 +130,7 @@ test("where there is no room even to cut, it is tried again every second", () =>
   expect(reader.create("/b").err).toBe(0);
 });
 
-test("a session whose end was lost lives on, on another connection: what it asked meanwhile was dropped", () => {
+test("full disk: a session whose closeSession was lost can be resumed, and its requests since then were dropped", () => {
   const { bench, reader } = withClients();
   const client = new RawClient(bench, { timeout: 6000 });
   bench.capacity = used(bench) + 10;
@@ -144,14 +144,14 @@ test("a session whose end was lost lives on, on another connection: what it aske
   expect(client.resume().stat("/a")).toBeDefined();
 });
 
-test("nothing acknowledged is lost when the process dies while the disk is full", () => {
+test("full disk: no acknowledged write is lost if the process crashes", () => {
   const { bench, reader } = full();
   bench.capacity = Infinity;
   bench.crashAndRestart((_name, unsynced) => unsynced);
   expect(reader.resume().children("/")).toEqual(["a", "mine", "zookeeper"]);
 });
 
-test("sessions do not expire while that could not be written; they do when it can", () => {
+test("full disk: sessions do not expire until their expiry can be logged", () => {
   const { bench, reader, writer } = full();
   reader.peer.cut();
   bench.pass(200_000);
@@ -163,7 +163,7 @@ test("sessions do not expire while that could not be written; they do when it ca
   expect(new RawClient(bench).children("/")).toEqual(["a", "zookeeper"]);
 });
 
-test("a disk that fills again and again loses no acknowledged write and gives each zxid to one", () => {
+test("full disk: filling the disk repeatedly loses no acknowledged write and acknowledges no zxid twice", () => {
   const bench = new ServerBench({ snapCount: 20 });
   let client = new RawClient(bench, { timeout: 60_000 });
   const acknowledged: string[] = [];
@@ -190,7 +190,7 @@ test("a disk that fills again and again loses no acknowledged write and gives ea
   expect(final.children("/")).toEqual([...acknowledged, "zookeeper"].sort());
 });
 
-test("a snapshot that finds no room is given up, and costs nothing else", () => {
+test("full disk: a snapshot without space is abandoned, with no other effect", () => {
   const bench = new ServerBench({ snapCount: 10 });
   const client = new RawClient(bench, { timeout: 60_000 });
   for (let i = 0; i < 5; i++) client.created(`/big${i}`, "x".repeat(10_000));
@@ -211,7 +211,7 @@ test("a snapshot that finds no room is given up, and costs nothing else", () => 
   expect(client.resume({ timeout: 60_000 }).children("/").length).toBe(56);
 });
 
-test("an error of the log's disk other than a full one ends the process: nothing can be promised any more", () => {
+test("a log disk error other than a full disk stops the process", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/a");
@@ -223,7 +223,7 @@ test("an error of the log's disk other than a full one ends the process: nothing
   expect(client.resume().stat("/a")).toBeDefined();
 });
 
-test("asked to stop, it finishes and answers what it took, then ends with code 0", () => {
+test("graceful stop: accepted requests are finished and answered, and the exit code is 0", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -240,7 +240,7 @@ test("asked to stop, it finishes and answers what it took, then ends with code 0
   bench.crashAndRestart(() => 0);
 });
 
-test("asked to stop while it recovers, it ends as soon as that is over", () => {
+test("graceful stop: during recovery, the server exits as soon as recovery ends", () => {
   const bench = new ServerBench({}, { asleep: true });
   bench.diskHeld = true;
   bench.start();
@@ -250,7 +250,7 @@ test("asked to stop while it recovers, it ends as soon as that is over", () => {
   expect(bench.halted).toBe("0 stopped");
 });
 
-test("asked to stop with nothing to do, or with a full disk, it ends at once", () => {
+test("graceful stop: an idle server, or one with a full disk, exits immediately", () => {
   const idle = new ServerBench();
   idle.requestStop();
   expect(idle.halted).toBe("0 stopped");
@@ -259,7 +259,7 @@ test("asked to stop with nothing to do, or with a full disk, it ends at once", (
   expect(bench.halted).toBe("0 stopped");
 });
 
-test("what was acknowledged before an orderly end is all there after it", () => {
+test("graceful stop: all acknowledged writes are present after a restart", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   for (let i = 0; i < 50; i++) client.created(`/a${i}`, `${i}`, i % 2);
@@ -270,7 +270,7 @@ test("what was acknowledged before an orderly end is all there after it", () => 
   expect(client.resume().children("/").length).toBe(51);
 });
 
-test("what a purge removed is logged, and that it could not", () => {
+test("purge: removed files and failures are logged", () => {
   class StickyBench extends ServerBench {
     sticky = false;
     override remove(op: DiskOp, name: FileName): void {

@@ -57,7 +57,7 @@ function run(disk: ConfigDisk, ...steps: ((cx: never) => void)[]): void {
   disk.settle(runner);
 }
 
-test("a proposed configuration is kept with its version until it is in force", () => {
+test("dynamic config: a proposed configuration is stored with its version until it becomes active", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured(), runner);
   run(disk, (cx) => files.propose(cx, servers(3, V1)));
@@ -72,7 +72,7 @@ test("a proposed configuration is kept with its version until it is in force", (
   expect(disk.shortNames()).toEqual(["zoo.cfg", "zoo.cfg.bak", "zoo.cfg.dynamic.100000000"]);
 });
 
-test("the configuration in force gets a file of its own, and the static file names it", () => {
+test("dynamic config: the active configuration gets its own file, and the static file points to it", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured(), runner);
   run(
@@ -98,7 +98,7 @@ test("the configuration in force gets a file of its own, and the static file nam
   expect(disk.said).toEqual([]);
 });
 
-test("the client's port stays in the static file while this server's entry has none", () => {
+test("dynamic config: clientPort stays in the static file while this server's entry has no client port", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured({ configDirectory: undefined }), runner);
   const config = parsed("server.1=a:2888:3888,server.2=b:2888:3888;2182").withVersion(V1);
@@ -109,7 +109,7 @@ test("the client's port stays in the static file while this server's entry has n
   );
 });
 
-test("without the name of a configuration file nothing is written", () => {
+test("dynamic config: nothing is written if the server has no configuration file", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured({ configFile: undefined }), runner);
   run(
@@ -120,7 +120,7 @@ test("without the name of a configuration file nothing is written", () => {
   expect([disk.trace, files.idle]).toEqual([[], true]);
 });
 
-test("after a crash at any moment the files on disk are a whole configuration, and the newer one is not lost", () => {
+test("dynamic config: a crash at any point leaves a complete configuration on disk, and does not lose the newer one", () => {
   const old = servers(3, V1);
   const next = servers(4, V2);
   for (let completed = 0; completed < 40; completed++) {
@@ -144,7 +144,7 @@ test("after a crash at any moment the files on disk are a whole configuration, a
   }
 });
 
-test("an older configuration that comes into force leaves the newer proposal alone", () => {
+test("dynamic config: activating an older configuration keeps a newer proposed one", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured(), runner);
   run(
@@ -156,7 +156,7 @@ test("an older configuration that comes into force leaves the newer proposal alo
   expect(disk.shortNames()).toContain("zoo.cfg.dynamic.100000000");
 });
 
-test("a disk slower than reconfigurations gets the newest only", () => {
+test("dynamic config: if the disk is slower than the reconfigs, only the newest configuration is written", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured(), runner);
   disk.event((cx) => {
@@ -171,7 +171,7 @@ test("a disk slower than reconfigurations gets the newest only", () => {
   expect(disk.shortNames()).toEqual(["zoo.cfg", "zoo.cfg.bak", "zoo.cfg.dynamic.100000005"]);
 });
 
-test("a failing disk costs a line in the log, and the next configuration is tried again", () => {
+test("dynamic config: a disk error is logged, and the next configuration is written again", () => {
   const disk = new ConfigDisk();
   const files = new DynamicConfigFiles(configured(), runner);
   disk.capacity = STATIC.length;
@@ -190,7 +190,7 @@ test("a failing disk costs a line in the log, and the next configuration is trie
   expect(disk.event((cx) => runner.onDiskDone(cx, 9999 as never, { kind: "synced" }))).toBe(false);
 });
 
-test("whatever the static file holds beside members is kept byte by byte", () => {
+test("dynamic config: the static file's other lines are preserved byte for byte", () => {
   const bytes = Uint8Array.of(
     0xef,
     0xbb,

@@ -40,7 +40,7 @@ function metricsOf(server: ScriptedServer): Map<string, string> {
   return new Map(lines.map((line) => line.split("\t") as [string, string]));
 }
 
-test("srvr and stat name the mode; a leader adds the sizes of what it proposed", () => {
+test("srvr and stat show the mode, and on a leader the proposal sizes", () => {
   for (const mode of ["leader", "follower", "observer"] as const) {
     const server = serverIn(mode);
     new RawClient(server.bench).create("/a", "x");
@@ -55,7 +55,7 @@ test("srvr and stat name the mode; a leader adds the sizes of what it proposed",
   }
 });
 
-test("mntr tells what a leader's learners are", () => {
+test("mntr on a leader reports its learners", () => {
   const server = serverIn("leader");
   new RawClient(server.bench).create("/a");
   const metrics = metricsOf(server);
@@ -78,7 +78,7 @@ test("mntr tells what a leader's learners are", () => {
   expect([...metrics.keys()].slice(0, 3)).toEqual(["zk_version", "zk_server_state", "zk_peer_state"]);
 });
 
-test("mntr of a learner says which, and nothing a leader would", () => {
+test("mntr on a learner reports its role and no leader metrics", () => {
   expect(Object.fromEntries(metricsOf(serverIn("follower")))).toMatchObject({
     zk_server_state: "follower",
     zk_peer_state: "following - broadcast",
@@ -92,7 +92,7 @@ test("mntr of a learner says which, and nothing a leader would", () => {
   expect([...observing.keys()].filter((key) => /learners|synced|proposal_size/.test(key))).toEqual([]);
 });
 
-test("what was observed is printed as average, least, most, count and sum", () => {
+test("mntr prints a summary as average, minimum, maximum, count and sum", () => {
   const server = serverIn("follower");
   for (const value of [200, 100, 250]) server.state.stats.observe("election_time", value);
   expect(Object.fromEntries(metricsOf(server))).toMatchObject({
@@ -104,14 +104,14 @@ test("what was observed is printed as average, least, most, count and sum", () =
   });
 });
 
-test("conf adds the ensemble, and ends with the text of its configuration", () => {
+test("conf in an ensemble adds the quorum settings and ends with the membership", () => {
   expect(ask(serverIn("leader").bench, "conf")).toMatch(
     /\nserverId=1\ninitLimit=10\nsyncLimit=5\nelectionAlg=3\nelectionPort=3888\nquorumPort=2888\npeerType=0\nmembership: \nserver\.1=[^]*\nversion=100000000$/,
   );
   expect(ask(serverIn("observer", 4).bench, "conf")).toContain("electionPort=3889\nquorumPort=2889\npeerType=1\n");
 });
 
-test("dump lists deadlines on a leader, and on a learner what sessions there are", () => {
+test("dump lists session deadlines on a leader, and known sessions on a learner", () => {
   const leading = serverIn("leader");
   const client = new RawClient(leading.bench);
   const session = `0x${client.session.toString(16)}`;
@@ -127,7 +127,7 @@ test("dump lists deadlines on a leader, and on a learner what sessions there are
   );
 });
 
-test("with local sessions dump has both kinds", () => {
+test("dump lists both local and global sessions when local sessions are on", () => {
   const ensemble = { localSessionsEnabled: true };
   const leading = new ScriptedServer({ mode: "leader", ensemble });
   new RawClient(leading.bench);
@@ -142,7 +142,7 @@ test("with local sessions dump has both kinds", () => {
   expect(metricsOf(learning).get("zk_local_sessions")).toBe("1");
 });
 
-test("whoever looks for a leader says that it does not serve", () => {
+test("four-letter words on a looking server answer that it is not serving", () => {
   const server = serverIn("follower");
   server.serving = false;
   for (const word of ["srvr", "stat", "mntr", "conf", "cons", "dump"]) {

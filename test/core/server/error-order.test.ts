@@ -134,7 +134,7 @@ test("every write takes a zxid, whether it fails or not; no read does", () => {
   expect(client.ping().zxid).toBe(7);
 });
 
-test("a standalone server has no ensemble to reconfigure", () => {
+test("reconfig fails on a standalone server", () => {
   const client = new RawClient(new ServerBench({ reconfigEnabled: true }));
   expect(client.err(OpCode.reconfig, reconfigBody)).toBe(Code.UNIMPLEMENTED);
 });
@@ -151,7 +151,7 @@ test.each<[string, number]>([
   expect(client.exists(path).err).toBe(expected);
 });
 
-test("reads of a null path are -5, and exists alone minds a NUL", () => {
+test("reads of a null path fail with -5, and only exists rejects a NUL character", () => {
   const client = furnished();
   expect([client.getData(null).err, client.getChildren(null).err, client.exists(null).err]).toEqual([-5, -5, -5]);
   expect([client.getData("/\0").err, client.exists("/\0").err]).toEqual([Code.NONODE, Code.BADARGUMENTS]);

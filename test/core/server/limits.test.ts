@@ -26,7 +26,7 @@ const getData =
   (path: string): Body =>
   (w) => (w.string(path), w.boolean(false));
 
-test("maxClientCnxns: the connection too many is closed at once, those of other hosts are not", () => {
+test("maxClientCnxns: a connection over the limit is closed at once, and other hosts are unaffected", () => {
   const bench = new ServerBench({ maxClientCnxns: 2 });
   const [first, , third] = [1, 2, 3].map((port) => bench.accept(`10.0.0.9:${port}`));
   expect(third!.closed).toBe(true);
@@ -36,7 +36,7 @@ test("maxClientCnxns: the connection too many is closed at once, those of other 
   expect(bench.accept("10.0.0.9:4").closed).toBe(false);
 });
 
-test("maxCnxns counts everybody, and none that was refused", () => {
+test("maxCnxns counts connections from all hosts, but not refused ones", () => {
   const bench = new ServerBench({ maxCnxns: 2 });
   const peers = [1, 2, 3, 4].map((host) => bench.accept(`10.0.0.${host}:1`));
   expect(peers.map((peer) => peer.closed)).toEqual([false, false, true, true]);
@@ -44,7 +44,7 @@ test("maxCnxns counts everybody, and none that was refused", () => {
   expect(bench.accept("10.0.0.5:1").closed).toBe(false);
 });
 
-test("who is turned away by either is named, and one of many", () => {
+test("connections refused by maxCnxns or maxClientCnxns are logged, at most once per interval", () => {
   const lines: unknown[] = [];
   const facts: Facts = { ...NO_FACTS, log: (level, _message, fields) => void (level === "warn" && lines.push(fields)) };
   const bench = new ServerBench({ maxClientCnxns: 1, maxCnxns: 2 }, { facts });
@@ -57,7 +57,7 @@ test("who is turned away by either is named, and one of many", () => {
   ]);
 });
 
-test("ten thousand connections that say nothing are closed after nio.sessionlessCnxnTimeout", () => {
+test("ten thousand silent connections are closed after nio.sessionlessCnxnTimeout", () => {
   const config = { ...DEFAULT_SERVER_CONFIG, preAllocSize: 0, maxClientCnxns: 0 };
   const world = new Simulator({ seed: 1 });
   const to = address("server:2181");
@@ -83,7 +83,7 @@ test("ten thousand connections that say nothing are closed after nio.sessionless
   expect(crowd.closed).toBe(10_000);
 });
 
-test("a short nio.sessionlessCnxnTimeout is kept as well, and by nobody who has a session", () => {
+test("a short nio.sessionlessCnxnTimeout is honored, and closes only connections without a session", () => {
   const bench = new ServerBench({ sessionlessCnxnTimeout: 1000 });
   const client = new RawClient(bench, { timeout: 5000 });
   const silent = bench.accept("10.0.0.2:1");
@@ -93,7 +93,7 @@ test("a short nio.sessionlessCnxnTimeout is kept as well, and by nobody who has 
   expect([silent.closed, client.closed]).toEqual([true, false]);
 });
 
-test("a client that never reads its replies is no longer read itself, and costs a bounded amount of memory", () => {
+test("backpressure: the server stops reading from a client that never reads its replies, bounding memory", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(50_000));
@@ -108,7 +108,7 @@ test("a client that never reads its replies is no longer read itself, and costs 
   expect(replies.every((reply) => !isEvent(reply) && reply.err === 0)).toBe(true);
 });
 
-test("a client that sends everything at once and never reads is held as well, and its input paused", () => {
+test("backpressure: input is paused for a client that sends a large burst and never reads", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(5000));
@@ -125,7 +125,7 @@ test("a client that sends everything at once and never reads is held as well, an
   expect(client.take().length).toBe(10_000);
 });
 
-test("writes that are answered while their client does not read are held likewise", () => {
+test("backpressure: unread replies to writes also pause a client's input", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(50_000));
@@ -140,7 +140,7 @@ test("writes that are answered while their client does not read are held likewis
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
 });
 
-test("a multiRead that asks for a megabyte ten thousand times is refused, and costs little", () => {
+test("a multiRead of ten thousand one-megabyte reads is refused cheaply", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(1_000_000));
@@ -152,7 +152,7 @@ test("a multiRead that asks for a megabyte ten thousand times is refused, and co
   expect(read(10)).toMatchObject({ err: 0 });
 });
 
-test("auth entries of one request multiply only so far: what is logged can always be read back", () => {
+test("the expansion of auth ACL entries is bounded, so every logged txn can be read back", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   for (let i = 0; i < 200; i++) client.auth("digest", `user${i}:password`);
@@ -170,7 +170,7 @@ test("auth entries of one request multiply only so far: what is logged can alway
   expect(bench.state.tree.acl(bench.state.tree.find("/some")).length).toBe(4000);
 });
 
-test("a connection proves only so much of itself: a learner sends all of it to its leader with every write", () => {
+test("a connection's auth ids are limited in size, since a learner forwards them with every write", () => {
   const client = new RawClient(new ServerBench(), { timeout: 60_000 });
   const user = "x".repeat(CLIENT_IDS_LENGTH / 3);
   expect([1, 2].map((i) => client.auth("digest", `${user}${i}:password`).err)).toEqual([0, 0]);
@@ -178,7 +178,7 @@ test("a connection proves only so much of itself: a learner sends all of it to i
   expect([client.auth("digest", `${user}3:password`).err, client.closed]).toEqual([-115, true]);
 });
 
-test("getEphemerals: a prefix of many blanks is no work", () => {
+test("getEphemerals handles a prefix of many blanks quickly", () => {
   const client = new RawClient(new ServerBench(), { timeout: 60_000 });
   client.created("/mine", "", 1);
   const countBelow = (path: string): number =>
@@ -188,7 +188,7 @@ test("getEphemerals: a prefix of many blanks is no work", () => {
   expect(secondsOf(() => countBelow(`x${blanks}/${blanks}x`))).toBeLessThan(10);
 });
 
-test("reads that wait for a client to read hold up nobody else", () => {
+test("backpressure: reads blocked on a slow client do not delay other clients", () => {
   const bench = new ServerBench({ globalOutstandingLimit: 5 });
   const deaf = new RawClient(bench, { timeout: 60_000 });
   const other = new RawClient(bench, { timeout: 60_000 });
@@ -208,7 +208,7 @@ test("reads that wait for a client to read hold up nobody else", () => {
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("reads that wait for a client to read hold up nobody else, also behind a write that is answered", () => {
+test("backpressure: reads blocked on a slow client after an answered write do not delay other clients", () => {
   const bench = new ServerBench();
   const deaf = new RawClient(bench, { timeout: 60_000 });
   deaf.created("/big", "x".repeat(900_000));
@@ -226,7 +226,7 @@ test("reads that wait for a client to read hold up nobody else, also behind a wr
 });
 
 test.each([0, 10])(
-  "reads that wait for a client to read are answered before a later write of its own (throttle %s)",
+  "backpressure: blocked reads are answered before the same client's later write (throttle %s)",
   (limit) => {
     const bench = new ServerBench({ requestThrottleLimit: limit });
     const client = new RawClient(bench, { timeout: 60_000 });
@@ -243,7 +243,7 @@ test.each([0, 10])(
   },
 );
 
-test("a client that does not read what a later write of its own must wait for is closed in the end", () => {
+test("backpressure: a client whose unread replies block its own later write is eventually closed", () => {
   class CrowdedBench extends ServerBench {
     isCrowded = false;
     protected override queued(conn: ConnId): number {
@@ -263,7 +263,7 @@ test("a client that does not read what a later write of its own must wait for is
   expect([client.take().length, client.closed]).toEqual([3, true]);
 });
 
-test("request_throttle_max_requests: who does not read is not in the pipeline, and holds up nobody else", () => {
+test("request_throttle_max_requests: a client that does not read takes no slots and delays no other client", () => {
   const bench = new ServerBench({ requestThrottleLimit: 10 });
   const [writer, deaf] = [new RawClient(bench, { timeout: 40_000 }), new RawClient(bench, { timeout: 40_000 })];
   writer.created("/big", "x".repeat(900_000));
@@ -279,7 +279,7 @@ test("request_throttle_max_requests: who does not read is not in the pipeline, a
   expect(deaf.take().length).toBe(30);
 });
 
-test("globalOutstandingLimit: beyond it, connections that already have a request in are not read", () => {
+test("globalOutstandingLimit: above the limit, connections with a pending request are not read", () => {
   const bench = new ServerBench({ globalOutstandingLimit: 10 });
   const busy = new RawClient(bench);
   const other = new RawClient(bench);
@@ -296,7 +296,7 @@ test("globalOutstandingLimit: beyond it, connections that already have a request
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("globalOutstandingLimit: what a held connection goes on sending is left to the network", () => {
+test("globalOutstandingLimit: further input of a paused connection is not buffered by the server", () => {
   const bench = new ServerBench({ globalOutstandingLimit: 10 });
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -308,7 +308,7 @@ test("globalOutstandingLimit: what a held connection goes on sending is left to 
   expect(client.take().length).toBe(200);
 });
 
-test("globalOutstandingLimit: what a held client asked before it hung up is done, and its session ends at once", () => {
+test("globalOutstandingLimit: when a paused client disconnects, its requests run and its session closes at once", () => {
   const bench = new ServerBench({ globalOutstandingLimit: 10 });
   const client = new RawClient(bench);
   const other = new RawClient(bench);
@@ -330,7 +330,7 @@ const create = (client: RawClient, path: string): number =>
   client.send(OpCode.create, createBody(path, "", 0, OPEN_ACL_UNSAFE));
 const errs = (client: RawClient): number[] => client.take().map((packet) => (isEvent(packet) ? NaN : packet.err));
 
-test("request_throttle_max_requests: so many are in the pipeline, the others queue before it, in order", () => {
+test("request_throttle_max_requests: requests above the limit queue in order before the pipeline", () => {
   const bench = new ServerBench(THROTTLED);
   const client = new RawClient(bench);
   const other = new RawClient(bench);
@@ -345,7 +345,7 @@ test("request_throttle_max_requests: so many are in the pipeline, the others que
   expect(client.stat("/a4")!.czxid).toBeLessThan(client.stat("/b")!.czxid);
 });
 
-test("the throttle's queue is bounded too: a connection with requests in it is no longer read", () => {
+test("request_throttle_max_requests: a connection with queued requests is not read, bounding the queue", () => {
   const bench = new ServerBench({ ...THROTTLED, globalOutstandingLimit: 10 });
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -356,7 +356,7 @@ test("the throttle's queue is bounded too: a connection with requests in it is n
   expect(errs(client).length).toBe(300);
 });
 
-test("throttled_op_wait_time: who waited longer is answered -127 without being executed, in its turn", () => {
+test("throttled_op_wait_time: a request that waited longer is not executed, and gets -127 in order", () => {
   const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1, throttledOpWaitTime: 500 });
   const client = new RawClient(bench, { timeout: 60_000 });
   bench.diskHeld = true;
@@ -403,7 +403,7 @@ test("request_throttle_drop_stale: requests of a connection that is gone are dro
   expect(client.resume().children("/")).toEqual(["a", "zookeeper"]);
 });
 
-test("but not the closeSession of one that has hung up", () => {
+test("request_throttle_drop_stale: the closeSession of a closed connection is not dropped", () => {
   const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1 });
   const client = new RawClient(bench);
   const other = new RawClient(bench);
@@ -419,7 +419,7 @@ test("but not the closeSession of one that has hung up", () => {
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("request_stale_latency_check: a request older than its session's timeout closes its connection, and none overtakes it", () => {
+test("request_stale_latency_check: a request older than the session timeout closes its connection, and no later one runs", () => {
   const bench = new ServerBench({
     ...THROTTLED,
     requestThrottleLimit: 1,
@@ -442,7 +442,7 @@ test("request_stale_latency_check: a request older than its session's timeout cl
   expect(slow.children("/")).toEqual(["slow", "zookeeper"]);
 });
 
-test("connection_throttle: without a token a connect request is closed, and tokens come back with time", () => {
+test("connection_throttle: a connect request is refused without a token, and tokens refill over time", () => {
   const connectionThrottle = { ...DEFAULT_SERVER_CONFIG.connectionThrottle, tokens: 2, fillTime: 1000, fillCount: 1 };
   const bench = new ServerBench({ connectionThrottle });
   const welcomed = (): boolean => new RawClient(bench, { timeout: 60_000 }).welcome !== undefined;
@@ -454,24 +454,28 @@ test("connection_throttle: without a token a connect request is closed, and toke
 test.each([
   ["", 0],
   [", also where they wait in the throttle", 1],
-])("largeRequestMaxBytes bounds large requests in flight, or their connection goes%s", (_, requestThrottleLimit) => {
-  const bench = new ServerBench({ largeRequestThreshold: 1000, largeRequestMaxBytes: 8000, requestThrottleLimit });
-  const clients = [1, 2, 3, 4].map(() => new RawClient(bench));
-  clients[0]!.created("/a");
-  bench.diskHeld = true;
-  const data = "x".repeat(3000);
-  for (const [i, client] of clients.entries()) client.send(OpCode.setData, setDataBody("/a", i === 3 ? "small" : data));
-  bench.diskHeld = false;
-  bench.settle();
-  bench.pass(1000);
-  expect(clients.map(({ closed }) => closed)).toEqual([false, false, true, false]);
-  expect(clients.map(errs)).toEqual([[0], [0], [], [0]]);
-  // What is through counts no more.
-  for (let i = 0; i < 3; i++) expect(clients[0]!.setData("/a", data).err).toBe(0);
-  expect(clients[2]!.resume().setData("/a", data).err).toBe(0);
-});
+])(
+  "largeRequestMaxBytes: a large request above the in-flight limit closes its connection%s",
+  (_, requestThrottleLimit) => {
+    const bench = new ServerBench({ largeRequestThreshold: 1000, largeRequestMaxBytes: 8000, requestThrottleLimit });
+    const clients = [1, 2, 3, 4].map(() => new RawClient(bench));
+    clients[0]!.created("/a");
+    bench.diskHeld = true;
+    const data = "x".repeat(3000);
+    for (const [i, client] of clients.entries())
+      client.send(OpCode.setData, setDataBody("/a", i === 3 ? "small" : data));
+    bench.diskHeld = false;
+    bench.settle();
+    bench.pass(1000);
+    expect(clients.map(({ closed }) => closed)).toEqual([false, false, true, false]);
+    expect(clients.map(errs)).toEqual([[0], [0], [], [0]]);
+    // What is through counts no more.
+    for (let i = 0; i < 3; i++) expect(clients[0]!.setData("/a", data).err).toBe(0);
+    expect(clients[2]!.resume().setData("/a", data).err).toBe(0);
+  },
+);
 
-test("requests behind a connect request wait within bounds while the session is being made", () => {
+test("requests pipelined after a connect request are buffered up to a limit until the session exists", () => {
   const bench = new ServerBench();
   bench.diskHeld = true;
   const peer = bench.accept();

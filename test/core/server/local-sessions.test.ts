@@ -23,7 +23,7 @@ function follower(upgrading = true, leader = leaderOf()): ScriptedServer {
   return new ScriptedServer({ mode: "follower", leader, ensemble });
 }
 
-test("a local session costs no txn, and nobody else knows it", () => {
+test("local sessions: creating one logs no txn, and other servers do not know it", () => {
   const server = follower();
   const client = new RawClient(server.bench, { timeout: 7000 });
   expect(client.welcome).toMatchObject({ timeOut: 7000, readOnly: false });
@@ -33,14 +33,14 @@ test("a local session costs no txn, and nobody else knows it", () => {
   expect(server.state.sessions.takeTouched()).toEqual([]);
 });
 
-test("its writes go to the leader, who lets them pass without knowing it", () => {
+test("local sessions: writes are forwarded, and the leader accepts them without knowing the session", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   expect([client.created("/a"), client.setData("/a", "1").err, client.delete("/a").err]).toEqual(["/a", 0, 0]);
   expect(server.leader!.state.sessions.size).toBe(0);
 });
 
-test("it expires where it is, and closes its connection", () => {
+test("local sessions: one expires on its own server, which closes its connection", () => {
   const server = follower();
   const client = new RawClient(server.bench, { timeout: 7000 });
   server.bench.pass(6000);
@@ -53,7 +53,7 @@ test("it expires where it is, and closes its connection", () => {
   expect(server.asked).toMatchObject([{ session: client.session }]);
 });
 
-test("it can be resumed here, without asking anybody, and nowhere else", () => {
+test("local sessions: one can be resumed only on its own server, without asking the leader", () => {
   const leader = leaderOf();
   const [here, there] = [follower(true, leader), follower(true, leader)];
   const client = new RawClient(here.bench);
@@ -67,7 +67,7 @@ test("it can be resumed here, without asking anybody, and nowhere else", () => {
   expect(elsewhere.closed).toBe(true);
 });
 
-test("its first ephemeral makes it global: createSession goes ahead, with cxid 0 and the same id", () => {
+test("local sessions: the first ephemeral create upgrades the session, with a createSession of cxid 0 and the same id", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
@@ -87,14 +87,14 @@ test("its first ephemeral makes it global: createSession goes ahead, with cxid 0
   expect(leader!.proposals.length).toBe(3);
 });
 
-test("an ephemeral inside a multi upgrades as well", () => {
+test("local sessions: an ephemeral create inside a multi also upgrades the session", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   expect(client.multi([ephemeralAt("/e")]).results).toMatchObject([{ type: OpCode.create, path: "/e" }]);
   expect(server.leader!.state.tree.ephemeralsOf(client.session)).toEqual(["/e"]);
 });
 
-test("while the upgrade is on its way the session neither expires here nor is forgotten when its client leaves", () => {
+test("local sessions: during an upgrade, the session neither expires locally nor is dropped when its client disconnects", () => {
   const server = follower();
   const client = new RawClient(server.bench, { timeout: 7000 });
   server.slow = true;
@@ -112,7 +112,7 @@ test("while the upgrade is on its way the session neither expires here nor is fo
   expect(again.closed).toBe(false);
 });
 
-test("where upgrading is off an ephemeral is refused, in its turn, and the session stays local", () => {
+test("local sessions: with upgrading off, an ephemeral create is refused in order and the session stays local", () => {
   const server = follower(false);
   const client = new RawClient(server.bench);
   server.slow = true;
@@ -129,7 +129,7 @@ test("where upgrading is off an ephemeral is refused, in its turn, and the sessi
   expect(server.state.sessions.local.size).toBe(1);
 });
 
-test("closing a local session waits for its writes, answers, closes, and costs no txn", () => {
+test("local sessions: close waits for pending writes, replies, closes the connection and logs no txn", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;
@@ -146,7 +146,7 @@ test("closing a local session waits for its writes, answers, closes, and costs n
   expect(server.leader!.proposals.length).toBe(1);
 });
 
-test("a leader's own local sessions write, upgrade and close in the same way", () => {
+test("local sessions: on the leader, they write, upgrade and close as on a learner", () => {
   const server = new ScriptedServer({ mode: "leader", ensemble: LOCAL });
   const client = new RawClient(server.bench);
   expect(client.created("/a")).toBe("/a");
@@ -160,7 +160,7 @@ test("a leader's own local sessions write, upgrade and close in the same way", (
   expect([other.closed, server.state.sessions.local.size]).toEqual([true, 0]);
 });
 
-test("a leader refuses ids of its own that it does not know, and ephemerals of any it does not know", () => {
+test("local sessions: the leader refuses unknown sessions with its own server id, and ephemerals of any unknown session", () => {
   const leader = leaderOf();
   const server = new ScriptedServer({ mode: "follower", leader, ensemble: LOCAL, config: { serverId: 9 } });
   expect(new RawClient(server.bench).create("/a").err).toBe(Code.SESSIONEXPIRED);
@@ -172,12 +172,12 @@ test("a leader refuses ids of its own that it does not know, and ephemerals of a
   expect(client.create("/a").err).toBe(0);
 });
 
-test("a leader without local sessions refuses every id it does not know", () => {
+test("local sessions: with the feature off, the leader refuses every unknown session", () => {
   const server = follower(true, new ScriptedLeader());
   expect(new RawClient(server.bench).create("/a").err).toBe(Code.SESSIONEXPIRED);
 });
 
-test("local sessions end with the role that gave them", () => {
+test("local sessions: they end when the server's role ends", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.become("leader");

@@ -26,7 +26,7 @@ test.each([
   ["2147483647", 0x7fff_ffff],
   ["jute.maxbuffer and one more", MAX + 1],
   ["0", 0],
-])("a frame of length %s closes the connection without a word, before and after it has a session", (_name, length) => {
+])("a frame of length %s closes the connection without a reply, with or without a session", (_name, length) => {
   const bench = new ServerBench();
   const fresh = bench.accept();
   fresh.send(prefix(length));
@@ -57,7 +57,7 @@ test.each([1, 4, 7])("a frame of %i bytes, shorter than a header, closes the con
   expect(client.take()).toEqual([]);
 });
 
-test("a connect request that is cut short closes the connection", () => {
+test("a truncated connect request closes the connection", () => {
   const bench = new ServerBench();
   const whole = connectFrame({ readOnlyByte: false });
   for (const length of [1, 3, 11, 20, 27, 28, 43]) {
@@ -68,7 +68,7 @@ test("a connect request that is cut short closes the connection", () => {
   }
 });
 
-test("half a frame and then silence costs its sender the connection, and nobody else anything", () => {
+test("a partial frame followed by silence closes that connection and affects no other", () => {
   const bench = new ServerBench();
   const other = new RawClient(bench, { timeout: 60_000 });
   const client = new RawClient(bench, { timeout: 6000 });
@@ -97,7 +97,7 @@ test("frames may arrive one byte at a time, and many at once", () => {
 });
 
 test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, OpCode.check])(
-  "request type %i is nobody's: -6 with zxid -1, then the connection is closed, the session lives on",
+  "unknown request type %i gets -6 with zxid -1, the connection closes, and the session survives",
   (type) => {
     const bench = new ServerBench();
     const client = new RawClient(bench);
@@ -142,7 +142,7 @@ test("a body that does not decode is answered -5, and the connection stays open"
   expect(client.closed).toBe(false);
 });
 
-test("a multiRead that holds a write has a body although it fails: the terminator; one cut short has none", () => {
+test("a multiRead with a write fails with only the terminator as its body, and a truncated one with no body", () => {
   const client = new RawClient(new ServerBench());
   const write = client.call(OpCode.multiRead, (w) => {
     writeMultiRequest(w, [{ type: OpCode.delete, request: { path: "/a", version: -1 } }]);
@@ -176,7 +176,7 @@ test("invalid UTF-8 becomes replacement characters, which a path may not hold", 
   expect(client.children("/")).toEqual(["zookeeper", "ä"]);
 });
 
-test("xids are echoed, whatever they are; a ping's is always -2", () => {
+test("any xid is echoed in the reply, except that a ping reply always has -2", () => {
   const client = new RawClient(new ServerBench());
   for (const xid of [0, -1, -2, -4, -8, 5, 5, 0x7fff_ffff, -0x8000_0000]) {
     expect(
@@ -189,7 +189,7 @@ test("xids are echoed, whatever they are; a ping's is always -2", () => {
   }
 });
 
-test("auth with a scheme nobody knows is answered -115 with zxid 0, then the connection is closed", () => {
+test("auth with an unknown scheme is answered -115 with zxid 0, then the connection is closed", () => {
   const bench = new ServerBench();
   for (const scheme of ["nobody", "world", "", null, "sasl"]) {
     const client = new RawClient(bench);
@@ -199,7 +199,7 @@ test("auth with a scheme nobody knows is answered -115 with zxid 0, then the con
   }
 });
 
-test("a digest and an ip may be added, several times over", () => {
+test("digest and ip auth packets are accepted repeatedly", () => {
   const client = new RawClient(new ServerBench());
   for (const [scheme, auth] of [
     ["digest", "a:b"],
@@ -211,7 +211,7 @@ test("a digest and an ip may be added, several times over", () => {
   }
 });
 
-test("with no SASL login here, a token is answered with a null token; a null token closes", () => {
+test("without SASL configured, a token is answered with a null token, and a null token closes the connection", () => {
   const client = new RawClient(new ServerBench());
   const reply = client.call(OpCode.sasl, (w) => writeSaslRequest(w, { token: new Uint8Array(0) }));
   expect(reply).toMatchObject({ zxid: 0, err: 0, body: new Uint8Array([255, 255, 255, 255]) });
@@ -221,7 +221,7 @@ test("with no SASL login here, a token is answered with a null token; a null tok
   expect(client.closed).toBe(true);
 });
 
-test("where authentication is enforced, everything but auth is answered -124 until it has happened, pings included", () => {
+test("with enforced authentication, every request except auth gets -124 until the client authenticates", () => {
   const auth = { ...new ServerBench().config.auth, enforcedSchemes: ["digest"] };
   const bench = new ServerBench({ auth });
   for (const type of [OpCode.ping, OpCode.getData, OpCode.create, OpCode.closeSession, 999]) {
@@ -235,7 +235,7 @@ test("where authentication is enforced, everything but auth is answered -124 unt
   expect(client.ping().err).toBe(0);
 });
 
-test("enforcing a scheme nobody provides stops the server", () => {
+test("enforcing an auth scheme without a provider stops the server", () => {
   const auth = { ...new ServerBench().config.auth, enforcedSchemes: ["sasl"] };
   expect(new ServerBench({ auth }).halted).toMatch(/^2 .*sasl/);
 });

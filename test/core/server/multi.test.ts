@@ -27,7 +27,7 @@ const set = (path: string, data: string, version = -1): MultiOp => ({
 const check = (path: string, version: number): MultiOp => ({ type: OpCode.check, request: { path, version } });
 const error = (err: number) => ({ type: OpCode.error, err });
 
-test("a multi's operations see one another, share one zxid and answer each in its own way", () => {
+test("multi: operations see each other's effects, share one zxid and each get their own result", () => {
   const client = new RawClient(new ServerBench());
   client.created("/p");
   const { err, results } = client.multi([
@@ -58,7 +58,7 @@ test("a multi's operations see one another, share one zxid and answer each in it
   expect(client.ping().zxid).toBe(zxid);
 });
 
-test("the first failure takes everything back: 0 before it, its code, -2 after it, and a header without an error", () => {
+test("multi: a failure rolls everything back, with results 0 before it, -2 after it and no error in the header", () => {
   const client = new RawClient(new ServerBench());
   client.created("/p");
   const before = client.stat("/p");
@@ -70,7 +70,7 @@ test("the first failure takes everything back: 0 before it, its code, -2 after i
   expect(client.created("/p/s-", "", 2)).toBe("/p/s-0000000000");
 });
 
-test("what a failed multi took back is also gone for requests that were waiting behind it", () => {
+test("multi: requests queued after a failed multi do not see its rolled-back changes", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/p");
@@ -84,14 +84,14 @@ test("what a failed multi took back is also gone for requests that were waiting 
   expect(client.children("/p")).toEqual(["c-0000000000", "d-0000000001", "e-0000000002"]);
 });
 
-test("a multi without operations is legal, answers with the terminator and takes a zxid", () => {
+test("multi: an empty multi succeeds, is answered with only the terminator and takes a zxid", () => {
   const client = new RawClient(new ServerBench());
   const reply = client.call(OpCode.multi, writeMultiEnd);
   expect([...reply.body]).toEqual([255, 255, 255, 255, 1, 255, 255, 255, 255]);
   expect(reply).toMatchObject({ err: 0, zxid: 2 });
 });
 
-test("a multi with anything that does not belong in one does not decode: -5, a zxid, no body", () => {
+test("multi: an unsupported operation type gets -5, a zxid and no body", () => {
   const client = new RawClient(new ServerBench());
   const foreign = client.call(OpCode.multi, (w) => {
     writeMultiHeader(w, OpCode.setACL, false, -1);
@@ -116,7 +116,7 @@ test("a multi with anything that does not belong in one does not decode: -5, a z
   ]);
 });
 
-test("a multi that fails changes nothing on disk either", () => {
+test("multi: a failed multi has no effect after a restart either", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.multi([create("/a"), create("/b"), remove("/no")]);
@@ -125,7 +125,7 @@ test("a multi that fails changes nothing on disk either", () => {
   expect(client.resume().children("/")).toEqual(["c", "d", "zookeeper"]);
 });
 
-test("a multi is checked against the ACLs as they are, operation by operation", () => {
+test("multi: an operation that fails its ACL check fails the whole multi", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/locked", "", 0, [{ perms: 1, scheme: "world", id: "anyone" }]);
@@ -134,7 +134,7 @@ test("a multi is checked against the ACLs as they are, operation by operation", 
   expect(client.stat("/open")).toBeUndefined();
 });
 
-test("a multiRead answers each operation by itself, takes no zxid and arms no watch", () => {
+test("multiRead: each read succeeds or fails on its own, takes no zxid and sets no watch", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/a", "data");

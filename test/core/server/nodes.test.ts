@@ -37,7 +37,7 @@ test.each([
 });
 
 test.each(["/ ", "/..a", "/.x", "/...", "/a..", "/\u00a0", "/\ud7ff", "/\u2028", "/\uf900", "/\uffef"])(
-  "a path that only looks odd is served: %j",
+  "an unusual but valid path is accepted: %j",
   (path) => {
     const client = new RawClient(new ServerBench());
     expect(client.created(path, "x")).toBe(path);
@@ -46,7 +46,7 @@ test.each(["/ ", "/..a", "/.x", "/...", "/a..", "/\u00a0", "/\ud7ff", "/\u2028",
   },
 );
 
-test("sequence numbers count creates below the parent, whatever kind, and no deletes, and no failures", () => {
+test("sequence numbers count all successful creates under the parent, but no deletes or failures", () => {
   const client = new RawClient(new ServerBench());
   client.created("/p");
   expect(client.created("/p/a-", "", 2)).toBe("/p/a-0000000000");
@@ -58,7 +58,7 @@ test("sequence numbers count creates below the parent, whatever kind, and no del
   expect(client.created("/", "", 2)).toBe("/0000000001");
 });
 
-test("sequence numbers are given in the pipeline, not after it", () => {
+test("sequence numbers are assigned when a create is prepared, not when it commits", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   const other = new RawClient(bench);
@@ -73,7 +73,7 @@ test("sequence numbers are given in the pipeline, not after it", () => {
   expect(client.children("/p")).toEqual(paths);
 });
 
-test("stats: what each operation changes", () => {
+test("each operation updates the expected Stat fields", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/p", "data"); // zxid 2
@@ -95,7 +95,7 @@ test("stats: what each operation changes", () => {
   });
 });
 
-test("ephemerals go when their session closes or expires, and stay when only its connection ends", () => {
+test("ephemerals are deleted when their session closes or expires, but not on disconnect", () => {
   const bench = new ServerBench();
   const watcher = new RawClient(bench, { timeout: 60_000 });
   const [closer, expirer, mover] = [1, 2, 3].map(() => new RawClient(bench, { timeout: 20_000 }));
@@ -112,7 +112,7 @@ test("ephemerals go when their session closes or expires, and stay when only its
   expect(again.stat("/moved")!.ephemeralOwner).toBe(mover!.session);
 });
 
-test("an ephemeral created in the pipeline just before its session closes goes with it", () => {
+test("an ephemeral whose create is still pending is deleted when its session closes", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -124,7 +124,7 @@ test("an ephemeral created in the pipeline just before its session closes goes w
   expect(new RawClient(bench).children("/")).toEqual(["zookeeper"]);
 });
 
-test("a container goes once it has had children and has none, and not before", () => {
+test("a container is deleted only after its last child is deleted", () => {
   const bench = new ServerBench({ containerCheckInterval: 1000 });
   const client = new RawClient(bench, { timeout: 60_000 });
   for (const path of ["/used", "/unused", "/full"]) expect(client.createContainer(path).err).toBe(0);
@@ -137,7 +137,7 @@ test("a container goes once it has had children and has none, and not before", (
   expect(client.children("/")).toEqual(["full", "unused", "zookeeper"]);
 });
 
-test("where nodes are never looked at, an empty container stays, and the server has nothing to do", () => {
+test("with containerCheckInterval=0, an empty container stays and no timer is set", () => {
   const bench = new ServerBench({ containerCheckInterval: 0 });
   const client = new RawClient(bench, { timeout: 60_000 });
   client.createContainer("/used");
@@ -147,7 +147,7 @@ test("where nodes are never looked at, an empty container stays, and the server 
   expect(client.children("/")).toEqual(["used", "zookeeper"]);
 });
 
-test("a container never used goes after a while, where that is asked for", () => {
+test("a container that never had children is deleted after the configured interval", () => {
   const bench = new ServerBench({ containerCheckInterval: 1000, containerMaxNeverUsedInterval: 5000 });
   const client = new RawClient(bench, { timeout: 60_000 });
   client.createContainer("/unused");
@@ -157,7 +157,7 @@ test("a container never used goes after a while, where that is asked for", () =>
   expect(client.stat("/unused")).toBeUndefined();
 });
 
-test("a child made after a container was chosen to go keeps it", () => {
+test("a container is kept if a child is created after it was selected for deletion", () => {
   const bench = new ServerBench({ containerCheckInterval: 1000 });
   const client = new RawClient(bench, { timeout: 60_000 });
   client.createContainer("/c");
@@ -172,7 +172,7 @@ test("a child made after a container was chosen to go keeps it", () => {
   expect(client.children("/c")).toEqual(["y"]);
 });
 
-test("a TTL node goes when nothing was written to it for so long and it has no children", () => {
+test("a TTL node is deleted when it has no children and was not modified for its TTL", () => {
   const bench = new ServerBench({ containerCheckInterval: 1000, extendedTypesEnabled: true });
   const client = new RawClient(bench, { timeout: 60_000 });
   for (const path of ["/written", "/parent", "/idle"]) expect(client.createTtl(path, 5, 3000).err).toBe(0);
@@ -186,7 +186,7 @@ test("a TTL node goes when nothing was written to it for so long and it has no c
   expect(client.children("/")).toEqual(["zookeeper"]);
 });
 
-test("what is used again, or another node, after it was chosen to go stays", () => {
+test("a node that is used or recreated after it was selected for deletion is kept", () => {
   const config = { containerCheckInterval: 5000, containerMaxPerMinute: 60, extendedTypesEnabled: true };
   const bench = new ServerBench(config);
   const client = new RawClient(bench, { timeout: 60_000 });
@@ -209,7 +209,7 @@ test("what is used again, or another node, after it was chosen to go stays", () 
   expect(client.children("/")).toEqual([one, other, "ttl", "zookeeper"]);
 });
 
-test("containers and TTL nodes are reaped across restarts, and no faster than allowed", () => {
+test("containers and TTL nodes are also deleted after a restart, within the rate limit", () => {
   const config = { containerCheckInterval: 1000, containerMaxPerMinute: 60 };
   const bench = new ServerBench(config);
   const client = new RawClient(bench, { timeout: 60_000 });
@@ -226,7 +226,7 @@ test("containers and TTL nodes are reaped across restarts, and no faster than al
   expect(again.children("/").length).toBe(2);
 });
 
-test("looking for empty containers more often does not have them go faster", () => {
+test("a shorter container check interval does not raise the deletion rate", () => {
   const bench = new ServerBench({ containerCheckInterval: 200, containerMaxPerMinute: 60 });
   const client = new RawClient(bench, { timeout: 60_000 });
   for (let i = 0; i < 9; i++) {
@@ -239,7 +239,7 @@ test("looking for empty containers more often does not have them go faster", () 
   expect(client.children("/").length).toBe(1 + 9 - 4);
 });
 
-test("quotas are counted, enforced where hard and only then, and recounted after a restart", () => {
+test("quota usage is counted, only hard quotas are enforced, and usage is recounted after a restart", () => {
   const bench = new ServerBench({ enforceQuota: true });
   const client = new RawClient(bench);
   client.created("/q", "12");
@@ -270,7 +270,7 @@ test("quotas are counted, enforced where hard and only then, and recounted after
   expect(again.create("/q/d", "x").err).toBe(0);
 });
 
-test("mntr adds up what quotas allow and what is used, and counts whom they refused", () => {
+test("mntr reports total quota limits and usage, and the number of refused requests", () => {
   const bench = new ServerBench({ enforceQuota: true, fourLetterWords: ["*"] });
   const client = new RawClient(bench);
   const quota = "/zookeeper/quota/app";
@@ -291,7 +291,7 @@ test("mntr adds up what quotas allow and what is used, and counts whom they refu
   ]);
 });
 
-test("limits and stats that cannot be read limit nothing and break nothing", () => {
+test("unparsable quota limits and stats are ignored", () => {
   const client = new RawClient(new ServerBench({ enforceQuota: true }));
   client.created("/q");
   client.created("/zookeeper/quota/q");
@@ -302,7 +302,7 @@ test("limits and stats that cannot be read limit nothing and break nothing", () 
   expect(client.delete("/q/a").err).toBe(0);
 });
 
-test("null data and empty data are two things", () => {
+test("null data and empty data stay distinct", () => {
   const client = new RawClient(new ServerBench());
   client.created("/empty", "");
   client.multi([
@@ -311,7 +311,7 @@ test("null data and empty data are two things", () => {
   expect([client.dataOf("/empty"), client.dataOf("/null")]).toEqual(["", "null"]);
 });
 
-test("TTL nodes outlive a start without extendedTypesEnabled, which says what is missing", () => {
+test("TTL nodes survive a start without extendedTypesEnabled, and the log names the missing setting", () => {
   const warnings: string[] = [];
   const log = (level: string, message: string): void => void (level === "warn" && warnings.push(message));
   const bench = new ServerBench({ extendedTypesEnabled: true }, { facts: { ...NO_FACTS, log } });

@@ -12,7 +12,7 @@ const getData =
   (w) => (w.string(path), w.boolean(false));
 const xids = (client: RawClient): number[] => client.take().map((packet) => (isEvent(packet) ? NaN : packet.xid));
 
-test("nothing is acknowledged before the sync that covers it, and no read shows it", () => {
+test("a write is neither acknowledged nor visible to reads before its fsync", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   const other = new RawClient(bench);
@@ -26,7 +26,7 @@ test("nothing is acknowledged before the sync that covers it, and no read shows 
   expect(other.stat("/a")).toBeDefined();
 });
 
-test("what arrives in one turn shares one sync, and what arrives during it the next", () => {
+test("writes that arrive together share one fsync, and those that arrive during it share the next", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   const syncs = (): number => bench.trace.filter((what) => what.startsWith("sync log/")).length;
@@ -44,7 +44,7 @@ test("what arrives in one turn shares one sync, and what arrives during it the n
   expect(client.take().length).toBe(20);
 });
 
-test("replies come in the order of requests: reads wait behind their own session's writes", () => {
+test("replies are in request order, so a read waits for its session's earlier writes", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   client.created("/a", "old");
@@ -76,7 +76,7 @@ test("reads do not wait for other sessions' writes", () => {
   expect(reader.exists("/a").err).toBe(-101);
 });
 
-test("sync waits for every write that reached the server before it, whoever sent it", () => {
+test("sync waits for the earlier writes of all sessions", () => {
   const bench = new ServerBench();
   const writer = new RawClient(bench);
   const reader = new RawClient(bench);
@@ -93,7 +93,7 @@ test("sync waits for every write that reached the server before it, whoever sent
   ]);
 });
 
-test("a sync with nothing before it is answered at once and echoes its path", () => {
+test("a sync with no pending writes is answered at once and echoes its path", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -101,7 +101,7 @@ test("a sync with nothing before it is answered at once and echoes its path", ()
   expect(client.sync(null).body).toEqual(new Uint8Array(4).fill(0xff));
 });
 
-test("a read parked behind a write of a client that went away is forgotten, the write is not", () => {
+test("when a client disconnects, its pending write still commits and the read behind it is dropped", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;
@@ -115,7 +115,7 @@ test("a read parked behind a write of a client that went away is forgotten, the 
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("flushDelay gathers writes for so long, maxBatchSize for so many", () => {
+test("flushDelay limits how long writes are batched, and maxBatchSize how many", () => {
   const bench = new ServerBench({ flushDelay: 50, maxBatchSize: 3 });
   const client = new RawClient(bench, { timeout: 60_000 });
   expect(client.welcome).toBeUndefined();
@@ -132,14 +132,14 @@ test("flushDelay gathers writes for so long, maxBatchSize for so many", () => {
   expect(client.take().length).toBe(3);
 });
 
-test("a write's reply carries its own zxid, a failed one's that of its error", () => {
+test("the reply to a write carries its zxid, and the reply to a failed write that of its error txn", () => {
   const client = new RawClient(new ServerBench());
   expect(client.create("/a")).toMatchObject({ zxid: 2, err: 0 });
   expect(client.create("/a")).toMatchObject({ zxid: 3, err: -110, body: new Uint8Array(0) });
   expect(client.getData("/no")).toMatchObject({ zxid: 3, err: -101, body: new Uint8Array(0) });
 });
 
-test("an auth packet does not count for a read that was pipelined before it", () => {
+test("an auth packet does not apply to a read that was pipelined before it", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;

@@ -18,7 +18,7 @@ function cutOff(options: Partial<ScriptedOptions> = {}): { server: ScriptedServe
   return { server, session: client.session };
 }
 
-test("only those are served who will do with reading, and they are told", () => {
+test("read-only mode: only clients that allow read-only are accepted, and the connect response has the readOnly flag", () => {
   const { server } = cutOff();
   const writer = new RawClient(server.bench);
   expect([writer.welcome, writer.closed]).toEqual([undefined, true]);
@@ -26,7 +26,7 @@ test("only those are served who will do with reading, and they are told", () => 
   expect(reader.welcome).toMatchObject({ readOnly: true, timeOut: 10_000, passwd: sessionPassword(reader.session) });
 });
 
-test("reads and watches are answered, everything else with NOTREADONLY, in order", () => {
+test("read-only mode: reads and watches are served, and other requests get NOTREADONLY, in order", () => {
   const { server } = cutOff();
   const zxid = server.state.tree.lastProcessedZxid;
   const client = new RawClient(server.bench, READ_ONLY);
@@ -49,7 +49,7 @@ test("reads and watches are answered, everything else with NOTREADONLY, in order
   expect(server.outstanding).toEqual([]);
 });
 
-test("nothing that happens there touches the tree, its zxid or the sessions of the ensemble", () => {
+test("read-only mode: requests change neither the tree, its zxid nor the global sessions", () => {
   const { server } = cutOff();
   const { tree, sessions } = server.state;
   const before = [tree.lastProcessedZxid, tree.treeDigest.to53(), [...sessions.committed()]];
@@ -63,7 +63,7 @@ test("nothing that happens there touches the tree, its zxid or the sessions of t
   expect([tree.lastProcessedZxid, tree.treeDigest.to53(), [...sessions.committed()]]).toEqual(before);
 });
 
-test("sessions that begin there can be resumed there, and end with the mode", () => {
+test("read-only mode: sessions created in it can be resumed on that server, and end with the mode", () => {
   const { server } = cutOff();
   const client = new RawClient(server.bench, READ_ONLY);
   client.peer.cut();
@@ -74,7 +74,7 @@ test("sessions that begin there can be resumed there, and end with the mode", ()
   expect(client.resume().welcome!.timeOut).toBe(0);
 });
 
-test("a global session is neither resumed nor reported as expired, and goes on once there is a leader", () => {
+test("read-only mode: a global session is neither resumed nor reported as expired, and resumes once there is a leader", () => {
   const { server, session } = cutOff();
   const resuming = { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) };
   const client = new RawClient(server.bench, resuming);
@@ -83,7 +83,7 @@ test("a global session is neither resumed nor reported as expired, and goes on o
   expect(new RawClient(server.bench, resuming).create("/b").err).toBe(0);
 });
 
-test("where sessions may be local, one that is not is sent away, not declared dead", () => {
+test("read-only mode: with local sessions on, resuming a global session closes the connection without reporting expiry", () => {
   const { server } = cutOff({ ensemble: { localSessionsEnabled: true } });
   const global = 0x0200_0000_0000_0001n as SessionId;
   server.state.sessions.add(global, 4000, 0);
@@ -91,14 +91,14 @@ test("where sessions may be local, one that is not is sent away, not declared de
   expect([client.welcome, client.closed]).toEqual([undefined, true]);
 });
 
-test("a session nobody here knows is sent away, not declared dead", () => {
+test("read-only mode: resuming an unknown session closes the connection without reporting expiry", () => {
   const { server } = cutOff();
   const session = 0x0200_0000_0000_0001n as SessionId;
   const client = new RawClient(server.bench, { ...READ_ONLY, sessionId: session, passwd: sessionPassword(session) });
   expect([client.welcome, client.closed]).toEqual([undefined, true]);
 });
 
-test("four-letter words say so", () => {
+test("read-only mode: four-letter words report the mode", () => {
   const { server } = cutOff();
   expect(ask(server.bench, "isro")).toBe("ro");
   expect(ask(server.bench, "srvr")).toMatch(

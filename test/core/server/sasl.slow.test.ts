@@ -111,13 +111,13 @@ test.each<Stage[]>([
   ["off", "accepts", "accepts"],
   ["accepts", "sends", "sends"],
   ["sends", "sends", "requires"],
-])("servers (%s, %s, %s) recover, and the client logs in again on each connection", (...stages) => {
+])("SASL: servers (%s, %s, %s) recover, and the client logs in again on each connection", (...stages) => {
   for (let seed = 1; seed <= 12; seed++) run(seed, stages);
   expect(run(1, stages)).toBe(run(1, stages));
 });
 
 test.each<Stage>(["off", "accepts", "wrong"])(
-  "a server without the password (%s) neither joins nor disturbs",
+  "SASL: a server without the password (%s) cannot join, and does not disrupt the ensemble",
   (stage) => {
     for (let seed = 1; seed <= 3; seed++) {
       const ensemble = start(seed, [stage, "requires", "requires"]);

@@ -64,7 +64,7 @@ class World {
   }
 }
 
-test("a session lives by its learner's reports, on followers and observers, and ends everywhere when its client is gone", () => {
+test("ensemble: followers and observers keep a session alive, and it expires everywhere when its client is gone", () => {
   const world = new World({}, 1);
   const clients = world.ensemble.names.map((name) => {
     const client = world.client();
@@ -83,7 +83,7 @@ test("a session lives by its learner's reports, on followers and observers, and 
   expect(world.sessionsEverywhere().flat()).toEqual([]);
 });
 
-test("a session moves between servers with what it owns; who still uses the old connection loses it", () => {
+test("ensemble: a session moves between servers with its ephemerals, and using the old connection closes it", () => {
   const world = new World();
   const [first, second] = world.learners as [string, string];
   const [client, elsewhere] = [world.client(), world.client()];
@@ -104,7 +104,7 @@ test("a session moves between servers with what it owns; who still uses the old 
   expect(world.ephemeralsEverywhere()).toEqual([1, 1, 1]);
 });
 
-test("a session is kept over the leader's end, with a full timeout under the next", () => {
+test("ensemble: a session survives a leader change, and gets a full timeout from the new leader", () => {
   const world = new World();
   const client = world.client();
   client.connect(world.learners[0]!, { timeout: 2000 });
@@ -121,7 +121,7 @@ test("a session is kept over the leader's end, with a full timeout under the nex
   expect(world.ephemeralsEverywhere()).toEqual([0, 0]);
 });
 
-test("a session that nobody knows, or that has ended, has expired at every server", () => {
+test("ensemble: every server reports an unknown or closed session as expired", () => {
   const world = new World();
   const client = world.client();
   client.connect(world.learners[0]!);
@@ -134,7 +134,7 @@ test("a session that nobody knows, or that has ended, has expired at every serve
   }
 });
 
-test("a learner's client is answered as if the leader were its server: multis, errors, sync", () => {
+test("ensemble: a learner answers multis, errors and sync exactly as the leader does", () => {
   const world = new World();
   const client = world.client();
   client.connect(world.learners[0]!);
@@ -165,7 +165,7 @@ test("a learner's client is answered as if the leader were its server: multis, e
   ]);
 });
 
-test("local sessions cost the ensemble nothing until they own something", () => {
+test("ensemble: local sessions log no txn until they create an ephemeral", () => {
   const world = new World({ localSessionsEnabled: true, localSessionsUpgradingEnabled: true });
   const client = world.client();
   for (const server of world.ensemble.names) {
@@ -190,7 +190,7 @@ test("local sessions cost the ensemble nothing until they own something", () => 
   expect(world.sessionsEverywhere().flat()).toEqual([]);
 });
 
-test("without a quorum a server reads on for those who will do with that, and forgets them when there is one", () => {
+test("ensemble: without a quorum a server serves read-only clients, and drops their sessions when a quorum returns", () => {
   const world = new World();
   const [left, ...others] = [world.leader, ...world.learners];
   const client = world.client();
@@ -211,7 +211,7 @@ test("without a quorum a server reads on for those who will do with that, and fo
   expect([client.create("/kept"), client.create("/lost")]).toEqual([Code.NODEEXISTS, 0]);
 });
 
-test("in a new role a server's own numbers begin again, and those of the process go on", () => {
+test("ensemble: a role change resets the server's statistics, but not those of the process", () => {
   const world = new World();
   const client = world.client();
   const [server] = world.learners as [string];
@@ -233,7 +233,7 @@ test("in a new role a server's own numbers begin again, and those of the process
   expect([numberOf("cnt_leader_unavailable_time"), numberOf("diff_count")]).toEqual(leads ? [1, 1] : [0, 0]);
 });
 
-test("four-letter words tell who is what", () => {
+test("ensemble: four-letter words report each server's role", () => {
   const world = new World({}, 1);
   const asking = world.client();
   const modes = world.ensemble.names.map((name) => /Mode: (.*)/.exec(asking.ask(name, "srvr"))![1]);
@@ -245,7 +245,7 @@ test("four-letter words tell who is what", () => {
   expect(asking.ask(world.leader, "conf")).toContain("membership: \nserver.1=");
 });
 
-test("a leader that does not know TTL nodes, which pass for ephemerals then, leaves them alone", () => {
+test("ensemble: a leader without TTL support sees TTL nodes as ephemerals, but does not delete them", () => {
   const world = new World();
   const restart = (extendedTypesEnabled: boolean): void => {
     world.extendedTypesEnabled = extendedTypesEnabled;

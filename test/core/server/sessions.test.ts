@@ -10,7 +10,7 @@ import { ServerBench } from "../../support/server-bench.ts";
 const REFUSED = { protocolVersion: 0, timeOut: 0, sessionId: 0n, passwd: new Uint8Array(16) };
 const TICK = 3000;
 
-test("a new session gets an id of this server, its password and the timeout it asked for, and costs one zxid", () => {
+test("sessions: a new session gets an id with the server id, a password and the requested timeout, and takes one zxid", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 10_000 });
   expect(client.welcome).toMatchObject({ protocolVersion: 0, timeOut: 10_000, readOnly: false, hasReadOnly: true });
@@ -20,7 +20,7 @@ test("a new session gets an id of this server, its password and the timeout it a
   expect(new RawClient(bench).session).toBe((client.session + 1n) as SessionId);
 });
 
-test("timeouts are clamped into what the server allows", () => {
+test("sessions: the timeout is clamped to the server's minimum and maximum", () => {
   const bench = new ServerBench({ minSessionTimeout: 4000, maxSessionTimeout: 20_000 });
   const negotiated = [-5, 0, 1, 4000, 12_345, 20_000, 20_001, 0x7fff_ffff].map(
     (timeout) => new RawClient(bench, { timeout }).welcome!.timeOut,
@@ -28,7 +28,7 @@ test("timeouts are clamped into what the server allows", () => {
   expect(negotiated).toEqual([4000, 4000, 4000, 4000, 12_345, 20_000, 20_000, 20_000]);
 });
 
-test("a null password is as good as any for a new session", () => {
+test("sessions: a null password is accepted for a new session", () => {
   expect(new RawClient(new ServerBench(), { passwd: null }).welcome!.timeOut).toBe(10_000);
 });
 
@@ -45,7 +45,7 @@ test("a client whose connect request lacks the readOnly byte is answered without
   expect(other.takeFrames()[0]!.length).toBe(37);
 });
 
-test("a session is resumed with its password, under the timeout asked for now", () => {
+test("sessions: a session is resumed with its password, and takes the newly requested timeout", () => {
   const bench = new ServerBench();
   const first = new RawClient(bench, { timeout: 20_000 });
   first.peer.cut();
@@ -66,7 +66,7 @@ test("resuming on a second connection closes the first", () => {
   expect(second.ping().err).toBe(0);
 });
 
-test("a wrong password is answered like an unknown session, and still disconnects the one who has it", () => {
+test("sessions: a wrong password is answered like an unknown session, and still closes the session's connection", () => {
   const bench = new ServerBench();
   const rightful = new RawClient(bench);
   for (const passwd of [new Uint8Array(16), new Uint8Array(3), null]) {
@@ -85,7 +85,7 @@ test("an unknown session is refused, whatever its password", () => {
   expect(client.closed).toBe(true);
 });
 
-test("a client that has seen a later zxid than ours is closed without a word, one that has seen ours is not", () => {
+test("sessions: a client with a later zxid than the server's is closed without a reply, and an equal zxid is accepted", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   for (const lastZxidSeen of [2, 2 ** 32, 2 ** 53, 2 ** 63 - 1025]) {
@@ -100,7 +100,7 @@ test("a client that has seen a later zxid than ours is closed without a word, on
   expect(client.closed).toBe(false);
 });
 
-test("a session never expires early, lives at most a tick longer, and takes its ephemerals with it", () => {
+test("sessions: a session expires no earlier than its timeout and at most a tick later, and its ephemerals are deleted", () => {
   const bench = new ServerBench();
   const watcher = new RawClient(bench, { timeout: 60_000 });
   const client = new RawClient(bench, { timeout: 6000 });
@@ -115,7 +115,7 @@ test("a session never expires early, lives at most a tick longer, and takes its 
   expect(client.resume().welcome!.timeOut).toBe(0);
 });
 
-test("when a session expires while it is connected, the connection is closed without a word", () => {
+test("sessions: when a connected session expires, its connection is closed without a message", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 6000 });
   bench.pass(6000 + TICK);
@@ -145,7 +145,7 @@ test("logins alone do not keep a session alive", () => {
   expect(client.resume().welcome).toMatchObject(REFUSED);
 });
 
-test("a request that takes longer to arrive than its session may be silent arrives", () => {
+test("sessions: a request that arrives more slowly than the session timeout is still served", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 6000 });
   for (const byte of requestFrame(1, OpCode.create, createBody("/slow", "", 0, OPEN_ACL_UNSAFE))) {
@@ -155,7 +155,7 @@ test("a request that takes longer to arrive than its session may be silent arriv
   expect(client.stat("/slow")).toBeDefined();
 });
 
-test("closing a session answers, deletes its ephemerals, closes the connection and cannot be undone", () => {
+test("sessions: closeSession replies, deletes the ephemerals and closes the connection, and the session cannot be resumed", () => {
   const bench = new ServerBench();
   const watcher = new RawClient(bench);
   const client = new RawClient(bench);
@@ -192,7 +192,7 @@ test("a client may pipeline requests behind its connect request", () => {
   expect(peer.takeFrames().length).toBe(3);
 });
 
-test("a session whose client went away before it was durable exists all the same, and expires", () => {
+test("sessions: a session whose client disconnects before it is durable is still created, and later expires", () => {
   const bench = new ServerBench();
   bench.diskHeld = true;
   const peer = bench.accept();
@@ -217,7 +217,7 @@ test("sessions survive a restart with a full fresh timeout", () => {
   expect(again.stat("/mine")!.ephemeralOwner).toBe(client.session);
 });
 
-test("nobody gets a session before the server has recovered", () => {
+test("sessions: no session is granted before recovery has finished", () => {
   const bench = new ServerBench({}, { asleep: true });
   bench.diskHeld = true;
   bench.start();

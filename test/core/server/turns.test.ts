@@ -90,15 +90,18 @@ test.each([
   ["a listing behind a write", [write, list], {}],
   ["a listing between two writes", [write, list, list, write], {}],
   ["a listing through the request throttle", [write, list], { requestThrottleLimit: 50 }],
-])("a herd that asks for %s is answered over many turns, in order", (_, requests, config) => {
-  const { bench, herd } = herdOf(100, config);
-  const xids = herd.map((client) => requests.map((request) => request(client)));
-  const turns = bench.turns();
-  expect(Math.max(...turns)).toBeLessThan(3 * TURN_WORK);
-  expect(herd.map((client) => client.take().map(({ xid }) => xid))).toEqual(xids);
-});
+])(
+  "fairness: many clients that request %s are answered in order, over many event loop turns",
+  (_, requests, config) => {
+    const { bench, herd } = herdOf(100, config);
+    const xids = herd.map((client) => requests.map((request) => request(client)));
+    const turns = bench.turns();
+    expect(Math.max(...turns)).toBeLessThan(3 * TURN_WORK);
+    expect(herd.map((client) => client.take().map(({ xid }) => xid))).toEqual(xids);
+  },
+);
 
-test("small requests do not wait for the herd", () => {
+test("fairness: small requests are not delayed by many large ones", () => {
   const { bench, bystander, herd } = herdOf(100);
   herd.forEach(list);
   for (let turn = 0; turn < 5; turn++) {
@@ -109,7 +112,7 @@ test("small requests do not wait for the herd", () => {
   expect(herd.at(-1).take()).toEqual([]);
 });
 
-test("clients with long pipelines take turns", () => {
+test("fairness: clients with long pipelines are served in rotation", () => {
   const bench = new TurnBench();
   const clients = Array.from({ length: 8 }, () => new RawClient(bench, LONG));
   bench.holdTurns();
@@ -122,7 +125,7 @@ test("clients with long pipelines take turns", () => {
   expect(Math.max(...answered)).toBeLessThan(300);
 });
 
-test("a cached child list follows every change of the children", () => {
+test("a cached child list is updated on every change of the children", () => {
   const bench = new TurnBench();
   const client = new RawClient(bench, LONG);
   const create = (path) => ({ type: OpCode.create, request: { path, data: null, acl: OPEN_ACL_UNSAFE, flags: 0 } });
@@ -138,7 +141,7 @@ test("a cached child list follows every change of the children", () => {
   }
 });
 
-test("a client that reads gets every event of a transaction that exceeds the backlog's limit", () => {
+test("a client that keeps reading gets all watch events of a txn that exceeds the backlog limit", () => {
   const bench = new TurnBench({ sizes: SMALL_QUEUES });
   const [owner, watcher] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
   const count = (3 * SMALL_BACKLOG) / 1000;
@@ -164,7 +167,7 @@ test("a client that reads gets every event of a transaction that exceeds the bac
   expect(received).toEqual([xid, ...Array.from({ length: count }, () => "event"), xid + 1]);
 });
 
-test("the events of one transaction for many clients are sent over many turns", () => {
+test("fairness: the watch events of one txn for many clients are sent over many event loop turns", () => {
   const bench = new TurnBench();
   const owner = new RawClient(bench, LONG);
   fill(owner, 2000, (i) => `/member-${i}`.padEnd(100, "x"), EPHEMERAL);
@@ -190,7 +193,7 @@ function deafWatcher() {
   return { bench, deaf, change };
 }
 
-test("a client that falls too far behind its events is closed, and keeps its session", () => {
+test("a client whose watch event backlog exceeds the limit is disconnected, and keeps its session", () => {
   const { deaf, change } = deafWatcher();
   let bytes = 0;
   for (; !deaf.closed && bytes < 2 * SMALL_BACKLOG; bytes += 5000) change();
@@ -198,7 +201,7 @@ test("a client that falls too far behind its events is closed, and keeps its ses
   expect(deaf.resume(LONG).welcome.timeOut).toBe(LONG.timeout);
 });
 
-test("a backlog is kept while its client pings, and dropped when its session expires", () => {
+test("an event backlog is kept while its client pings, and dropped when its session expires", () => {
   const { bench, deaf, change } = deafWatcher();
   for (let i = 0; i < 20; i++) change();
   for (let passed = 0; passed < 2 * BACKLOG_UNREAD_MAX; passed += 10_000) {
@@ -229,7 +232,7 @@ test.each([
   ["wchc", 20_000],
   ["wchp", 20_000],
   ["dump", 10_000],
-])("%s is produced in slices, and lists what stays while the server changes", (word, lines) => {
+])("fairness: %s is produced in slices, and lists every entry that exists throughout", (word, lines) => {
   const bench = new TurnBench();
   const [stays, leaves] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
   for (const [name, client] of Object.entries({ leaves, stays })) {
@@ -252,7 +255,7 @@ test.each([
   ).toBe(lines);
 });
 
-test("the watches of a closed connection are removed in slices, and fire no more", () => {
+test("fairness: the watches of a closed connection are removed in slices, and no longer fire", () => {
   const bench = new TurnBench();
   const [client, other] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
   watchMany(client, 8 * ITEMS_PER_TURN, (i) => `/${i}`);
@@ -266,7 +269,7 @@ test("the watches of a closed connection are removed in slices, and fire no more
   expect(other.take().filter(isEvent)).toHaveLength(1);
 });
 
-test("sessions expire in slices", () => {
+test("fairness: sessions are expired in slices", () => {
   const bench = new TurnBench();
   for (let i = 0; i < 3 * EXPIRIES_PER_TURN; i++) new RawClient(bench, { timeout: 6000 }).peer.cut();
   bench.pass(bench.state.sessions.earliest() - bench.now - 1);
@@ -278,7 +281,7 @@ test("sessions expire in slices", () => {
   expect(bench.state.sessions.size).toBe(0);
 });
 
-test("containers are examined in slices, while others are deleted", () => {
+test("fairness: containers are checked in slices, while others are deleted", () => {
   const sizes = { ...SMALL_QUEUES, snapshotNodes: 2 };
   const bench = new TurnBench({ sizes, containerCheckInterval: 1000 });
   const client = new RawClient(bench, LONG);
@@ -313,7 +316,7 @@ test("a stall of the server does not count towards timeouts, and a dead session 
   expect(alive.stat("/dead")).toBeUndefined();
 });
 
-test("a session lives on while the server does not read its connection", () => {
+test("a session does not expire while the server has paused reading its connection", () => {
   const bench = new TurnBench({ globalOutstandingLimit: 5 });
   const client = new RawClient(bench, { timeout: 6000 });
   bench.diskHeld = true;

@@ -46,7 +46,7 @@ function setWatches(client: RawClient, lists: Partial<SetWatches2Request>): numb
 const removeWatches = (client: RawClient, path: string, type: number, op: 17 | 18 = OpCode.removeWatches) =>
   client.err(op, (w) => writeWatchTypeRequest(w, { path, type }));
 
-test("a one-shot watch fires at most once, and tells of the zxid that fired it", () => {
+test("watches: a one-shot watch fires at most once, with the zxid of the change", () => {
   const { writer, watcher } = scene();
   watcher.getData("/a", true);
   const { zxid } = writer.setData("/a", "1");
@@ -56,7 +56,7 @@ test("a one-shot watch fires at most once, and tells of the zxid that fired it",
   expect(events(watcher)).toEqual([]);
 });
 
-test("each kind of read arms what belongs to it", () => {
+test("watches: each kind of read sets the matching kind of watch", () => {
   const { writer, watcher } = scene();
   watcher.exists("/a", true);
   watcher.getChildren("/a", true);
@@ -75,7 +75,7 @@ test("each kind of read arms what belongs to it", () => {
   ]);
 });
 
-test("W2: a client sees the event before the new data, also of its own write", () => {
+test("watches: a client gets the event before it can read the new data, even for its own write (W2)", () => {
   const { writer, watcher } = scene();
   for (const client of [watcher, writer]) client.getData("/a", true);
   writer.send(OpCode.setData, setDataBody("/a", "1"));
@@ -84,7 +84,7 @@ test("W2: a client sees the event before the new data, also of its own write", (
   expect(watcher.take().map(isEvent)).toEqual([true, false]);
 });
 
-test("W2: a read that waits behind a write of its own hears of the change before it sees it", () => {
+test("watches: a read queued behind the client's own write is answered after the event (W2)", () => {
   const { bench, writer, watcher } = scene();
   watcher.getData("/a", true);
   bench.diskHeld = true;
@@ -129,7 +129,7 @@ test("events and replies keep their order on a connection", () => {
   expect(watcher.take().map(isEvent)).toEqual([true, false, true, false, true, false, true, false]);
 });
 
-test("W5: after reconnecting, what was missed fires before the reply, the rest is armed", () => {
+test("watches: setWatches fires missed events before its reply, and re-registers the other watches (W5)", () => {
   const { writer, watcher } = scene();
   for (const path of ["/same", "/changed", "/gone", "/parent"]) writer.created(path);
   const seen = watcher.ping().zxid;
@@ -163,7 +163,7 @@ test("W5: after reconnecting, what was missed fires before the reply, the rest i
   ]);
 });
 
-test("W5: setWatches is the same without persistent lists, and a null list is an error that arms nothing", () => {
+test("watches: setWatches works without persistent lists, and a null list fails without setting a watch (W5)", () => {
   const { bench, watcher } = scene();
   const lists = { relativeZxid: 0 as Zxid, existWatches: [], childWatches: [] };
   watcher.send(OpCode.setWatches, (w) => writeSetWatchesRequest(w, { ...lists, dataWatches: ["/a"] }));
@@ -173,7 +173,7 @@ test("W5: setWatches is the same without persistent lists, and a null list is an
   expect(bench.state.watches.count).toBe(0);
 });
 
-test("persistent watches stay, through deletion and creation; each change is an event of its own", () => {
+test("watches: a persistent watch survives delete and create, and fires once per change", () => {
   const { writer, watcher } = scene();
   expect(watcher.addWatch("/a", 0)).toMatchObject({ err: 0, body: new Uint8Array(4) });
   writer.setData("/a", "1");
@@ -193,7 +193,7 @@ test("persistent watches stay, through deletion and creation; each change is an 
   ]);
 });
 
-test("recursive watches tell of everything below and never of children", () => {
+test("watches: a recursive watch fires for all descendants, but never with a child event", () => {
   const { writer, watcher } = scene();
   watcher.addWatch("/a", 1);
   writer.created("/a/x");
@@ -223,7 +223,7 @@ test("a plain watch on the same path does not downgrade a persistent one", () =>
   ]);
 });
 
-test("persistent watches set again after reconnecting catch up on nothing", () => {
+test("watches: a persistent watch re-registered after a reconnect gets no missed events", () => {
   const { writer, watcher } = scene();
   watcher.peer.cut();
   writer.setData("/a", "1");
@@ -238,7 +238,7 @@ test("persistent watches set again after reconnecting catch up on nothing", () =
   ]);
 });
 
-test("W7: a watch that was removed is gone, and the server sends no event for that", () => {
+test("watches: a removed watch no longer fires, and its removal sends no event (W7)", () => {
   const { writer, watcher } = scene();
   const kinds: [type: number, arm: () => void][] = [
     [1, () => watcher.getChildren("/a", true)],
@@ -260,7 +260,7 @@ test("W7: a watch that was removed is gone, and the server sends no event for th
   expect(removeWatches(watcher, "/a", 6)).toBe(-5);
 });
 
-test("one connection that watches twice is told once", () => {
+test("watches: a connection that sets the same watch twice is notified once", () => {
   const { writer, watcher } = scene();
   watcher.getData("/a", true);
   watcher.exists("/a", true);
@@ -271,7 +271,7 @@ test("one connection that watches twice is told once", () => {
   expect(events(watcher)).toEqual([[nodeDeleted, "/a"]]);
 });
 
-test("a watch dies with its connection; a new one of the same session has none", () => {
+test("watches: a watch ends with its connection, and the session's next connection has none", () => {
   const { bench, writer, watcher } = scene();
   watcher.getData("/a", true);
   watcher.addWatch("/", 1);
@@ -282,7 +282,7 @@ test("a watch dies with its connection; a new one of the same session has none",
   expect(bench.state.watches.count).toBe(0);
 });
 
-test("W10: no event without a change: neither failed writes nor setACL nor reads fire", () => {
+test("watches: failed writes, setACL and reads fire no event (W10)", () => {
   const { writer, watcher } = scene();
   watcher.addWatch("/", 1);
   watcher.getData("/a", true);
@@ -297,7 +297,7 @@ test("W10: no event without a change: neither failed writes nor setACL nor reads
   expect(events(watcher)).toEqual([]);
 });
 
-test("a delete tells of the node before its parent, a create likewise", () => {
+test("watches: create and delete fire the node's event before its parent's", () => {
   const { writer, watcher } = scene();
   watcher.getChildren("/", true);
   watcher.exists("/b", true);
@@ -312,7 +312,7 @@ test("a delete tells of the node before its parent, a create likewise", () => {
   ]);
 });
 
-test("a read that is refused arms nothing", () => {
+test("watches: a refused read sets no watch", () => {
   const { bench, writer, watcher } = scene();
   writer.setAcl("/a", [{ perms: 2, scheme: "world", id: "anyone" }]);
   expect([watcher.getData("/a", true).err, watcher.getChildren("/a", true).err]).toEqual([-102, -102]);
@@ -320,7 +320,7 @@ test("a read that is refused arms nothing", () => {
   expect(bench.state.watches.count).toBe(0);
 });
 
-test("who may not read a node is not told of it, and the watch is spent all the same", () => {
+test("watches: a client without read permission is not notified, and its watch is still consumed", () => {
   const { bench, writer, watcher } = scene();
   watcher.getData("/a", true);
   writer.setAcl("/a", [{ perms: 2, scheme: "world", id: "anyone" }]);
@@ -329,7 +329,7 @@ test("who may not read a node is not told of it, and the watch is spent all the 
   expect(bench.state.watches.count).toBe(0);
 });
 
-test("two thousand connections that watch one node are each told once, in the event that changed it", () => {
+test("watches: two thousand watchers of one node are each notified once, while the change is applied", () => {
   const bench = new ServerBench({ maxClientCnxns: 0 });
   const writer = new RawClient(bench, { timeout: 60_000 });
   writer.created("/a");

@@ -18,7 +18,7 @@ const metricsOf = (bench: ServerBench): Map<string, string> =>
   );
 const MASK = new Uint8Array([0, 0, 0, 0, 0, 0, 2, 1]);
 
-test("only srvr answers unless it is allowed by name, or everything is", () => {
+test("four-letter words: only srvr is answered, unless the whitelist names the word or is *", () => {
   const strict = new ServerBench();
   expect(ask(strict, "srvr")).toMatch(/^Zookeeper version: /);
   for (const word of FOUR_LETTER_WORDS.filter((word) => word !== "srvr" && word !== "telnet close")) {
@@ -27,14 +27,14 @@ test("only srvr answers unless it is allowed by name, or everything is", () => {
   expect(ask(new ServerBench({ fourLetterWords: ["ruok"] }), "ruok")).toBe("imok");
 });
 
-test("a client that reads only can ask for a server that writes, whatever words are allowed", () => {
+test("four-letter words: with read-only mode enabled, isro is answered regardless of the whitelist", () => {
   for (const fourLetterWords of [["srvr"], ["srvr", "ruok"]]) {
     expect(ask(new ServerBench({ readOnlyModeEnabled: true, fourLetterWords }), "isro")).toBe("rw");
     expect(ask(new ServerBench({ fourLetterWords }), "isro")).toMatch(/not in the whitelist/);
   }
 });
 
-test("every word answers and closes, also with more bytes behind it, or in pieces", () => {
+test("four-letter words: every word is answered and closes the connection, even if split or followed by more bytes", () => {
   const bench = open();
   for (const word of FOUR_LETTER_WORDS.filter((word) => word !== "telnet close")) {
     expect(ask(bench, word, MASK)).toBeTypeOf("string");
@@ -45,17 +45,17 @@ test("every word answers and closes, also with more bytes behind it, or in piece
   expect([ask(bench, "ruok\n"), ask(bench, "isro"), ask(bench, "gtmk")]).toEqual(["imok", "rw", "513"]);
 });
 
-test("four bytes that are no word are a length, and far too large", () => {
+test("four-letter words: an unknown word is read as a frame length, which is too large", () => {
   for (const word of ["xxxx", "GET ", "RUOK"]) expect(ask(open(), word)).toBe("");
 });
 
-test("what telnet sends on interrupt closes, or is refused by its name", () => {
+test("four-letter words: telnet's interrupt closes the connection, or is refused by name", () => {
   const interrupt = new Uint8Array([0xff, 0xf4, 0xff, 0xfd]);
   expect(ask(open(), "", interrupt)).toBe("");
   expect(ask(new ServerBench(), "", interrupt)).toMatch(/^telnet close is not executed/);
 });
 
-test("words are for fresh connections: with a session they are lengths", () => {
+test("four-letter words: on a connection with a session, a word is read as a frame length", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.peer.send(bytesOf("ruok"));
@@ -63,7 +63,7 @@ test("words are for fresh connections: with a session they are lengths", () => {
   expect(client.peer.takeBytes().length).toBe(0);
 });
 
-test("stmk waits for its mask, sets it, and gtmk gives it back", () => {
+test("four-letter words: stmk waits for its mask and sets it, and gtmk returns it", () => {
   const bench = open();
   expect(ask(bench, "gtmk")).toBe("306");
   const peer = bench.accept();
@@ -77,7 +77,7 @@ test("stmk waits for its mask, sets it, and gtmk gives it back", () => {
   expect(ask(bench, "gtmk")).toBe("-1");
 });
 
-test("stmk without its mask is closed like any connection that says nothing", () => {
+test("four-letter words: stmk without a mask times out like any silent connection", () => {
   const bench = open();
   const peer = bench.accept();
   peer.send(bytesOf("stmk"));
@@ -85,7 +85,7 @@ test("stmk without its mask is closed like any connection that says nothing", ()
   expect(peer.closed).toBe(true);
 });
 
-test("while the server recovers, most words say so, and some answer all the same", () => {
+test("four-letter words: during recovery, most words answer that the server is not serving, and some work normally", () => {
   const bench = open({ asleep: true });
   bench.diskHeld = true;
   bench.start();
@@ -110,7 +110,7 @@ test("while the server recovers, most words say so, and some answer all the same
   expect(ask(bench, "stmk", MASK)).toBe("513");
 });
 
-test("srvr and stat tell what there is", () => {
+test("four-letter words: srvr and stat report the server's statistics", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.created("/a");
@@ -122,7 +122,7 @@ test("srvr and stat tell what there is", () => {
   );
 });
 
-test("cons tells of each connection, crst and srst forget", () => {
+test("four-letter words: cons lists each connection, and crst and srst reset the statistics", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.created("/a");
@@ -135,7 +135,7 @@ test("cons tells of each connection, crst and srst forget", () => {
   expect(ask(bench, "srvr")).toMatch(/Received: 2\n/);
 });
 
-test("cons tells of the last operation, and a login is none", () => {
+test("four-letter words: cons reports the last operation, ignoring logins", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.created("/a");
@@ -154,7 +154,7 @@ test("dump lists sessions, their ephemerals and connections", () => {
   expect(text).toContain(`\tip: /10.0.0.1:40001 sessionId: ${sid}\n`);
 });
 
-test("wchs, wchc and wchp tell of data watches", () => {
+test("four-letter words: wchs, wchc and wchp report data watches", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.getData("/", true);
@@ -166,7 +166,7 @@ test("wchs, wchc and wchp tell of data watches", () => {
   expect(ask(bench, "wchp")).toBe(`/\n\t${sid}\n/none\n\t${sid}\n\n`);
 });
 
-test("dirs and conf measure the directories", () => {
+test("four-letter words: dirs and conf report the directory sizes", () => {
   const bench = open();
   const client = new RawClient(bench);
   const sizes = (): number[] =>
@@ -184,7 +184,7 @@ test("dirs and conf measure the directories", () => {
   );
 });
 
-test("who asks for dirs and goes away before the disk has answered harms nobody", () => {
+test("four-letter words: a client that disconnects while dirs waits for the disk causes no error", () => {
   const bench = open();
   bench.diskHeld = true;
   const gone = bench.accept();
@@ -210,7 +210,7 @@ test("mntr prints every line as key, tab, value, and the basics", () => {
   expect(basics.map((key) => values.get(`zk_${key}`))).toEqual(["standalone", "6", "1", "1", "2"]);
 });
 
-test("mntr counts who was refused, who was let in, and who vanished without an end of the session", () => {
+test("four-letter words: mntr counts refused, accepted and dropped connections", () => {
   const connectionThrottle = { ...DEFAULT_SERVER_CONFIG.connectionThrottle, tokens: 2 };
   const bench = new ServerBench({ fourLetterWords: ["*"], connectionThrottle });
   const clients = [1, 2, 3].map(() => new RawClient(bench));
@@ -223,7 +223,7 @@ test("mntr counts who was refused, who was let in, and who vanished without an e
   expect(counts()).toEqual(["0", "0", "0"]);
 });
 
-test("mntr tells how long reads, writes, the disk and snapshots take, and how much watch events weigh", () => {
+test("four-letter words: mntr reports read, write, disk and snapshot latencies, and the bytes of watch events", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.getData("/", true);

@@ -14,11 +14,11 @@ function admitted(bucket: ConnectionThrottle, admission: Admission, now: number,
   return count;
 }
 
-test("without tokens configured everybody is admitted", () => {
+test("connection throttle: with no tokens configured, every connection is admitted", () => {
   expect(admitted(throttle({}), "global", 0)).toBe(1000);
 });
 
-test("a burst gets the bucket's tokens, then as many as fill in", () => {
+test("connection throttle: a burst is admitted up to the bucket size, then at the refill rate", () => {
   const bucket = throttle({ tokens: 10, fillTime: 100, fillCount: 3 });
   expect(admitted(bucket, "global", 0)).toBe(10);
   expect(admitted(bucket, "global", 100)).toBe(0);
@@ -27,7 +27,7 @@ test("a burst gets the bucket's tokens, then as many as fill in", () => {
   expect(admitted(bucket, "global", 100_000)).toBe(10);
 });
 
-test("weights let a full bucket admit its number of global sessions, more resumed and most local ones", () => {
+test("connection throttle: with weights, a full bucket admits more resumed sessions than global ones, and most local ones", () => {
   const config = { tokens: 10, fillTime: 1000, weightEnabled: true };
   expect(admitted(throttle(config), "global", 0)).toBe(10);
   expect(admitted(throttle(config), "renew", 0)).toBe(15);
@@ -35,7 +35,7 @@ test("weights let a full bucket admit its number of global sessions, more resume
   expect(throttle({ tokens: 10 }).admit("global", 0)).toBe(true);
 });
 
-test("weights that make no sense fall back, and nothing costs less than a local session", () => {
+test("connection throttle: invalid weights fall back to defaults, and no weight is below that of a local session", () => {
   const zero = { globalSessionWeight: 0, localSessionWeight: -1, renewSessionWeight: 0 };
   const bucket = throttle({ tokens: 1, weightEnabled: true, ...zero });
   bucket.admit("renew", 0);
@@ -46,7 +46,7 @@ test("weights that make no sense fall back, and nothing costs less than a local 
   expect([raised.tokens, raised.deficit]).toEqual([5, 5]);
 });
 
-test("a dry bucket raises the chance of early refusal once per freeze time, a full one lowers it", () => {
+test("connection throttle: an empty bucket raises the drop chance once per freeze time, and a full one lowers it", () => {
   const dry = throttle({ tokens: 1, fillTime: 1000, freezeTime: 10, dropIncrease: 0.4, dropDecrease: 0.3 });
   dry.admit("global", 0);
   dry.admit("global", 11);
@@ -60,7 +60,7 @@ test("a dry bucket raises the chance of early refusal once per freeze time, a fu
   expect(dry.dropChance).toBeCloseTo(0.7);
 });
 
-test("with a chance of one nobody gets in, with tokens or without", () => {
+test("connection throttle: with a drop chance of 1, every connection is refused even if there are tokens", () => {
   const bucket = throttle({ tokens: 5, fillTime: 1000, freezeTime: 0, dropIncrease: 1, dropDecrease: 0 });
   expect(admitted(bucket, "global", 0)).toBe(5);
   bucket.admit("global", 1);

@@ -32,7 +32,7 @@ function multiBody(...ops: MultiOp[]): Reader {
   return new Reader(w.take());
 }
 
-test("local sessions expire on learners as on leaders, and are gone then", () => {
+test("local sessions: they expire and are removed on learners and leaders alike", () => {
   for (const role of ["leader", "learner"] as const) {
     const sessions = tracker(role);
     const session = sessions.createLocal(4000, 0);
@@ -47,7 +47,7 @@ test("local sessions expire on learners as on leaders, and are gone then", () =>
   }
 });
 
-test("nobody is told of local sessions: not the leader, not a snapshot", () => {
+test("local sessions: they are neither reported to the leader nor included in snapshots", () => {
   const sessions = tracker("learner");
   const session = sessions.createLocal(4000, 0);
   sessions.renew(sessions.local.get(session)!, 4000, 10);
@@ -55,14 +55,14 @@ test("nobody is told of local sessions: not the leader, not a snapshot", () => {
   expect([...sessions.committed()]).toEqual([]);
 });
 
-test("local and global sessions never share an id", () => {
+test("local sessions: they never share an id with a global session", () => {
   const sessions = tracker("leader");
   const ids = new Set<SessionId>();
   for (let i = 0; i < 10; i++) ids.add(sessions.create(4000, 0)).add(sessions.createLocal(4000, 0));
   expect(ids.size).toBe(20);
 });
 
-test("an upgraded session lives on under its id, expires no more here, and is touched for the leader", () => {
+test("local sessions: an upgraded session keeps its id, no longer expires locally, and is reported to the leader", () => {
   const sessions = tracker("learner");
   const session = sessions.createLocal(4000, 0);
   const held = sessions.local.get(session)!;
@@ -77,7 +77,7 @@ test("an upgraded session lives on under its id, expires no more here, and is to
   expect(sessions.get(session)).toBe(held);
 });
 
-test("on a leader an upgraded session gets a deadline like any other", () => {
+test("local sessions: on a leader, an upgraded session gets a normal deadline", () => {
   const sessions = tracker("leader");
   const session = sessions.createLocal(4000, 0);
   sessions.upgrade(session, 10_000);
@@ -85,7 +85,7 @@ test("on a leader an upgraded session gets a deadline like any other", () => {
   expect(sessions.takeExpired(16_000)).toEqual([session]);
 });
 
-test("only a local session can be upgraded, and once", () => {
+test("local sessions: only a local session can be upgraded, and only once", () => {
   const sessions = tracker("learner");
   expect(sessions.upgrade(5n as SessionId, 0)).toBeUndefined();
   const session = sessions.createLocal(4000, 0);
@@ -93,7 +93,7 @@ test("only a local session can be upgraded, and once", () => {
   expect(sessions.upgrade(session, 0)).toBeUndefined();
 });
 
-test("local sessions end with the role", () => {
+test("local sessions: they end when the server's role ends", () => {
   const sessions = tracker("learner");
   const session = sessions.createLocal(4000, 0);
   const held = sessions.local.get(session)!;
@@ -101,7 +101,7 @@ test("local sessions end with the role", () => {
   expect([sessions.local.size, sessions.local.earliest(), held.closing]).toEqual([0, Infinity, true]);
 });
 
-test("an ephemeral needs a global session: of create and create2, sequential or not, and inside a multi", () => {
+test("local sessions: any ephemeral create, create2 or multi requires a global session", () => {
   const modes = Object.values(CreateMode);
   for (const type of [OpCode.create, OpCode.create2]) {
     expect(modes.filter((flags) => makesEphemeral(type, createBody(flags)))).toEqual([1, 3]);
@@ -116,7 +116,7 @@ test("an ephemeral needs a global session: of create and create2, sequential or 
   }
 });
 
-test("looking for ephemerals leaves the body to be read, and garbage alone", () => {
+test("local sessions: checking a request for ephemerals does not consume its body, and tolerates garbage", () => {
   const body = createBody(CreateMode.ephemeral);
   makesEphemeral(OpCode.create, body);
   expect([body.offset, body.failed]).toEqual([0, false]);

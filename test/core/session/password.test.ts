@@ -16,7 +16,7 @@ test.each([
   expect(hex(sessionPassword(session as SessionId))).toBe(password);
 });
 
-test("the halves of 24 bits compute what 48 bits do", () => {
+test("the password generator's two 24-bit halves match 48-bit arithmetic", () => {
   const naive = (session: bigint): string => {
     let state = BigInt.asUintN(48, session ^ 0xb3415c00n ^ 0x5deece66dn);
     let text = "";
@@ -32,7 +32,7 @@ test("the halves of 24 bits compute what 48 bits do", () => {
   }
 });
 
-test("only the session's own 16 bytes open it, and nothing opens session 0", () => {
+test("only a session's own 16-byte password is accepted, and none for session 0", () => {
   const session = 0x0100000000000000n as SessionId;
   const password = sessionPassword(session);
   expect(passwordMatches(session, password)).toBe(true);

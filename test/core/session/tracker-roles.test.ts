@@ -18,7 +18,7 @@ function tracker(role: "leader" | "learner", ...committed: [number, number][]): 
   return sessions;
 }
 
-test("on a learner nothing expires", () => {
+test("session tracker: no session expires on a learner", () => {
   const sessions = tracker("learner", [7, 4000]);
   const own = sessions.create(4000, 0);
   sessions.add(own, 4000, 0);
@@ -27,7 +27,7 @@ test("on a learner nothing expires", () => {
   expect(sessions.takeExpired(1_000_000)).toEqual([]);
 });
 
-test("a touch is noted once for the leader, with the timeout heard last, and again after it was told", () => {
+test("session tracker: a learner records a touched session once per report, with its latest timeout", () => {
   const sessions = tracker("learner", [7, 4000], [8, 5000], [9, 6000]);
   sessions.touch(id(8), 5000, 10);
   const held = sessions.get(id(7))!;
@@ -42,13 +42,13 @@ test("a touch is noted once for the leader, with the timeout heard last, and aga
   expect(sessions.takeTouched()).toEqual([{ id: 7n, timeout: 9000 }]);
 });
 
-test("a leader notes nothing", () => {
+test("session tracker: a leader records no touches to report", () => {
   const sessions = tracker("leader", [7, 4000]);
   sessions.touch(id(7), 4000, 10);
   expect(sessions.takeTouched()).toEqual([]);
 });
 
-test("what a learner sends on for its sessions moves deadlines by the timeout that was heard last", () => {
+test("session tracker: a forwarded request extends its session by the last reported timeout", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000], [9, 4000]);
   for (const session of [7, 8, 9]) sessions.setOwner(id(session), session === 9 ? { learner: 3 } : learner);
   sessions.touchFromLearner(id(8), 8000, 1000);
@@ -58,7 +58,7 @@ test("what a learner sends on for its sessions moves deadlines by the timeout th
   expect(sessions.takeExpired(12_000)).toEqual([8n]);
 });
 
-test("what a learner reports moves deadlines; sessions that are unknown or closing stay so", () => {
+test("session tracker: a learner's report extends sessions, except unknown and closing ones", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000]);
   sessions.setClosing(id(8));
   sessions.touchFromLearner(id(7), 4000, 10_000);
@@ -69,13 +69,13 @@ test("what a learner reports moves deadlines; sessions that are unknown or closi
   expect(sessions.get(id(99))).toBeUndefined();
 });
 
-test("a negative timeout from a learner expires the session, and breaks nothing", () => {
+test("session tracker: a negative timeout from a learner expires the session without an error", () => {
   const sessions = tracker("leader", [7, 4000]);
   sessions.touchFromLearner(id(7), -5_000_000, 10_000);
   expect(sessions.takeExpired(12_000)).toEqual([7n]);
 });
 
-test("a new leader gives every session its full timeout, whatever was closing, and nobody owns anything", () => {
+test("session tracker: a new leader gives every session, even a closing one, a full timeout and no owner", () => {
   const sessions = tracker("leader", [7, 4000], [8, 10_000]);
   sessions.setOwner(id(7), learner);
   sessions.setClosing(id(8));
@@ -85,7 +85,7 @@ test("a new leader gives every session its full timeout, whatever was closing, a
   expect(sessions.checkOwner(id(7), "another")).toBe(Code.OK);
 });
 
-test("a role takes what was never committed with it; whoever holds it finds it closing", () => {
+test("session tracker: a role change removes uncommitted sessions and marks them as closing", () => {
   const sessions = tracker("learner");
   const session = sessions.create(4000, 0);
   const held = sessions.get(session)!;
@@ -96,14 +96,14 @@ test("a role takes what was never committed with it; whoever holds it finds it c
   expect(sessions.takeTouched()).toEqual([]);
 });
 
-test("ids go on from role to role", () => {
+test("session tracker: session ids keep increasing across role changes", () => {
   const sessions = tracker("leader");
   const first = sessions.create(4000, 0);
   sessions.beginRole("learner", 10);
   expect(sessions.create(4000, 10)).toBe(first + 1n);
 });
 
-test("another history has its own sessions and no others", () => {
+test("session tracker: replacing the database replaces all sessions", () => {
   const sessions = tracker("learner", [7, 4000], [8, 4000]);
   const held = sessions.get(id(7))!;
   sessions.touch(id(8), 4000, 0);
@@ -114,7 +114,7 @@ test("another history has its own sessions and no others", () => {
   expect(sessions.earliest()).toBe(Infinity);
 });
 
-test("whoever reopens a session serves it from then on; who did is told that it moved", () => {
+test("session tracker: the server that resumes a session becomes its owner, and the previous owner gets session moved", () => {
   const sessions = tracker("leader", [7, 4000]);
   expect(sessions.checkOwner(id(7), learner)).toBe(Code.OK);
   expect(sessions.reopen(id(7), 8000, "here", 1000)).toBe(true);
@@ -123,25 +123,25 @@ test("whoever reopens a session serves it from then on; who did is told that it 
   expect(sessions.earliest()).toBe(10_000);
 });
 
-test("a session that is closing, or that nobody knows, cannot be reopened", () => {
+test("session tracker: a closing or unknown session cannot be resumed", () => {
   const sessions = tracker("leader", [7, 4000]);
   expect(sessions.reopen(id(8), 4000, learner, 0)).toBe(false);
   sessions.setClosing(id(7));
   expect(sessions.reopen(id(7), 4000, learner, 0)).toBe(false);
 });
 
-test("ephemerals without a session are found", () => {
+test("session tracker: ephemeral owners without a session are found", () => {
   const sessions = tracker("leader", [7, 4000]);
   expect(sessions.orphans({ sessionsWithEphemerals: () => [7n, 8n, -3n] })).toEqual([8n, -3n]);
 });
 
-test("ids tell the server that gave them", () => {
+test("session tracker: a session id identifies the server that created it", () => {
   const sessions = new SessionTracker(TICK, 254, 0);
   expect(sessions.isOfThisServer(sessions.create(4000, 0))).toBe(true);
   expect(sessions.isOfThisServer(new SessionTracker(TICK, 2, 0).create(4000, 0))).toBe(false);
 });
 
-test("a learner lists the sessions it knows of, by id, with their timeouts", () => {
+test("session tracker: a learner lists its known sessions by id, with their timeouts", () => {
   const sessions = tracker("learner", [9, 4000], [7, 5000], [-1, 6000]);
   sessions.create(4000, 0);
   expect([...dumpGlobalSessions(sessions)].join("")).toBe(
@@ -149,7 +149,7 @@ test("a learner lists the sessions it knows of, by id, with their timeouts", () 
   );
 });
 
-test("a leader that is to remember who has ended does so until it was told twice that time has passed", () => {
+test("session tracker: a leader that tracks closed sessions forgets them after two rotations, or on a role change", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000], [9, 4000]);
   sessions.remove(id(7));
   expect(sessions.ended.has(id(7))).toBe(false);

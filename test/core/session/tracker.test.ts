@@ -11,7 +11,7 @@ function tracker(seedFrom = 0x12_3456_789a): SessionTracker {
   return new SessionTracker(TICK, 1, seedFrom);
 }
 
-test("ids carry the server in the top byte, then 40 bits of clock, then a counter from 0", () => {
+test("session tracker: an id has the server id in the top byte, then 40 bits of clock, then a counter from 0", () => {
   const sessions = tracker();
   expect(formatSession(sessions.create(4000, 0))).toBe("0x1123456789a0000");
   expect(formatSession(sessions.create(4000, 0))).toBe("0x1123456789a0001");
@@ -19,11 +19,11 @@ test("ids carry the server in the top byte, then 40 bits of clock, then a counte
   expect(formatSession(firstSessionId(2, 1_700_000_000_000))).toBe("0x28bcfe568000000");
 });
 
-test("the id that means container is never given", () => {
+test("session tracker: the id reserved for containers is never assigned", () => {
   expect(formatSession(firstSessionId(0x80, 0))).toBe("0x8000000000000001");
 });
 
-test("an id in use is not given again after the clock was set back", () => {
+test("session tracker: an id in use is not reassigned after the clock was set back", () => {
   const first = tracker().create(4000, 0);
   const again = tracker();
   again.add(first, 4000, 0);
@@ -42,7 +42,7 @@ test("a session never expires early and at most one tick late", () => {
   }
 });
 
-test("a touch moves the deadline by the connection's timeout, also to earlier, and leaves the stored one alone", () => {
+test("session tracker: a touch sets the deadline from the connection's timeout, even to earlier, and keeps the stored timeout", () => {
   const sessions = tracker();
   const session = sessions.create(40_000, 0);
   sessions.add(session, 40_000, 0);
@@ -70,7 +70,7 @@ test("an expired session is closing: it can no longer be touched, and stays unti
   expect(sessions.isClosing(session)).toBe(false);
 });
 
-test("a session removed while somebody holds it cannot be renewed into the table", () => {
+test("session tracker: a removed session cannot be brought back by touching a stale reference", () => {
   const sessions = tracker();
   const session = sessions.create(4000, 0);
   const held = sessions.get(session)!;
@@ -80,7 +80,7 @@ test("a session removed while somebody holds it cannot be renewed into the table
   expect(sessions.touch(session, 4000, 0)).toBe(false);
 });
 
-test("a created session is no part of snapshots until its txn is applied", () => {
+test("session tracker: a new session is not in snapshots until its txn is applied", () => {
   const sessions = tracker();
   const session = sessions.create(4000, 0);
   expect([...sessions.committed()]).toEqual([]);
@@ -97,7 +97,7 @@ test("after recovery every session has a full fresh timeout", () => {
   expect(sessions.takeExpired(64_000)).toEqual([2n, 3n]);
 });
 
-test("sessions whose closing came to nothing live on with a full timeout", () => {
+test("session tracker: a session whose closeSession was lost stays alive with a full timeout", () => {
   const sessions = tracker();
   const expired = sessions.create(4000, 0);
   const closed = sessions.create(40_000, 0);
@@ -110,7 +110,7 @@ test("sessions whose closing came to nothing live on with a full timeout", () =>
   expect(sessions.earliest()).toBe(16_000);
 });
 
-test("the first to act for a session owns it; who moves it takes it", () => {
+test("session tracker: the first server to use a session owns it, and a move transfers ownership", () => {
   const sessions = tracker();
   const session = sessions.create(4000, 0);
   const one = { name: "one" };
@@ -139,7 +139,7 @@ test("dump lists sessions by deadline", () => {
   );
 });
 
-test("dates are those of the calendar", () => {
+test("session tracker: dump formats deadlines as correct calendar dates", () => {
   for (let i = 0; i < 3000; i++) {
     const wall = -62_000_000_000_000 + i * 45_678_901_234;
     const date = new Date(wall);

@@ -52,7 +52,7 @@ function text(disk: MemoryDisk, name: string): string {
   return new TextDecoder().decode(disk.read(name));
 }
 
-test("without files both are the epoch of the last txn, and durable", () => {
+test("epoch files: if both are missing, they are created durably with the epoch of the last txn", () => {
   for (const [lastZxid, epoch] of [
     [0, 0],
     [-1, 0],
@@ -65,7 +65,7 @@ test("without files both are the epoch of the last txn, and durable", () => {
   }
 });
 
-test("what Java writes is read, and what is written is what Java writes: the number and nothing else", () => {
+test("epoch files: the format is Java's, a decimal number only", () => {
   expect(settled(diskWith("12", "11"), packZxid(11, 4))).toEqual([12, 11]);
   expect(settled(diskWith("12\n", "11\r\nwhatever"), packZxid(11, 4))).toEqual([12, 11]);
   expect(settled(diskWith("-1", "-1"), -1)).toEqual([0, 0]);
@@ -77,13 +77,13 @@ test("what Java writes is read, and what is written is what Java writes: the num
   expect(disk.names()).toEqual([ACCEPTED, CURRENT]);
 });
 
-test("files that fit are left alone", () => {
+test("epoch files: files that match the log are not rewritten", () => {
   const disk = diskWith("3", "2");
   start(disk, packZxid(2, 9));
   expect(disk.trace.filter((what) => !what.startsWith("readAt"))).toEqual([]);
 });
 
-test("a crash between the log and the epoch file is made up for (ZOOKEEPER-1653)", () => {
+test("epoch files: a crash between writing the log and the epoch file is repaired (ZOOKEEPER-1653)", () => {
   const disk = diskWith("5", "3");
   expect(settled(disk, packZxid(5, 1))).toEqual([5, 5]);
   disk.crash();
@@ -92,7 +92,7 @@ test("a crash between the log and the epoch file is made up for (ZOOKEEPER-1653)
   expect(settled(diskWith("5", "3"), packZxid(4, 1))).toEqual([5, 4]);
 });
 
-test("what does not fit is refused, and says what to do", () => {
+test("epoch files: inconsistent files are refused, with advice", () => {
   expect(failure(diskWith("3", "4"), packZxid(3, 1))).toMatch(
     /acceptedEpoch holds 3, but the currentEpoch beside it is 4/,
   );
@@ -115,14 +115,14 @@ test("what does not fit is refused, and says what to do", () => {
   expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(/currentEpoch is unusable \(it is empty\).*move the data/);
 });
 
-test("an unusable currentEpoch is repaired where it can only have been one number", () => {
+test("epoch files: an unreadable currentEpoch is repaired if only one value is possible", () => {
   expect(settled(diskWith("5", ""), packZxid(5, 1))).toEqual([5, 5]);
   expect(settled(diskWith("5", "", "5"), packZxid(3, 1))).toEqual([5, 5]);
   // The first digit of 12, perhaps.
   expect(failure(diskWith("14", "", "1"), packZxid(1, 1))).toMatch(/currentEpoch is unusable/);
 });
 
-test("memory changes when the file is durable, not before (ZOOKEEPER-2307)", () => {
+test("epoch files: the value in memory changes only once the file is durable (ZOOKEEPER-2307)", () => {
   const said: string[] = [];
   const facts = {
     ...NO_FACTS,
@@ -144,7 +144,7 @@ test("memory changes when the file is durable, not before (ZOOKEEPER-2307)", () 
   expect(settled(disk, packZxid(2, 1))).toEqual([3, 3]);
 });
 
-test("what is known already is answered at once; a lower or unaccepted epoch is not written", () => {
+test("epoch files: an unchanged epoch completes at once, and a lower or unaccepted epoch is not written", () => {
   const disk = diskWith("5", "4");
   const epochs = start(disk, packZxid(4, 1));
   const answers: boolean[] = [];
@@ -159,7 +159,7 @@ test("what is known already is answered at once; a lower or unaccepted epoch is 
   expect(disk.pendingCount).toBe(0);
 });
 
-test("an epoch asked for while a later one is being written is refused: the file never goes back", () => {
+test("epoch files: an epoch is refused while a later one is being written, so the file never decreases", () => {
   const disk = diskWith("5", "4");
   const epochs = start(disk, packZxid(4, 1));
   const answers: string[] = [];
@@ -188,7 +188,7 @@ test("a failed write is reported and changes nothing, and the next one may succe
   }
 });
 
-test("a crash after any disk operation leaves a file that starts, and what was answered for is in it", () => {
+test("epoch files: a crash after any disk operation leaves a valid file with every confirmed epoch", () => {
   const survivals: readonly Survival[] = ["nothing", "everything", "prefix", "sectors", "mixed"];
   for (const survival of survivals) {
     for (let operations = 1; operations < 14; operations++) {

@@ -45,7 +45,7 @@ function reset(storage: SimStorage, zxid: Zxid, operations = Infinity, compressi
   return runJob(storage, (io) => resetHistory(io, snapshotFileName(zxid, compression)), operations) ?? "done";
 }
 
-test("only the snapshot is left, and is what a start finds", () => {
+test("history reset: only the new snapshot remains, and the next start loads it", () => {
   const zxid = packZxid(4, 3);
   const { name, bytes, zxids } = received(4, zxid);
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));
@@ -56,7 +56,7 @@ test("only the snapshot is left, and is what a start finds", () => {
   expect([zxidsIn(tree), lastZxid, committed]).toEqual([zxids, zxid, []]);
 });
 
-test("a crash after any disk operation leaves one of the two histories, whichever of them is newer", () => {
+test("history reset: a crash after any disk operation leaves the new history, or the old one if that has a higher zxid", () => {
   const old = oldHistory();
   // Newer than all the server has; the first zxid of an epoch; and older, as when a leader cannot have it cut back.
   for (const zxid of [packZxid(4, 3), packZxid(3, 0), packZxid(2, 1)]) {
@@ -79,7 +79,7 @@ test("a crash after any disk operation leaves one of the two histories, whicheve
   }
 });
 
-test("a snapshot of the same zxid in another form is another one", () => {
+test("history reset: a snapshot with the same zxid but another compression is removed too", () => {
   const history = new HistoryWriter(configWith({ snapshotCompression: "gz" }));
   history.writeMany(3);
   history.snapshot();
@@ -92,14 +92,14 @@ test("a snapshot of the same zxid in another form is another one", () => {
   expect([...storage.files().keys()]).toEqual([`${name}.gz`]);
 });
 
-test("without the snapshot nothing is removed", () => {
+test("history reset: nothing is removed if the new snapshot is missing", () => {
   const files = oldHistory().files();
   const storage = new SimStorage(files);
   expect(reset(storage, packZxid(9, 9))).toMatchObject({ message: expect.stringContaining("is not there") });
   expect(storage.files()).toEqual(new SimStorage(files).files());
 });
 
-test("a disk that fails on the way says so, and the next start finishes it", () => {
+test("history reset: a disk error is reported, and the next start completes the reset", () => {
   const zxid = packZxid(4, 3);
   const { name, bytes, zxids } = received(4, zxid);
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));

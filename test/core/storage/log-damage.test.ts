@@ -70,7 +70,7 @@ function expectDamageOrAll(disk: MemoryDisk, config: ReturnType<typeof configFor
   else expect(result.lastZxid).toBe(count);
 }
 
-test("a flipped bit is damage, also after a power loss", () => {
+test("log damage: a flipped bit is reported, even after a power loss", () => {
   fc.assert(
     fc.property(
       logs,
@@ -87,7 +87,7 @@ test("a flipped bit is damage, also after a power loss", () => {
   );
 });
 
-test("a byte that changes to anything but zero is damage, also after a power loss", () => {
+test("log damage: a byte changed to a non-zero value is reported, even after a power loss", () => {
   fc.assert(
     fc.property(logs, places, fc.integer({ min: 1, max: 255 }), ({ log, ends, diskWith }, place, byte) => {
       const changed = log.with(placeIn(ends, place), byte);
@@ -106,7 +106,7 @@ function hasAlignedZeros(log: Uint8Array): boolean {
   return sectors.some((at) => !isZero(at - 8, 8)) && sectors.some((at) => !isZero(at + 512, 8));
 }
 
-test("a zeroed extent before the last byte is damage to a start and to a TRUNC", () => {
+test("log damage: a zeroed range before the last byte is reported by both recovery and TRUNC", () => {
   fc.assert(
     fc.property(logs, places, places, chunks, ({ log, ends, diskWith }, a, b, chunk) => {
       const [from, to] = [placeIn(ends, a), placeIn(ends, b)].sort((x, y) => x - y);
@@ -120,7 +120,7 @@ test("a zeroed extent before the last byte is damage to a start and to a TRUNC",
   );
 });
 
-test("a write that stops at any byte is no damage", () => {
+test("log damage: a write that is cut off at any byte is not damage", () => {
   fc.assert(
     fc.property(logs, places, fc.boolean(), chunks, ({ log, ends, diskWith }, place, isPadded, chunk) => {
       const at = placeIn(ends, place);
@@ -139,14 +139,14 @@ function isSmallChange(entry: Uint8Array): boolean {
   return entry.at(-1) === 0x42 && ((stored & 0xffff) - (sum & 0xffff) + 65_521 + 1020) % 65_521 <= 1020 + 256;
 }
 
-test("a sector of random data that is lost is a torn tail, although it has nearly the sum of zeros", () => {
+test("log damage: a lost sector of random data is a torn tail, even if its checksum is close to that of zeros", () => {
   const prng = new Prng(1);
   const { log, diskWith } = written([Uint8Array.from({ length: 40_000 }, () => prng.below(256)), 0]);
   for (let at = 512; at < 39_000; at += 512)
     expect(recovered(diskWith(log.slice().fill(0, at, at + 512)), configFor(true)).lastZxid).toBe(0);
 });
 
-test("two flipped bits in an entry with a value of zeros are damage, also after a power loss", () => {
+test("log damage: two flipped bits in an entry with all-zero data are reported, even after a power loss", () => {
   const { log, ends, diskWith } = written([0, 0, new Uint8Array(1900)]);
   // Behind the length and before the end byte; half of them in the txn header.
   const offsets = fc.oneof(
@@ -163,7 +163,7 @@ test("two flipped bits in an entry with a value of zeros are damage, also after 
   );
 });
 
-test("whichever unsynced sectors a power loss keeps, the server starts with every synced entry", () => {
+test("log damage: whichever unsynced sectors survive a power loss, the server starts with every synced entry", () => {
   const lostSectors = fc.noBias(fc.array(fc.boolean(), { minLength: 64, maxLength: 64 }));
   fc.assert(
     fc.property(logs, anyIndex, lostSectors, chunks, ({ log, ends, diskWith }, index, lost, chunk) => {
@@ -189,7 +189,7 @@ test("whichever unsynced sectors a power loss keeps, the server starts with ever
 });
 
 test.each([5, 20, 70])(
-  "a hole of %i MiB is damage, and after a power loss too if it is longer than unsynced writes are",
+  "log damage: a hole of %i MiB is reported, after a power loss only if it exceeds the limit of unsynced bytes",
   (size) => {
     const { log, ends, diskWith } = written([0, 0, 0]);
     const changed = new Uint8Array(size * MiB + log.length);
@@ -199,7 +199,7 @@ test.each([5, 20, 70])(
   },
 );
 
-test("the time of the unreadable entry shows that it had been synced", () => {
+test("log damage: an unreadable entry is reported if its timestamp shows that it had been synced", () => {
   const writer = new HistoryWriter();
   writer.write(2000);
   writer.time += 6000;
@@ -207,7 +207,7 @@ test("the time of the unreadable entry shows that it had been synced", () => {
   expect(recover(diskWith(log.slice().fill(0, 512, 1024)), configFor(true))).toEqual(DAMAGED);
 });
 
-test("a hole is harmless if the snapshot has the whole log, and only then", () => {
+test("log damage: a hole is tolerated only if the snapshot covers the whole log", () => {
   for (const later of [0, 1]) {
     const writer = new HistoryWriter();
     writer.writeMany(4);
@@ -232,7 +232,7 @@ function twoEpochs(): { disk: MemoryDisk; log: Uint8Array; ends: number[] } {
   return { disk: writer.disk, log, ends };
 }
 
-test("the end of an entry in an older log is a torn tail only if the next epoch went on without it", () => {
+test("log damage: an incomplete last entry in an older log is a torn tail only if the next epoch continued without it", () => {
   const { disk, log, ends } = twoEpochs();
   disk.write(LOG, new Uint8Array(Buffer.concat([log, new Uint8Array(50), log.subarray(-50)])));
   expect(recovered(disk).txnsReplayed).toBe(4);
@@ -240,7 +240,7 @@ test("the end of an entry in an older log is a torn tail only if the next epoch 
   expect(recover(disk)).toEqual(DAMAGED);
 });
 
-test("a learner is sent nothing across a hole in an older log", () => {
+test("log damage: a learner is not sent txns across a hole in an older log", () => {
   const { disk, log, ends } = twoEpochs();
   disk.write(LOG, log.slice().fill(0, ends[1], ends[2]));
   const tail = new LogTail(configWith(), 1 as Zxid);

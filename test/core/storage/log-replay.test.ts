@@ -19,7 +19,7 @@ function afterSnap() {
   return history;
 }
 
-test("digests that differ only until a leader's fuzzy snapshot is complete are no mismatch", () => {
+test("log replay: digests that differ only within the range of a leader's fuzzy snapshot are not a mismatch", () => {
   expect(recovered(new SimStorage(afterSnap().files()))).toMatchObject({ txnsReplayed: 6, digestMismatches: 0 });
 });
 
@@ -49,26 +49,29 @@ function fuzzyOverAnEpoch(fuzzyEnd: "recorded" | "unknown" | "unrecorded") {
   return history;
 }
 
-describe.each(["recorded", "unknown", "unrecorded"] as const)("a received snapshot whose end is %s", (fuzzyEnd) => {
-  test("recovers without damage or a mismatch", () => {
-    const history = fuzzyOverAnEpoch(fuzzyEnd);
-    history.write();
-    const found = recovered(new SimStorage(history.files()));
-    expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0 });
-  });
+describe.each(["recorded", "unknown", "unrecorded"] as const)(
+  "a received snapshot whose fuzzy end is %s",
+  (fuzzyEnd) => {
+    test("recovery reports neither damage nor a digest mismatch", () => {
+      const history = fuzzyOverAnEpoch(fuzzyEnd);
+      history.write();
+      const found = recovered(new SimStorage(history.files()));
+      expect(found).toMatchObject({ lastZxid: history.last, digestMismatches: 0 });
+    });
 
-  test("does not hide a missing log between two later epochs", () => {
-    const history = fuzzyOverAnEpoch(fuzzyEnd);
-    history.roll();
-    const lost = history.write();
-    history.roll();
-    history.nextEpoch();
-    history.write();
-    const files = history.files();
-    expect(files.delete(`log/version-2/log.${lost.toString(16)}`)).toBe(true);
-    expect(recover(new SimStorage(files))).toEqual({ fatal: expect.stringContaining("transactions are missing") });
-  });
-});
+    test("recovery still detects a missing log between two later epochs", () => {
+      const history = fuzzyOverAnEpoch(fuzzyEnd);
+      history.roll();
+      const lost = history.write();
+      history.roll();
+      history.nextEpoch();
+      history.write();
+      const files = history.files();
+      expect(files.delete(`log/version-2/log.${lost.toString(16)}`)).toBe(true);
+      expect(recover(new SimStorage(files))).toEqual({ fatal: expect.stringContaining("transactions are missing") });
+    });
+  },
+);
 
 test("a digest that differs right after an exact snapshot is a mismatch, even if later ones match", () => {
   const history = new HistoryWriter();
@@ -84,20 +87,23 @@ test("a digest that differs right after an exact snapshot is a mismatch, even if
 test.each([
   ["a standalone server", undefined],
   ["a member with autoRepair=false", { ...DEFAULT_ENSEMBLE_CONFIG, autoRepair: false }],
-])("without digests, %s does not skip a truncated snapshot that alone ends an epoch", (_, ensemble) => {
-  const history = new HistoryWriter(configWith({ digestEnabled: false, ensemble }));
-  history.writeMany(2);
-  history.roll();
-  const unlogged = history.write();
-  history.snapshot();
-  history.nextEpoch();
-  history.write();
-  const files = history.files();
-  expect(files.delete(`log/version-2/log.${unlogged}`)).toBe(true);
-  expect(recovered(new SimStorage(files), history.config).tree.find("/z3")).not.toBe(NO_NODE);
-  const snapshot = `data/version-2/snapshot.${unlogged}`;
-  files.set(snapshot, files.get(snapshot)!.subarray(0, 200));
-  expect(recover(new SimStorage(files), history.config)).toEqual({
-    fatal: expect.stringMatching(/transactions are missing: .* 0x100000001 comes after 0x2/),
-  });
-});
+])(
+  "log replay: without digests, %s does not skip a truncated snapshot that is the only copy of an epoch's end",
+  (_, ensemble) => {
+    const history = new HistoryWriter(configWith({ digestEnabled: false, ensemble }));
+    history.writeMany(2);
+    history.roll();
+    const unlogged = history.write();
+    history.snapshot();
+    history.nextEpoch();
+    history.write();
+    const files = history.files();
+    expect(files.delete(`log/version-2/log.${unlogged}`)).toBe(true);
+    expect(recovered(new SimStorage(files), history.config).tree.find("/z3")).not.toBe(NO_NODE);
+    const snapshot = `data/version-2/snapshot.${unlogged}`;
+    files.set(snapshot, files.get(snapshot)!.subarray(0, 200));
+    expect(recover(new SimStorage(files), history.config)).toEqual({
+      fatal: expect.stringMatching(/transactions are missing: .* 0x100000001 comes after 0x2/),
+    });
+  },
+);

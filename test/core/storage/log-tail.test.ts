@@ -62,7 +62,7 @@ function threeEpochs(): HistoryWriter {
   return history;
 }
 
-test("what comes after any txn of the log is handed out in order, and then there is an end", () => {
+test("log tail: the txns after any given zxid are returned in order, followed by the end", () => {
   const history = threeEpochs();
   const disk = diskWith(history.files());
   for (const from of history.zxids) {
@@ -70,7 +70,7 @@ test("what comes after any txn of the log is handed out in order, and then there
   }
 });
 
-test("payloads are what was logged", () => {
+test("log tail: the returned payloads equal the logged ones", () => {
   const history = new HistoryWriter();
   history.writeMany(30);
   const disk = diskWith(history.files());
@@ -81,7 +81,7 @@ test("payloads are what was logged", () => {
   expect(payloads).toEqual(committed.slice(10).map(({ payload }) => Buffer.from(payload).toString("hex")));
 });
 
-test("sizes are told before anything is read: of the files that matter, and of the newest snapshot", () => {
+test("log tail: the sizes of the relevant logs and of the newest snapshot are reported before reading", () => {
   const history = threeEpochs();
   const files = history.files();
   const disk = diskWith(files);
@@ -92,7 +92,7 @@ test("sizes are told before anything is read: of the files that matter, and of t
   expect(tail.snapshotBytes).toBe(sizeOf("data/version-2/snapshot.300000008"));
 });
 
-test("no piece is larger than was asked for, but for an entry that is", () => {
+test("log tail: no batch exceeds the requested size, unless a single entry does", () => {
   const history = new HistoryWriter();
   for (let i = 0; i < 20; i++) history.write(i === 10 ? 5000 : 10);
   const disk = diskWith(history.files());
@@ -105,7 +105,7 @@ test("no piece is larger than was asked for, but for an entry that is", () => {
   expect(sizes.length).toBeGreaterThan(5);
 });
 
-test("a log that goes on is followed, into new files too, while it is read and after its end was reached", () => {
+test("log tail: txns appended during or after a read are returned, including those in new files", () => {
   for (const preAllocSize of [0, 4096]) {
     const history = new HistoryWriter(configWith({ preAllocSize }));
     history.writeMany(10);
@@ -131,7 +131,7 @@ test("a log that goes on is followed, into new files too, while it is read and a
   }
 });
 
-test("a log that does not reach back is a gap, at once", () => {
+test("log tail: a log that starts after the requested zxid reports a gap immediately", () => {
   const history = threeEpochs();
   const disk = without(history, "log.100000001", "log.100000005");
   expect(allAfter(disk, packZxid(1, 7))).toEqual(["gap", []]);
@@ -140,7 +140,7 @@ test("a log that does not reach back is a gap, at once", () => {
   expect(allAfter(disk, packZxid(1, 8))[0]).toBe("end");
 });
 
-test("a txn this history does not have is a gap: what follows it here is another history's", () => {
+test("log tail: a requested zxid that is not in this history reports a gap", () => {
   const history = threeEpochs();
   const disk = diskWith(history.files());
   for (const from of [packZxid(1, 13), packZxid(2, 40), packZxid(3, 40)])
@@ -150,7 +150,7 @@ test("a txn this history does not have is a gap: what follows it here is another
   expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", history.zxids.filter((zxid) => zxid > packZxid(2, 0))]);
 });
 
-test("a missing file is a gap (ZOOKEEPER-3231), and so is a damaged one", () => {
+test("log tail: a missing or damaged file reports a gap (ZOOKEEPER-3231)", () => {
   const history = threeEpochs();
   // Nothing of what stands before it was handed out: it might be what another history ended with.
   expect(allAfter(without(history, "log.200000005"), packZxid(1, 3))).toEqual(["gap", []]);
@@ -164,7 +164,7 @@ test("a missing file is a gap (ZOOKEEPER-3231), and so is a damaged one", () => 
   expect([tail.state, tail.reason]).toEqual(["gap", expect.stringContaining("log.200000005 is damaged at offset")]);
 });
 
-test("logs from before a tree was received are not taken for what led to it (ZOOKEEPER-2846)", () => {
+test("log tail: logs from before a received snapshot are not treated as its history (ZOOKEEPER-2846)", () => {
   const history = new HistoryWriter();
   history.nextEpoch();
   history.writeMany(9);
@@ -178,7 +178,7 @@ test("logs from before a tree was received are not taken for what led to it (ZOO
   expect(allAfter(disk, packZxid(2, 2))).toEqual(["end", [3, 4, 5].map((counter) => packZxid(2, counter))]);
 });
 
-test("an epoch that does not begin with its first txn is a gap", () => {
+test("log tail: an epoch whose first txn is missing reports a gap", () => {
   const history = new HistoryWriter();
   history.nextEpoch();
   history.writeMany(4);
@@ -187,7 +187,7 @@ test("an epoch that does not begin with its first txn is a gap", () => {
   expect(allAfter(diskWith(history.files()), packZxid(1, 2))).toEqual(["gap", []]);
 });
 
-test("a txn that no learner takes is a gap for those who lack it", () => {
+test("log tail: a txn too large for learners reports a gap to a learner that lacks it", () => {
   const history = new HistoryWriter(configWith({ juteMaxBuffer: 1000, juteMaxBufferExtra: 0 }));
   for (const padding of [0, 2000, 0]) history.write(padding);
   const disk = diskWith(history.files());
@@ -199,7 +199,7 @@ test("a txn that no learner takes is a gap for those who lack it", () => {
   expect(read(2)).toEqual(["ready", [3], ""]);
 });
 
-test("a disk that cannot be read is a gap", () => {
+test("log tail: a disk read error reports a gap", () => {
   const history = threeEpochs();
   const disk = diskWith(history.files());
   const tail = begin(disk, packZxid(1, 3));
@@ -208,7 +208,7 @@ test("a disk that cannot be read is a gap", () => {
   expect([tail.state, tail.reason]).toEqual(["gap", expect.stringContaining("cannot be read")]);
 });
 
-test("any history read in any pieces comes out whole", () => {
+test("log tail: any history is returned completely, with any batch size", () => {
   const sizes = fc.array(fc.integer({ min: 0, max: 400 }), { minLength: 1, maxLength: 40 });
   const property = fc.property(sizes, fc.integer({ min: 16, max: 700 }), fc.nat(), (program, chunk, which) => {
     const history = new HistoryWriter(configWith({ preAllocSize: which % 2 === 0 ? 0 : 1024 }));

@@ -27,20 +27,20 @@ function left(disk: MemoryDisk): string[] {
   return disk.names().map((name) => name.slice(name.lastIndexOf("/") + 1));
 }
 
-test("the newest snapshots stay, with the logs they need, and all before goes", () => {
+test("purge: the newest snapshots and the logs they need are kept, and older files are removed", () => {
   const disk = diskWith(["0", "10", "20", "30", "40"], ["1", "8", "15", "21", "31", "41"]);
   const run = purge(disk);
   expect(left(disk)).toEqual(["snapshot.20", "snapshot.30", "snapshot.40", "log.15", "log.21", "log.31", "log.41"]);
   expect(run).toBe(4);
 });
 
-test("a log that begins where the oldest snapshot to keep ends makes the one before unnecessary", () => {
+test("purge: if a log starts right after the oldest kept snapshot, the previous log is removed", () => {
   const disk = diskWith(["10", "20", "30", "40"], ["15", "20", "21"]);
   purge(disk);
   expect(left(disk)).toEqual(["snapshot.20", "snapshot.30", "snapshot.40", "log.20", "log.21"]);
 });
 
-test("fewer than three are never kept, and with fewer than that nothing goes but what is older still", () => {
+test("purge: at least three snapshots are kept, and with fewer only older logs are removed", () => {
   const disk = diskWith(["10", "20", "30"], ["1", "11", "21"]);
   expect(purge(disk, 1)).toBe(0);
   const few = diskWith(["20", "30"], ["1", "11", "21"]);
@@ -48,7 +48,7 @@ test("fewer than three are never kept, and with fewer than that nothing goes but
   expect(left(few)).toEqual(["snapshot.20", "snapshot.30", "log.11", "log.21"]);
 });
 
-test("an incomplete snapshot does not count among those to keep", () => {
+test("purge: an incomplete snapshot does not count towards the retained number", () => {
   const disk = diskWith(["10", "20", "30", "40"], []);
   disk.write("data/version-2/snapshot.35", Uint8Array.of(1, 2, 3));
   disk.write("data/version-2/snapshot.36", VALID.slice(0, 11));
@@ -56,7 +56,7 @@ test("an incomplete snapshot does not count among those to keep", () => {
   expect(left(disk)).toEqual(["snapshot.20", "snapshot.30", "snapshot.35", "snapshot.36", "snapshot.40"]);
 });
 
-test("compressed snapshots count by their first bytes, and other files are left alone", () => {
+test("purge: compressed snapshots are validated by their first bytes, and unrelated files are kept", () => {
   const disk = diskWith(["10", "20"], []);
   disk.write("data/version-2/snapshot.30.gz", Uint8Array.of(0x1f, 0x8b, 8));
   disk.write("data/version-2/snapshot.40.snappy", Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0));
@@ -84,7 +84,7 @@ function longHistory(config = configWith()): { files: Map<string, Uint8Array>; z
 }
 const named = (files: Files, kind: string): string[] => [...files.keys()].filter((name) => name.includes(`/${kind}.`));
 
-test("a start purges before it needs room", () => {
+test("purge: at startup it runs before anything needs disk space", () => {
   const { files, zxids } = longHistory();
   const disk = new MemoryDisk();
   for (const [name, bytes] of files) disk.write(name, bytes);
@@ -102,7 +102,7 @@ test("a start purges before it needs room", () => {
 });
 
 test.each(["none", "gz", "snappy"] as const)(
-  "what recovery needs stays when the newest snapshots only look complete (%s)",
+  "purge: the files that recovery needs are kept if the newest snapshots only look complete (%s)",
   (snapshotCompression) => {
     const { files, zxids } = longHistory(configWith({ snapshotCompression }));
     const snapshots = named(files, "snapshot");
@@ -119,7 +119,7 @@ test.each(["none", "gz", "snappy"] as const)(
   },
 );
 
-test("nothing goes while the history is damaged or a repair is pending", () => {
+test("purge: nothing is removed while the history is damaged or a repair is pending", () => {
   const damaged = longHistory().files;
   damaged.get(named(damaged, "log").at(-1)!)![50]! ^= 1;
   const noted = longHistory().files.set(REWRITE_NOTE, new TextEncoder().encode(REPAIR_REQUESTED));
@@ -134,7 +134,7 @@ test("nothing goes while the history is damaged or a repair is pending", () => {
   });
 });
 
-test("a power loss at any operation leaves no gap between logs, nor behind a snapshot", () => {
+test("purge: a power loss at any operation leaves no gap between logs or after a snapshot", () => {
   const { files } = longHistory();
   const logs = named(files, "log");
   for (let operations = 0, isDone = false; !isDone; operations++) {

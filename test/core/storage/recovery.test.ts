@@ -121,13 +121,13 @@ test("an empty directory becomes an empty tree with a durable snapshot.0 of 478 
   expect(recovered(disk).snapshot).toBe(SNAPSHOT_0);
 });
 
-test("without the third section snapshot.0 is Apache 3.8's, to the byte", () => {
+test("recovery: without the third section, snapshot.0 is byte-identical to Apache 3.8's", () => {
   const disk = new MemoryDisk();
   recovered(disk, configWith({ serializeLastProcessedZxid: false }));
   expect(disk.read(SNAPSHOT_0).length).toBe(457);
 });
 
-test("an entry that ZooKeeper 3.8 has replayed is written to the byte, and read", () => {
+test("recovery: a log entry verified with ZooKeeper 3.8 is written byte-identically and read back", () => {
   const hex =
     "0000000059c20aab000000570100000000000000000000010000000000000002" +
     "0000018bcfe5680000000001000000022f610000000178000000010000001f00000005776f726c64" +
@@ -159,7 +159,7 @@ test("an entry that ZooKeeper 3.8 has replayed is written to the byte, and read"
   expect(again.tree.treeDigest.toBigInt()).toBe(2_889_769_415n);
 });
 
-test("what was committed is there after a crash, with sessions, and what was not is not", () => {
+test("recovery: committed txns and sessions survive a crash, and uncommitted ones do not", () => {
   const keeper = withSomeData();
   keeper.create("/lost");
   keeper.disk.crash();
@@ -171,7 +171,7 @@ test("what was committed is there after a crash, with sessions, and what was not
   expect(again.digestMismatches).toBe(0);
 });
 
-test("a log torn anywhere behind the last commit never stops a start, and its zxids are used again", () => {
+test("recovery: a log torn anywhere after the last commit does not prevent a start, and its zxids are reused", () => {
   for (let kept = 0; kept < 200; kept += 3) {
     const keeper = withSomeData(configWith({ preAllocSize: kept % 2 === 0 ? 0 : 4096 }));
     keeper.create("/maybe");
@@ -188,7 +188,7 @@ test("a log torn anywhere behind the last commit never stops a start, and its zx
   }
 });
 
-test("a crash at any moment while the first log is made leaves a directory that starts", () => {
+test("recovery: the server starts after a crash at any point while the first log is created", () => {
   for (let kept = 0; kept < 90; kept++) {
     const disk = new MemoryDisk();
     const keeper = start(disk);
@@ -243,7 +243,7 @@ for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
     expect(again.digestMismatches).toBe(0);
   });
 
-  test(`a snapshot cut anywhere gives way to the one before, and the logs make up for it (${snapshotCompression})`, () => {
+  test(`recovery: a snapshot truncated anywhere falls back to the previous one plus the logs (${snapshotCompression})`, () => {
     const keeper = withSomeData(configWith({ snapshotCompression }));
     const { file } = keeper.snapshot();
     keeper.create("/b/d");
@@ -256,7 +256,7 @@ for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
   });
 }
 
-test("a flipped bit anywhere in a snapshot is noticed", () => {
+test("recovery: a flipped bit anywhere in a snapshot is detected", () => {
   const keeper = withSomeData();
   const { file } = keeper.snapshot();
   const whole = keeper.disk.read(file);
@@ -270,7 +270,7 @@ test("a flipped bit anywhere in a snapshot is noticed", () => {
   }
 });
 
-test("snapshots that all fail are fatal, each with its reason", () => {
+test("recovery: if every snapshot fails to load, the start fails and lists each reason", () => {
   const keeper = withSomeData();
   flip(keeper.disk, SNAPSHOT_0, 100);
   expect(fatal(keeper.disk)).toMatch(
@@ -278,7 +278,7 @@ test("snapshots that all fail are fatal, each with its reason", () => {
   );
 });
 
-test("nobody is told to move away what the server merely has no right to read", () => {
+test("recovery: a permission error advises fixing the permissions, not moving the file away", () => {
   const { disk } = withSomeData();
   const storage = new SimStorage(new Map(disk.names().map((name) => [name, disk.read(name)])));
   storage.fail({ verb: "readAt", name: "snapshot.0", error: "denied", times: 1 });
@@ -287,7 +287,7 @@ test("nobody is told to move away what the server merely has no right to read", 
   });
 });
 
-test("logs without a snapshot are fatal unless snapshot.trust.empty says otherwise", () => {
+test("recovery: logs without a snapshot are fatal unless snapshot.trust.empty is set", () => {
   const keeper = withSomeData();
   keeper.disk.delete(SNAPSHOT_0);
   expect(fatal(keeper.disk)).toMatch(/log\.1 holds transactions \(0x1 .*snapshot\.trust\.empty=true/);
@@ -299,7 +299,7 @@ test("logs without a snapshot are fatal unless snapshot.trust.empty says otherwi
   ]);
 });
 
-test("logs that begin in the middle of a history are damage, and nobody is told to trust them", () => {
+test("recovery: logs that start mid-history are reported as damage, without suggesting snapshot.trust.empty", () => {
   const keeper = withSomeData();
   const { file } = keeper.snapshot();
   keeper.create("/later");
@@ -308,7 +308,7 @@ test("logs that begin in the middle of a history are damage, and nobody is told 
   expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
 });
 
-test("a marker in dataDir counts only where there is no snapshot, and is gone for good after one start", () => {
+test("recovery: the initialize marker applies only if there is no snapshot, and is durably removed by the first start", () => {
   const config = configWith({ description: { ...configWith().description, hasTwoDirectories: () => true } });
   const marker = ["data/initialize", new Uint8Array(0)] as const;
   const cut = [["data/version-2/snapshot.4", Uint8Array.of(1)], marker] as const;
@@ -325,7 +325,7 @@ test("a marker in dataDir counts only where there is no snapshot, and is gone fo
   }
 });
 
-test("with db.autocreate off nothing is founded without the initialize marker", () => {
+test("recovery: with db.autocreate off, no database is created without the initialize marker", () => {
   const disk = new MemoryDisk();
   const config = configWith({ dbAutocreate: false });
   expect(recovered(disk, config).lastZxid).toBe(-1);
@@ -335,7 +335,7 @@ test("with db.autocreate off nothing is founded without the initialize marker", 
   expect(disk.names()).toEqual([SNAPSHOT_0]);
 });
 
-test("a flipped bit in a logged txn is fatal and says where and what to do, in the last txn as well", () => {
+test("recovery: a flipped bit in any logged txn, even the last, is fatal and reported with its position and advice", () => {
   const keeper = withSomeData();
   const length = keeper.disk.read(LOG_1).length;
   flip(keeper.disk, LOG_1, 60);
@@ -347,7 +347,7 @@ test("a flipped bit in a logged txn is fatal and says where and what to do, in t
   expect(fatal(keeper.disk)).toContain("checksum");
 });
 
-test("an unreadable entry is damage, and no torn end, when only a later epoch follows it", () => {
+test("recovery: an unreadable entry followed only by a later epoch is damage, not a torn tail", () => {
   const keeper = withSomeData();
   const beforeEpoch = keeper.disk.read(LOG_1).length;
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
@@ -366,7 +366,7 @@ test("an unreadable entry is damage, and no torn end, when only a later epoch fo
   expect(fatal(keeper.disk)).toMatch(/an entry is unreadable, but an intact one \(zxid 0x100000002\)/);
 });
 
-test("several unreadable entries, as in a bad sector, are damage too", () => {
+test("recovery: several consecutive unreadable entries, as in a bad sector, are damage", () => {
   const keeper = withSomeData();
   const lengthAt = (entry: number): number => new DataView(keeper.disk.read(LOG_1).buffer).getInt32(entry + 8);
   const second = 16 + 13 + lengthAt(16);
@@ -380,7 +380,7 @@ test("several unreadable entries, as in a bad sector, are damage too", () => {
   expect(recovered(keeper.disk).lastZxid).toBe(2);
 });
 
-test("a damaged entry whose zxid has been used again by an earlier start is passed over", () => {
+test("recovery: a damaged entry is skipped if the next log reuses its zxid", () => {
   const keeper = withSomeData();
   const whole = keeper.disk.read(LOG_1);
   const afterFirst = 16 + 13 + new DataView(whole.buffer).getInt32(24);
@@ -412,7 +412,7 @@ test("a txn of an unknown kind is fatal", () => {
   expect(fatal(keeper.disk)).toMatch(/log\.1 is damaged at offset 16: .*unknown kind/);
 });
 
-test("the newest log is removed if it is empty, an older empty one is passed over", () => {
+test("recovery: an empty log is removed if it is the newest, and skipped otherwise", () => {
   const keeper = withSomeData();
   keeper.disk.write("log/version-2/log.0", new Uint8Array(0));
   keeper.disk.write("log/version-2/log.5", new Uint8Array(0));
@@ -420,7 +420,7 @@ test("the newest log is removed if it is empty, an older empty one is passed ove
   expect(keeper.disk.historyNames()).toEqual([SNAPSHOT_0, "log/version-2/log.0", LOG_1]);
 });
 
-test("a file that is no log, or an older one without its header, is fatal", () => {
+test("recovery: a log file with a wrong header, or an older log without a header, is fatal", () => {
   const keeper = withSomeData();
   keeper.disk.write("log/version-2/log.5", new TextEncoder().encode("something else altogether"));
   expect(fatal(keeper.disk)).toMatch(/log\.5 is damaged at offset 0: .*ZKLG/);
@@ -432,7 +432,7 @@ test("a file that is no log, or an older one without its header, is fatal", () =
   expect(fatal(keeper.disk)).toMatch(/log\.2 is damaged at offset 0: the file ends inside its header/);
 });
 
-test("a lost log is fatal, and it says between which transactions", () => {
+test("recovery: a missing log is fatal, and the error names the zxids around the gap", () => {
   for (const digestEnabled of [true, false]) {
     const keeper = withSomeData(configWith({ digestEnabled }));
     for (const path of ["/lost", "/later", "/latest"]) {
@@ -447,7 +447,7 @@ test("a lost log is fatal, and it says between which transactions", () => {
   }
 });
 
-test("zxids that no transaction has are no loss, wherever Apache's leader passed over them", () => {
+test("recovery: zxids that Apache's leader skipped are not reported as lost", () => {
   const { disk, said } = talkingDisk();
   const keeper = withSomeData(configWith(), disk);
   keeper.tree.lastProcessedZxid = 5 as Zxid;
@@ -471,7 +471,7 @@ test("zxids that no transaction has are no loss, wherever Apache's leader passed
   expect(recovered(disk.withoutMarks(), configWith({ digestEnabled: false })).lastZxid).toBe(6);
 });
 
-test("a hole within one file is a loss when the tree was another one behind it", () => {
+test("recovery: a zxid gap within one file is fatal if the digest after it differs", () => {
   const keeper = withSomeData();
   const bytes = keeper.disk.read(LOG_1);
   const lengthAt = (entry: number): number => 13 + new DataView(bytes.buffer).getInt32(entry + 8);
@@ -481,7 +481,7 @@ test("a hole within one file is a loss when the tree was another one behind it",
   expect(fatal(keeper.disk)).toMatch(/^transactions are missing: .* 0x3 comes after 0x1/);
 });
 
-test("a snapshot that was written during changes is not complete without their log, and that is told", () => {
+test("recovery: a warning is logged if the logs end before the end of a fuzzy snapshot", () => {
   const { disk, said } = talkingDisk();
   const keeper = withSomeData(configWith(), disk);
   for (let i = 0; i < 20; i++) keeper.create(`/n${i}`);
@@ -496,7 +496,7 @@ test("a snapshot that was written during changes is not complete without their l
   expect(said.at(-1)).toMatch(/^warn: the logs end before the snapshot does: .* may be missing/);
 });
 
-test("an older copy beside a log changes nothing, whatever it is called", () => {
+test("recovery: an older copy of a log in the same directory has no effect, whatever its name", () => {
   for (const name of ["log.1.bak", "log.01"]) {
     const keeper = withSomeData();
     const older = keeper.disk.read(LOG_1);
@@ -514,7 +514,7 @@ test("an older copy beside a log changes nothing, whatever it is called", () => 
   }
 });
 
-test("damage in a log that the snapshot has made superfluous keeps no server from starting", () => {
+test("recovery: damage in a log that the snapshot fully covers does not prevent a start", () => {
   const keeper = withSomeData();
   keeper.snapshot();
   keeper.create("/later");
@@ -528,7 +528,7 @@ test("damage in a log that the snapshot has made superfluous keeps no server fro
   expect(fatal(keeper.disk)).toMatch(/log\.1 is damaged at offset 16/);
 });
 
-test("where the only snapshot is cut short nothing is founded in its place", () => {
+test("recovery: if the only snapshot is truncated, no empty database is created in its place", () => {
   const keeper = withSomeData();
   const { file } = keeper.snapshot();
   const whole = keeper.disk.read(file);
@@ -541,7 +541,7 @@ test("where the only snapshot is cut short nothing is founded in its place", () 
   expect(recovered(keeper.disk).lastZxid).toBe(0);
 });
 
-test("what is merely larger than this server's jute.maxbuffer is called that, not damaged", () => {
+test("recovery: a txn larger than jute.maxbuffer is reported as too large, not as damaged", () => {
   const keeper = withSomeData();
   keeper.create("/big", "x".repeat(5000));
   keeper.commit();
@@ -554,7 +554,7 @@ test("what is merely larger than this server's jute.maxbuffer is called that, no
   expect(fatal(keeper.disk, config)).toContain("write jute.maxbuffer=5000");
 });
 
-test("a newest log whose beginning is lost is not taken for one that was never begun", () => {
+test("recovery: a newest log with a lost beginning is not mistaken for an empty log", () => {
   const keeper = withSomeData();
   for (let i = 0; i < 30; i++) keeper.create(`/n${i}`, "x".repeat(50_000));
   keeper.commit();
@@ -567,7 +567,7 @@ test("a newest log whose beginning is lost is not taken for one that was never b
   expect(recovered(keeper.disk.withoutMarks()).lastZxid).toBe(0);
 });
 
-test("a snapshot covers a stretch that the log lacks, and when it cannot be loaded that is fatal", () => {
+test("recovery: a snapshot may cover a gap in the log, and failing to load that snapshot is fatal", () => {
   const keeper = withSomeData();
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
   const { file } = keeper.snapshot();
@@ -579,7 +579,7 @@ test("a snapshot covers a stretch that the log lacks, and when it cannot be load
   expect(fatal(keeper.disk)).toMatch(/transactions are missing: .* 0x100000001 comes after 0x4/);
 });
 
-test("an older snapshot is no substitute for one that no log leads up to", () => {
+test("recovery: there is no fallback to an older snapshot if the logs do not reach the newer one", () => {
   const keeper = withSomeData();
   const { file } = keeper.snapshot();
   keeper.disk.crash();
@@ -591,7 +591,7 @@ test("an older snapshot is no substitute for one that no log leads up to", () =>
   );
 });
 
-test("a stretch that was logged twice is replayed and kept for learners once", () => {
+test("recovery: txns that were logged twice are replayed and cached for learners only once", () => {
   const keeper = withSomeData();
   const log = keeper.disk.read(LOG_1);
   const afterFirst = 16 + 13 + new DataView(log.buffer).getInt32(24);
@@ -605,7 +605,7 @@ test("a stretch that was logged twice is replayed and kept for learners once", (
   expect(paths(tree)).toEqual(["/", "/a", "/b", "/b/c"]);
 });
 
-test("a txn that no learner takes is replayed, and what learners are sent from memory begins behind it", () => {
+test("recovery: a txn too large for learners is replayed, and the committed log in memory starts after it", () => {
   const keeper = withSomeData();
   const paths = Array.from({ length: 9 }, (_, i) => `/gone${i}`);
   keeper.write({ type: OpCode.closeSession, paths });
@@ -616,7 +616,7 @@ test("a txn that no learner takes is replayed, and what learners are sent from m
   expect([committed.map(({ zxid }) => zxid), lastZxid]).toEqual([[6, 7], 7]);
 });
 
-test("remains of an interrupted snapshot are swept away and a snapshot of the same zxid replaces the old one", () => {
+test("recovery: leftovers of an interrupted snapshot are removed, and a snapshot with the same zxid replaces the old one", () => {
   const keeper = withSomeData();
   keeper.disk.write("data/version-2/snapshot.4.tmp", Uint8Array.of(1, 2, 3));
   const next = start(keeper.disk);
@@ -627,7 +627,7 @@ test("remains of an interrupted snapshot are swept away and a snapshot of the sa
   expect(keeper.disk.read(first.file)).toEqual(bytes);
 });
 
-test("a snapshot that finds no room disappears and the server can go on", () => {
+test("recovery: a snapshot that runs out of space is removed, and the server continues", () => {
   const keeper = withSomeData();
   keeper.create("/big", "x".repeat(100_000));
   keeper.commit();
@@ -640,7 +640,7 @@ test("a snapshot that finds no room disappears and the server can go on", () => 
   expect(recovered(keeper.disk).tree.find("/c")).not.toBe(NO_NODE);
 });
 
-test("a multi that failed is undone in replay too, and the mutant that forgets it is a mutant", () => {
+test("recovery: replay does not apply a failed multi, unless the planted bug for that is on", () => {
   const keeper = withSomeData();
   keeper.write({
     type: OpCode.multi,
@@ -656,7 +656,7 @@ test("a multi that failed is undone in replay too, and the mutant that forgets i
   expect((result as Recovered).digestMismatches).toBe(1);
 });
 
-test("a lost log between two epochs, or before the first, shows in the next digest", () => {
+test("recovery: a missing log between two epochs, or before the first, is detected by the next digest", () => {
   const disk = new MemoryDisk();
   for (const epoch of [1, 2, 3]) {
     const keeper = start(disk);

@@ -32,7 +32,7 @@ test.each([
   ["a log", { "log.4": 160 }, [1, 2, 3, 4]],
   ["a snapshot and the log before it", { "snapshot.3": 100, "log.1": 160 }, [1]],
 ])(
-  "a salvage of %s can lose power at any operation and be repeated, and every file is kept",
+  "salvage: with damage in %s, it can be repeated after a power loss at any operation, and keeps every file",
   (_what, offsets, kept) => {
     const files = damaged(offsets);
     for (let operations = 0, isDone = false; !isDone; operations++) {
@@ -47,7 +47,7 @@ test.each([
   },
 );
 
-test("a history without a usable snapshot is set aside whole", () => {
+test("salvage: a history without a usable snapshot is set aside entirely", () => {
   const files = damaged({ "snapshot.0": 100, "snapshot.3": 100 });
   const disk = new SimStorage(files);
   expect(run(disk, 1)).toEqual({ removed: new Set(files.keys()), lengths: new Map(), recovered: undefined });

@@ -65,7 +65,7 @@ function read(reader: SnapshotStreamReader, bytes: Uint8Array, sizes: readonly n
   return ["more", at];
 }
 
-test("a tree arrives as it was, with sessions, lists and ephemerals", () => {
+test("snapshot stream: a tree round-trips with its sessions, ACLs and ephemerals", () => {
   const tree = someTree();
   const reader = readerOf();
   expect(read(reader, streamOf(tree), [1 << 20])[0]).toBe("done");
@@ -78,7 +78,7 @@ test("a tree arrives as it was, with sessions, lists and ephemerals", () => {
   expect(reader.rest.length).toBe(0);
 });
 
-test("the bytes are those that Java sends: no header, the root first, a slash, the signature", () => {
+test("snapshot stream: the bytes match Java's, with no header, the root first, a closing slash and the signature", () => {
   const w = new Writer();
   const tree = newTree();
   expect(new SnapshotStreamWriter(tree, []).produce(w, 1000)).toBe(true);
@@ -87,7 +87,7 @@ test("the bytes are those that Java sends: no header, the root first, a slash, t
   expect(hex.endsWith("000000012f" + "0000000a" + Buffer.from("BenWasHere").toString("hex"))).toBe(true);
 });
 
-test("a cut anywhere makes no difference, and what follows the signature is kept", () => {
+test("snapshot stream: the stream may be split anywhere, and the bytes after the signature are kept", () => {
   const tree = newTree();
   for (const path of ["/a", "/a/b", "/ä €"]) create(tree, path);
   create(tree, "/closed", 5, false, CREATOR);
@@ -112,7 +112,7 @@ test("a cut anywhere makes no difference, and what follows the signature is kept
   fc.assert(property, { seed: 3, numRuns: 60 });
 });
 
-test("a stream written while txns are applied is set right by applying them again", () => {
+test("snapshot stream: a stream written while txns are applied is correct after replaying them", () => {
   const tree = someTree();
   const txns: [Txn, number][] = [];
   let round = 0;
@@ -143,7 +143,7 @@ test("a stream written while txns are applied is set right by applying them agai
   expect(reader.tree.treeDigest.equals(tree.treeDigest)).toBe(true);
 });
 
-test("no node has an access list that is not in the table, whatever is created or set meanwhile (ZOOKEEPER-4846)", () => {
+test("snapshot stream: every node's ACL is in the ACL table, despite concurrent creates and setACLs (ZOOKEEPER-4846)", () => {
   const tree = someTree();
   const later: Txn[] = [];
   const others = (name: string): readonly Acl[] => [{ perms: 31, scheme: "digest", id: name }];
@@ -184,7 +184,7 @@ test("no node has an access list that is not in the table, whatever is created o
   expect(reader.tree.nodeCount).toBe(tree.nodeCount);
 });
 
-test("a node whose access list a snapshot lacked, and no replay brought, is closed to everybody in the next one too", () => {
+test("snapshot stream: a node whose ACL is missing from snapshot and replay denies all access in the next snapshot too", () => {
   const tree = newTree();
   const at = { czxid: 0, mzxid: 0, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0, pzxid: 0 };
   const stat = { ...at, ephemeralOwner: 0n } as StatPersisted;
@@ -199,7 +199,7 @@ test("a node whose access list a snapshot lacked, and no replay brought, is clos
   expect(reader.tree.acl(reader.tree.find("/lacks"))).toEqual([{ perms: 0, scheme: "world", id: "anyone" }]);
 });
 
-test("a tree without a node for the configuration is taken as it is", () => {
+test("snapshot stream: a tree without the config node is accepted unchanged", () => {
   const tree = newTree();
   const w = new Writer();
   w.int(0);
@@ -213,7 +213,7 @@ test("a tree without a node for the configuration is taken as it is", () => {
   expect(reader.tree.nodeCount).toBe(3);
 });
 
-test("a stream that ends otherwise is malformed, and says where", () => {
+test("snapshot stream: a stream with a wrong ending is rejected, with the position", () => {
   const stream = streamOf(newTree());
   const wrong = stream.slice();
   wrong[wrong.length - 1]! ^= 1;
@@ -223,7 +223,7 @@ test("a stream that ends otherwise is malformed, and says where", () => {
   expect(read(readerOf(), stream.subarray(0, stream.length - 1), [100])[0]).toBe("more");
 });
 
-test("no bytes whatever make it throw", () => {
+test("snapshot stream: no input makes the reader throw", () => {
   const stream = streamOf(someTree());
   const prng = new Prng(5);
   const seen: Record<string, number> = {};
@@ -240,7 +240,7 @@ test("no bytes whatever make it throw", () => {
   }
 });
 
-test("a length that would have to be held in memory is refused as soon as it is seen", () => {
+test("snapshot stream: an oversized length is rejected before its bytes are buffered", () => {
   const w = new Writer();
   w.int(0);
   w.int(0);

@@ -49,7 +49,7 @@ function written(tree: DataTree, changes: Partial<typeof DEFAULT_SERVER_CONFIG> 
   return disk.read(writer.file);
 }
 
-test("a snapshot that is given up leaves nothing on the disk, however far it had come", () => {
+test("snapshots: an aborted snapshot leaves no file, at whatever stage it is aborted", () => {
   for (let steps = 0; ; steps++) {
     const disk = new MemoryDisk();
     const writer = new SnapshotWriter(someTree(), SESSIONS, 7 as Zxid, DEFAULT_SERVER_CONFIG);
@@ -71,7 +71,7 @@ function fed(reader: SnapshotReader, bytes: Uint8Array, piece: number): string {
 }
 
 for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
-  test(`a tree comes back whatever the pieces it is read in (${snapshotCompression})`, () => {
+  test(`snapshots: a tree round-trips with any read size (${snapshotCompression})`, () => {
     const tree = someTree();
     const bytes = written(tree, { snapshotCompression });
     for (const piece of [29, 1000, 4096, 5000, 1 << 20]) {
@@ -90,7 +90,7 @@ for (const snapshotCompression of ["none", "gz", "snappy"] as const) {
   });
 }
 
-test("sections are told apart by what fits, whatever this server would write itself", () => {
+test("snapshots: the reader detects optional sections regardless of this server's settings", () => {
   const tree = someTree();
   for (const digestEnabled of [true, false]) {
     for (const serializeLastProcessedZxid of [true, false]) {
@@ -104,7 +104,7 @@ test("sections are told apart by what fits, whatever this server would write its
   }
 });
 
-test("a length beyond the limit, and a node without its parent, fail with a place", () => {
+test("snapshots: an oversized length and a node without a parent are rejected, with the position", () => {
   const bytes = written(someTree());
   const strict = new SnapshotReader(newTree(), "none", 20_000);
   expect(fed(strict, bytes, 1 << 20)).toBe("failed");
@@ -118,7 +118,7 @@ test("a length beyond the limit, and a node without its parent, fail with a plac
   expect(reader.failure).toContain("the node /b/n49 has no parent");
 });
 
-test("a writer never has more on its way to the disk than two stretches, however slow the disk is", () => {
+test("snapshots: the writer has at most two chunks in flight, however slow the disk is", () => {
   const tree = newTree();
   for (let i = 0; i < 150; i++) create(tree, `/n${i}`, new Uint8Array(200_000).fill(i));
   const disk = new MemoryDisk();
@@ -160,7 +160,7 @@ test("the buffers of a writer and a reader do not grow with the tree", () => {
   expect(total()).toBeLessThan(1_000_000);
 });
 
-test("snappy blocks come back, and rubbish is refused rather than trusted", () => {
+test("snapshots: snappy blocks round-trip, and garbage is rejected", () => {
   const compressor = new SnappyCompressor();
   const input = fc.oneof(
     fc.uint8Array({ maxLength: 2000 }),

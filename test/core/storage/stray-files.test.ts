@@ -47,7 +47,7 @@ function startAsAdvised(files: Files, config: ServerConfig = CONFIG): number[] |
   return startAsAdvised(moved, config);
 }
 
-test("wherever the files of a history lie, the server has all of it or does not start", () => {
+test("misplaced files: wherever logs and snapshots are, the server loads the whole history or refuses to start", () => {
   const files = [...history()];
   const places = fc.array(fc.constantFrom(...PLACES), { minLength: files.length, maxLength: files.length });
   fc.assert(
@@ -62,7 +62,7 @@ test("wherever the files of a history lie, the server has all of it or does not 
 });
 
 test.each(PLACES.flatMap((logs) => PLACES.map((snapshots) => [logs, snapshots])))(
-  "with the logs in %s and the snapshots in %s, the advice brings everything back",
+  "misplaced files: with the logs in %s and the snapshots in %s, following the advice restores all data",
   (logs, snapshots) => {
     const files = [...history()].map(
       ([name, bytes]) => [(name.includes("/log.") ? logs : snapshots) + baseOf(name), bytes] as const,
@@ -77,7 +77,7 @@ test.each([
   ["a copy of a log", "data/log.7", history().get("log/version-2/log.7")!],
   ["a dated copy of a log", "log/log.20260105", history().get("log/version-2/log.4")!],
   ["a log of another history", "log/log.a", laterForeignLog()],
-])("%s beside a history is a warning", (_what, name, bytes) => {
+])("misplaced files: %s next to a valid history causes a warning", (_what, name, bytes) => {
   const warnings: string[] = [];
   const disk = new MemoryDisk({ ...NO_FACTS, log: (_level, message) => void warnings.push(message) });
   for (const file of history().set(name, bytes)) disk.write(...file);
@@ -93,14 +93,14 @@ function laterForeignLog(): Uint8Array {
   return writer.files().get("log/version-2/log.a")!;
 }
 
-test("a backup is not offered in place of lost snapshots, nor to an empty member", () => {
+test("misplaced files: a backup is not suggested as a replacement for lost snapshots, or to an empty member", () => {
   const lost = without(history(), "snapshot").set("data/snapshot.20260105", BACKUP);
   expect(startAsAdvised(lost)).toContain("Put the snapshots back");
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(new Map([["data/snapshot.3", BACKUP]]), member)).toContain("a copy, another history");
 });
 
-test("the initialize marker allows an empty start beside a backup", () => {
+test("misplaced files: the initialize marker allows an empty start next to a backup", () => {
   const files = new Map([["data/snapshot.3", BACKUP]]);
   expect(startAsAdvised(files)).toEqual([1, 2, 3]);
   expect(startAsAdvised(files.set("data/initialize", new Uint8Array(0)))).toEqual([]);

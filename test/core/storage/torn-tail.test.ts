@@ -23,22 +23,25 @@ function history(paddings: number[], gap = 0) {
   return { changed, ends: entries.map(({ offset, payload }) => offset + payload.length + 13) };
 }
 
-test.each([0, 2])("whichever sectors a power loss keeps behind %i synced txns, the server starts", (synced) => {
-  const { changed, ends } = history([10, 90, 1100, 0, 0, 300, 0, 700, 0]);
-  const durable = ends[synced - 1] ?? 0;
-  const sectors = Math.ceil(ends.at(-1)! / 512);
-  for (let lost = 1; lost < 2 ** sectors; lost++) {
-    const starts = [...Array(sectors).keys()].filter((i) => lost & (1 << i)).map((i) => i * 512);
-    const disk = changed((log) => starts.forEach((at) => log.fill(0, Math.max(durable, at), at + 512)));
-    const whole = ends.filter((end) => end <= Math.max(durable, starts[0]!)).length;
-    expect(recovered(disk, AFTER_POWER_LOSS).lastZxid).toBe(whole);
-    // The cut is durable, and a start that knows of no power loss finds an ordinary log.
-    disk.crash();
-    expect(recovered(disk).lastZxid).toBe(whole);
-  }
-});
+test.each([0, 2])(
+  "torn tail: the server starts whichever sectors survive a power loss after %i synced txns",
+  (synced) => {
+    const { changed, ends } = history([10, 90, 1100, 0, 0, 300, 0, 700, 0]);
+    const durable = ends[synced - 1] ?? 0;
+    const sectors = Math.ceil(ends.at(-1)! / 512);
+    for (let lost = 1; lost < 2 ** sectors; lost++) {
+      const starts = [...Array(sectors).keys()].filter((i) => lost & (1 << i)).map((i) => i * 512);
+      const disk = changed((log) => starts.forEach((at) => log.fill(0, Math.max(durable, at), at + 512)));
+      const whole = ends.filter((end) => end <= Math.max(durable, starts[0]!)).length;
+      expect(recovered(disk, AFTER_POWER_LOSS).lastZxid).toBe(whole);
+      // The cut is durable, and a start that knows of no power loss finds an ordinary log.
+      disk.crash();
+      expect(recovered(disk).lastZxid).toBe(whole);
+    }
+  },
+);
 
-test("what is cut off is kept", () => {
+test("torn tail: the truncated bytes are saved to a file", () => {
   const { changed, ends } = history([10, 1100, 0]);
   const disk = changed((log) => log.fill(0, 512, 1024));
   const before = disk.read(LOG).subarray(0, ends.at(-1));
@@ -47,14 +50,14 @@ test("what is cut off is kept", () => {
   expect(new Uint8Array([...disk.read(LOG), ...disk.read(copy)])).toEqual(before);
 });
 
-test("a hole is damage without a power loss, and if the log went on for long behind it", () => {
+test("torn tail: a hole is damage if there was no power loss, or if much of the log follows it", () => {
   const hole = (log: Uint8Array) => log.fill(0, 512, 1024);
   const damaged = { fatal: expect.stringContaining("is damaged at offset") };
   expect(recover(history([10, 1100, 0, 0]).changed(hole))).toEqual(damaged);
   expect(recover(history([10, 1100, 0, 0], 6000).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
 });
 
-test("no flipped bit passes for a torn tail, even in the last entry and after a power loss", () => {
+test("torn tail: a flipped bit is never mistaken for one, even in the last entry after a power loss", () => {
   const { changed, ends } = history([0, 270, 0]);
   const frames = [16, ...ends.slice(0, -1)].flatMap((start) => [...Array(14).keys()].map((i) => start + i));
   for (const at of [0, 511, 512, ...frames, ...ends.map((end) => end - 1)]) {
@@ -68,7 +71,7 @@ test("no flipped bit passes for a torn tail, even in the last entry and after a 
   }
 });
 
-test("a last entry with a damaged frame and damaged contents is no torn tail", () => {
+test("torn tail: a last entry with both damaged framing and damaged contents is not mistaken for one", () => {
   const { changed, ends } = history([0, 270]);
   const [start, end] = ends as [number, number];
   for (const frame of [start + 10, start + 11, end - 1]) {
@@ -79,7 +82,7 @@ test("a last entry with a damaged frame and damaged contents is no torn tail", (
   }
 });
 
-test("a last length that has shrunk is found wherever a read ends", () => {
+test("torn tail: a reduced length field in the last entry is detected with any read size", () => {
   const { changed, ends } = history([0, 270]);
   for (let batchBytes = 128; batchBytes < ends[1]!; batchBytes += 16) {
     const sizes = { batchBytes, queueBytes: 1000, snapshotNodes: 9, committedTxns: 9 };

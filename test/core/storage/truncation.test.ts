@@ -47,7 +47,7 @@ function threeEpochs(): HistoryWriter {
   return history;
 }
 
-test("nothing after the zxid is left in tree, log or snapshots, and everything up to it is", () => {
+test("truncation: everything after the zxid is removed from tree, log and snapshots, and everything up to it is kept", () => {
   const history = threeEpochs();
   const { zxids } = history;
   const files = history.files();
@@ -63,7 +63,7 @@ test("nothing after the zxid is left in tree, log or snapshots, and everything u
   }
 });
 
-test("what is logged after a truncation is found again (ZOOKEEPER-1489)", () => {
+test("truncation: txns logged afterwards are recovered (ZOOKEEPER-1489)", () => {
   const history = threeEpochs();
   const target = history.zxids[7]!;
   const storage = new SimStorage(history.files());
@@ -82,7 +82,7 @@ test("what is logged after a truncation is found again (ZOOKEEPER-1489)", () => 
   expect(zxidsIn(recovered(storage).tree)).toEqual([...zxidsIn(tree), next]);
 });
 
-test("a crash after any disk operation leaves the history as it was or as it is to be", () => {
+test("truncation: a crash after any disk operation leaves either the old or the truncated history", () => {
   const history = threeEpochs();
   const all = history.zxids as readonly number[];
   const files = history.files();
@@ -109,7 +109,7 @@ test("a crash after any disk operation leaves the history as it was or as it is 
   expect(seen.size).toBe(4);
 });
 
-test("a crash while an interrupted truncation is finished does no harm either", () => {
+test("truncation: a second crash while completing an interrupted truncation is safe too", () => {
   const history = threeEpochs();
   const zxid = history.zxids[6]!;
   const files = new Map(history.files()).set(REWRITE_NOTE, new TextEncoder().encode(`truncate ${zxid.toString(16)}`));
@@ -123,7 +123,7 @@ test("a crash while an interrupted truncation is finished does no harm either", 
   throw new Error("it never ended");
 });
 
-test("a fuzzy snapshot that holds later effects goes, though its name is older", () => {
+test("truncation: a fuzzy snapshot with later changes is removed, even though its name has an earlier zxid", () => {
   const history = new HistoryWriter();
   history.writeMany(4);
   history.snapshot();
@@ -136,7 +136,7 @@ test("a fuzzy snapshot that holds later effects goes, though its name is older",
   expect(zxidsIn(recovered(storage).tree)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
-test("the first zxid of an epoch, which nobody logs, is gone back to by what came before it (ZOOKEEPER-2832)", () => {
+test("truncation: truncating to the unlogged first zxid of an epoch keeps the txns before it (ZOOKEEPER-2832)", () => {
   const history = threeEpochs();
   const storage = new SimStorage(history.files());
   expect(truncate(storage, packZxid(2, 0))).toBe("done");
@@ -146,7 +146,7 @@ test("the first zxid of an epoch, which nobody logs, is gone back to by what cam
   expect(recovered(same).lastZxid).toBe(packZxid(1, 5));
 });
 
-test("where the zxid cannot be gone back to nothing is changed, and it says why", () => {
+test("truncation: an unreachable zxid changes nothing, and the reason is reported", () => {
   const history = threeEpochs();
   const complete = history.files();
   const without = (...names: string[]): Files => new Map([...complete].filter(([name]) => !names.includes(name)));
@@ -164,14 +164,14 @@ test("where the zxid cannot be gone back to nothing is changed, and it says why"
   }
 });
 
-test("a snapshot that does not say how far it goes is nothing to go back to", () => {
+test("truncation: a snapshot with an unknown fuzzy end is not used as the base", () => {
   const history = new HistoryWriter(configWith({ digestEnabled: false }));
   history.writeMany(3);
   const storage = new SimStorage(history.files());
   expect(failureOf(truncate(storage, 2))).toMatch(/untouched: .*there is no snapshot from before 0x2/);
 });
 
-test("the only copy of an epoch's last txns is not removed, even if it is a snapshot that reaches too far", () => {
+test("truncation: the only copy of an epoch's last txns is kept, even if it is a snapshot that extends past the zxid", () => {
   const history = new HistoryWriter();
   history.nextEpoch();
   history.writeMany(3);
@@ -195,7 +195,7 @@ test("the only copy of an epoch's last txns is not removed, even if it is a snap
   expect(noted.files()).toEqual(before);
 });
 
-test("a hole before the zxid is noticed", () => {
+test("truncation: a gap in the log before the zxid is detected", () => {
   const history = new HistoryWriter();
   history.writeMany(3);
   history.last = 7 as Zxid;
@@ -204,7 +204,7 @@ test("a hole before the zxid is noticed", () => {
   expect(failureOf(truncate(storage, 9))).toMatch(/untouched: .*in the log 0x8 comes after 0x3/);
 });
 
-test("a disk that fails on the way stops it, and the next start finishes it (ZOOKEEPER-3701)", () => {
+test("truncation: a disk error aborts it, and the next start completes it (ZOOKEEPER-3701)", () => {
   const history = threeEpochs();
   const zxid = history.zxids[6]!;
   const names = ["snapshot.300000002", "log.300000003", "log.100000006"];
@@ -221,7 +221,7 @@ test("a disk that fails on the way stops it, and the next start finishes it (ZOO
   expect(zxidsIn(recovered(storage).tree)).toEqual(history.zxids);
 });
 
-test("unreadable bytes behind the zxid are cut off with the rest", () => {
+test("truncation: unreadable bytes after the zxid are removed with the rest", () => {
   const history = new HistoryWriter();
   history.writeMany(6);
   const files = new Map(history.files());
@@ -236,7 +236,7 @@ test("unreadable bytes behind the zxid are cut off with the rest", () => {
   expect(zxidsIn(recovered(storage).tree)).toEqual([1, 2, 3, 4]);
 });
 
-test("a note nobody can understand, or that cannot be acted upon, stops the start", () => {
+test("truncation: an unreadable or unusable marker file prevents the start", () => {
   const files = threeEpochs().files();
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],
@@ -273,7 +273,7 @@ function historyOf(program: readonly Deed[], preAllocSize: number): HistoryWrite
   return history;
 }
 
-test("any history, any txn of it, any crash: what is found is the history as it was or as it is to be", () => {
+test("truncation: for any history, zxid and crash point, recovery finds the old or the truncated history", () => {
   const property = fc.property(
     deeds,
     fc.nat(),

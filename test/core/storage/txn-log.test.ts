@@ -48,7 +48,7 @@ function entriesOf(bytes: Uint8Array, chunk = 1 << 20): { zxids: number[]; reade
   }
 }
 
-test("an entry is a checksum of the payload alone, a length, the payload and a B, after a header", () => {
+test("txn log: the file is a header, then entries of payload checksum, length, payload and the byte B", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1);
@@ -62,7 +62,7 @@ test("an entry is a checksum of the payload alone, a length, the payload and a B
   expect(file.length).toBe(89);
 });
 
-test("a file is padded first to its header plus preAllocSize, then by whole steps", () => {
+test("txn log: a file is preallocated to its header plus preAllocSize, then in steps of preAllocSize", () => {
   const disk = new MemoryDisk();
   const log = newLog({ preAllocSize: 65536 });
   append(disk, log, 1);
@@ -77,7 +77,7 @@ test("a file is padded first to its header plus preAllocSize, then by whole step
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("one sync makes a whole group durable, and the first one of a file syncs its name and then its mark", () => {
+test("txn log: one fsync commits a whole batch, and a file's first commit also syncs its directory and then its mark", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1, 2, 3);
@@ -143,7 +143,7 @@ test("a roll while a commit is under way loses nothing and keeps the order", () 
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3, 4]);
 });
 
-test("a roll of a durable file begins the next one at once", () => {
+test("txn log: rolling a fully synced file starts the next one immediately", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1);
@@ -157,7 +157,7 @@ test("a roll of a durable file begins the next one at once", () => {
   expect([log.txnsSinceRoll, log.bytesSinceRoll]).toEqual([1, 73]);
 });
 
-test("past txnLogSizeLimit the next commit's successor is a new file", () => {
+test("txn log: after a commit exceeds txnLogSizeLimit, the next entry starts a new file", () => {
   const disk = new MemoryDisk();
   const log = newLog({ txnLogSizeLimit: 100 });
   for (let zxid = 1; zxid <= 5; zxid++) {
@@ -169,7 +169,7 @@ test("past txnLogSizeLimit the next commit's successor is a new file", () => {
   expect(log.txnsSinceRoll).toBe(5);
 });
 
-test("a full disk is reported, the tail can be given up, and the log goes on in a new file when there is room", () => {
+test("txn log: a full disk is reported, the unsynced tail can be dropped, and logging resumes in a new file", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1, 2);
@@ -216,7 +216,7 @@ test("a file whose first commit failed is removed, because its name will be used
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1]);
 });
 
-test("a slow sync is told to the operator", () => {
+test("txn log: a slow fsync logs a warning", () => {
   const lines: string[] = [];
   const disk = new MemoryDisk({
     ...NO_FACTS,
@@ -238,7 +238,7 @@ function logWith(...lengths: number[]): Uint8Array {
   return disk.read(LOG_1);
 }
 
-test("entries are found whatever the size of the pieces, also when they are longer than a piece", () => {
+test("txn log: entries are read with any chunk size, even if they are longer than a chunk", () => {
   const bytes = logWith(40, 3000, 33, 70_000, 60, 40);
   for (const chunk of [16, 17, 100, 1000, 4096, 1 << 20]) {
     const { zxids, end, reader } = entriesOf(bytes, chunk);
@@ -248,7 +248,7 @@ test("entries are found whatever the size of the pieces, also when they are long
   }
 });
 
-test("a log may end anywhere: what is incomplete is left out without a complaint", () => {
+test("txn log: a log may end at any byte, and the incomplete entry is dropped without an error", () => {
   const bytes = logWith(40, 40, 40);
   const ends = [16, 69, 122, 175];
   for (let length = 16; length <= bytes.length; length++) {
@@ -264,7 +264,7 @@ test("a log may end anywhere: what is incomplete is left out without a complaint
   }
 });
 
-test("zeros are not the end of a log when an intact entry stands behind them, wherever the lost page began", () => {
+test("txn log: zeros are not treated as the end if an intact entry follows them, wherever the zeros start", () => {
   const bytes = logWith(...Array.from({ length: 200 }, () => 87));
   // Entries take 100 bytes.
   for (const from of [16, 1016, 1050]) {
@@ -279,7 +279,7 @@ test("zeros are not the end of a log when an intact entry stands behind them, wh
   expect([zxids.length, end, reader.endedCleanly]).toEqual([200, "end", true]);
 });
 
-test("every flipped bit of a middle entry is noticed", () => {
+test("txn log: every flipped bit in a middle entry is detected", () => {
   const bytes = logWith(40, 40, 40);
   for (let bit = 69 * 8; bit < 122 * 8; bit++) {
     const flipped = bytes.slice();
@@ -299,7 +299,7 @@ test("a flipped bit in the payload of the last entry is damage too, not a torn t
   }
 });
 
-test("an entry beyond the limit is believed if it is whole, and a length beyond it is damage if nothing confirms it", () => {
+test("txn log: an oversized entry is accepted if it is intact, and an oversized length is damage otherwise", () => {
   const bytes = logWith(40, 3_000_000, 40);
   expect(entriesOf(bytes).zxids).toEqual([1, 2, 3]);
   for (const offset of [69 + 8, 69 + 9]) {
@@ -310,7 +310,7 @@ test("an entry beyond the limit is believed if it is whole, and a length beyond 
   }
 });
 
-test("a header that a crash cut short marks the file as holding nothing; a wrong one is damage", () => {
+test("txn log: a header truncated by a crash means an empty file, and a wrong header is damage", () => {
   const bytes = logWith(40);
   for (let length = 0; length < 16; length++) {
     const cut = entriesOf(bytes.slice(0, length));
@@ -325,7 +325,7 @@ test("a header that a crash cut short marks the file as holding nothing; a wrong
   expect(entriesOf(Uint8Array.of(1, 2, 3))).toMatchObject({ end: "damaged" });
 });
 
-test("the file a log writes to can be asked for", () => {
+test("txn log: log.file names the file being written", () => {
   const disk = new MemoryDisk();
   const log = newLog({}, 0x1_0000_0000);
   expect(log.file).toBe(undefined);

@@ -5,20 +5,20 @@ import { AclCache, OPEN_ACL_ID } from "../../../core/tree/acl-cache.ts";
 
 const bob = (perms: number): Acl[] => [{ perms, scheme: "digest", id: "bob:x" }];
 
-test("equal lists share an id, and the same object comes back", () => {
+test("ACL cache: equal ACLs share one id and one object", () => {
   const cache = new AclCache();
   const [first, other, again] = [cache.internAcl(bob(1)), cache.internAcl(bob(2)), cache.internAcl(bob(1))];
   expect([first, other, again]).toEqual([1, 2, 1]);
   expect(cache.aclOf(first)).toBe(cache.aclOf(again));
 });
 
-test("the open ACL from a client has an id of its own", () => {
+test("ACL cache: the open ACL sent by a client gets a regular id", () => {
   const cache = new AclCache();
   expect(cache.internAcl(OPEN_ACL_UNSAFE)).toBe(1);
   expect(cache.aclOf(OPEN_ACL_ID)).toBe(OPEN_ACL_UNSAFE);
 });
 
-test("the last use forgets a list, and its id is not given again", () => {
+test("ACL cache: an ACL is removed with its last reference, and its id is not reused", () => {
   const cache = new AclCache();
   const id = cache.internAcl(bob(1));
   cache.internAcl(bob(1));
@@ -29,7 +29,7 @@ test("the last use forgets a list, and its id is not given again", () => {
   expect(cache.internAcl(bob(1))).toBe(id + 1);
 });
 
-test("lists that read alike when joined are still different", () => {
+test("ACL cache: ACLs whose concatenated fields are equal are still distinct", () => {
   const cache = new AclCache();
   const joined = [{ perms: 1, scheme: "a", id: "b;1:1:c:1:d" }];
   const split = [
@@ -39,7 +39,7 @@ test("lists that read alike when joined are still different", () => {
   expect(cache.internAcl(joined)).not.toBe(cache.internAcl(split));
 });
 
-test("a snapshot's lists get ids of this cache, whatever theirs were, and what is unused is forgotten", () => {
+test("ACL cache: a snapshot's ACLs get new ids, and unused ones are dropped", () => {
   const cache = new AclCache();
   expect(cache.load(7, READ_ACL_UNSAFE)).toBe(true);
   expect(cache.load(2 ** 40, bob(1))).toBe(true);
@@ -54,7 +54,7 @@ test("a snapshot's lists get ids of this cache, whatever theirs were, and what i
   expect(cache.internAcl(bob(2))).toBe(unknown + 1);
 });
 
-test("when all ids have been given, those that are free are given again", () => {
+test("ACL cache: when the ids are exhausted, free ones are reused", () => {
   const cache = new AclCache(3);
   const kept = cache.internAcl(bob(1));
   const given = [2, 3, 4, 5].map((perms) => {
@@ -66,6 +66,6 @@ test("when all ids have been given, those that are free are given again", () => 
   expect(cache.aclOf(kept)).toEqual(bob(1));
 });
 
-test("an id nobody defined is closed to everybody", () => {
+test("ACL cache: an undefined id denies all access", () => {
   expect(new AclCache().aclOf(5)).toEqual([{ perms: 0, scheme: "world", id: "anyone" }]);
 });

@@ -38,7 +38,7 @@ function expectSame(paths: readonly string[]): boolean {
   return true;
 }
 
-test("in preorder or not, with duplicates, orphans and malformed UTF-8", () => {
+test("bulk load: the result equals a node-by-node load, in any order and with duplicates, orphans and malformed UTF-8", () => {
   const name = fc.constantFrom("a", "ab", "e", "zookeeper", "\xc3\xa4", "\xc3", "x".repeat(70));
   const leaves = fc.array(fc.array(name, { minLength: 1, maxLength: 3 }), { minLength: 1 });
   const outcomes = new Set<boolean>();
@@ -54,14 +54,14 @@ test("in preorder or not, with duplicates, orphans and malformed UTF-8", () => {
   expect(outcomes.size).toBe(2);
 });
 
-test.each([7, 8, 9, 8191, 8192])("an index built for %i nodes goes on growing", (count) => {
+test.each([7, 8, 9, 8191, 8192])("bulk load: an index sized for %i nodes can still grow", (count) => {
   const names = (length: number, parent: string) => Array.from({ length }, (_, i) => `${parent}/${i}`);
   const paths = [...names(count, ""), ...names(40, "/0")];
   const tree = load(new DataTree(TREE_OPTIONS), paths)!;
   expect(paths.filter((path) => tree.path(tree.find(path)) !== path)).toEqual([]);
 });
 
-test("a loaded path is found at once, although it is longer than any that was looked up before", () => {
+test("bulk load: a loaded path is found even if it is longer than any path looked up before", () => {
   const path = `/${"x".repeat(1_000_000)}`;
   const tree = load(new DataTree(TREE_OPTIONS), [path])!;
   expect(tree.find(path)).not.toBe(NO_NODE);

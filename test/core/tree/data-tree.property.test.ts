@@ -5,7 +5,7 @@ import { DataTree, NO_LISTENER } from "../../../core/tree/data-tree.ts";
 import { type NaiveEvent, NaiveTree } from "../../support/naive-tree.ts";
 import { anyEntries, expectEqualsNaive, recordingListener, TREE_OPTIONS } from "../../support/tree-txns.ts";
 
-test("any transactions give the model's codes, events, nodes and digest", () => {
+test("data tree: any txns produce the same error codes, events, nodes and digest as the model", () => {
   fc.assert(
     fc.property(anyEntries(150), (entries) => {
       const tree = new DataTree(TREE_OPTIONS);

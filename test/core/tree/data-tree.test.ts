@@ -57,7 +57,7 @@ test("a cursor over an empty tree visits nodes in the order of ZooKeeper's own e
   expect(tree.cursors.size).toBe(0);
 });
 
-test("the next node of a cursor may be removed, and new nodes under visited parents stay unvisited", () => {
+test("data tree: a cursor tolerates removal of its next node, and skips new nodes under visited parents", () => {
   const { tree, apply } = freshTree();
   for (const path of ["/a", "/b", "/c"]) apply(create(path));
   const cursor = new PreorderCursor(tree);
@@ -71,7 +71,7 @@ test("the next node of a cursor may be removed, and new nodes under visited pare
   expect(tree.cursors.size).toBe(0);
 });
 
-test("two creates and one delete show a cversion of three", () => {
+test("data tree: two creates and one delete give the parent a cversion of 3", () => {
   const { tree, apply } = freshTree();
   apply(create("/p"));
   apply(create("/p/a"));
@@ -81,14 +81,14 @@ test("two creates and one delete show a cversion of three", () => {
   expect(tree.cversion(tree.find("/p"))).toBe(2);
 });
 
-test("a delete of what is gone still moves the parent's pzxid", () => {
+test("data tree: deleting a missing node still updates the parent's pzxid", () => {
   const { tree, apply } = freshTree();
   expect(apply({ type: OpCode.delete, path: "/missing" }, 9).err).toBe(Code.NONODE);
   expect(tree.pzxid(tree.find("/"))).toBe(9);
   expect(tree.lastProcessedZxid).toBe(9);
 });
 
-test("the root cannot be created or deleted, and odd paths only have codes", () => {
+test("data tree: the root cannot be created or deleted, and invalid paths return error codes without throwing", () => {
   const { tree, apply } = freshTree();
   expect(apply(create("/")).err).toBe(Code.NODEEXISTS);
   expect(apply({ type: OpCode.delete, path: "/" }).err).toBe(Code.BADARGUMENTS);
@@ -99,7 +99,7 @@ test("the root cannot be created or deleted, and odd paths only have codes", () 
   expect(textAt(tree, "/")).toBe("x");
 });
 
-test("the parts of a multi report stats of their own moment", () => {
+test("data tree: each operation of a multi reports the Stat as of that operation", () => {
   const { apply } = freshTree();
   const txns: SubTxn[] = [
     create("/a", "x"),
@@ -116,7 +116,7 @@ test("the parts of a multi report stats of their own moment", () => {
   expect(results.map((result) => result.path)).toEqual(["/a", "/a", "/a", "/a"]);
 });
 
-test("a multi with an error applies nothing and answers for every part", () => {
+test("data tree: a multi with an error applies nothing and has a result for every operation", () => {
   const { tree, apply } = freshTree();
   const failure = { type: OpCode.error, err: Code.BADVERSION } as const;
   const after = { type: OpCode.error, err: Code.RUNTIMEINCONSISTENCY } as const;
@@ -131,7 +131,7 @@ test("a multi with an error applies nothing and answers for every part", () => {
   expect(tree.lastProcessedZxid).toBe(1);
 });
 
-test("closing a session deletes the listed paths and whatever else it owns", () => {
+test("data tree: closeSession deletes the listed paths and any other ephemerals of the session", () => {
   const { tree, apply } = freshTree();
   apply(create("/p"));
   apply(create("/p/listed", null, true));
@@ -144,7 +144,7 @@ test("closing a session deletes the listed paths and whatever else it owns", () 
   expect(tree.pzxid(tree.find("/p"))).toBe(4);
 });
 
-test("containers and TTL nodes are found for the reaper and show no owner", () => {
+test("data tree: containers and TTL nodes are listed for cleanup and report no ephemeral owner", () => {
   const { tree, apply } = freshTree();
   const common = { data: null, acl: OPEN_ACL_UNSAFE, parentCVersion: -1 };
   apply({ type: OpCode.createContainer, path: "/c", ...common });
@@ -157,7 +157,7 @@ test("containers and TTL nodes are found for the reaper and show no owner", () =
   expect(tree.ephemeralCount).toBe(0);
 });
 
-test("a stats node is filled in on creation and follows every change below its prefix", () => {
+test("data tree: a quota stats node is initialized on creation and tracks every change in its subtree", () => {
   const { tree, apply } = freshTree();
   for (const path of ["/a", "/a/b", "/zookeeper/quota/a"]) apply(create(path, "12345"));
   apply(create("/zookeeper/quota/a/zookeeper_limits", "count=3,bytes=-1=;byteHardLimit=20;countHardLimit=4"));
@@ -183,7 +183,7 @@ test("a stats node is filled in on creation and follows every change below its p
   expect(stats()).toBe("count=3,bytes=10");
 });
 
-test("a loaded snapshot replaces everything, and its quotas are counted anew", () => {
+test("data tree: loading a snapshot replaces all nodes and recounts quotas", () => {
   const tree = new DataTree(TREE_OPTIONS);
   expect(tree.loadAcl(4, OPEN_ACL_UNSAFE)).toBe(true);
   expect(tree.find("/zookeeper/config")).toBe(NO_NODE);
@@ -202,7 +202,7 @@ test("a loaded snapshot replaces everything, and its quotas are counted anew", (
   expect(tree.stat(tree.find("/zookeeper/config"))).toMatchObject({ version: -1, mzxid: 5, mtime: 77, dataLength: 9 });
 });
 
-test("what makes no sense in a snapshot is refused", () => {
+test("data tree: an inconsistent snapshot is rejected", () => {
   const tree = new DataTree(TREE_OPTIONS);
   tree.insertRaw("/a", null, -1, STAT);
   expect(tree.insertRaw("/missing/child", null, -1, STAT)).toBe(false);
@@ -213,7 +213,7 @@ test("what makes no sense in a snapshot is refused", () => {
   expect(tree.insertRaw("/c", null, -1, unknownType)).toBe(false);
 });
 
-test("the access lists of a server that has run for years are loaded", () => {
+test("data tree: a snapshot with very large ACL ids is loaded", () => {
   const tree = new DataTree(TREE_OPTIONS);
   const id = 2 ** 31 + 5;
   expect(tree.loadAcl(id, READ_ACL_UNSAFE)).toBe(true);
@@ -223,7 +223,7 @@ test("the access lists of a server that has run for years are loaded", () => {
   expect(tree.acl(tree.find("/a"))).toEqual(READ_ACL_UNSAFE);
 });
 
-test("a replayed create gives a node the ACL its fuzzy snapshot lacked", () => {
+test("data tree: a replayed create restores an ACL that the fuzzy snapshot lacked", () => {
   const { tree, apply } = freshTree();
   tree.insertRaw("", null, -1, STAT);
   tree.insertRaw("/a", null, 9, STAT);
@@ -245,12 +245,12 @@ test("the digest log keeps every 128th zxid, and at most 1024 of them", () => {
   expect(entries[1022]!.digest.equals(tree.treeDigest)).toBe(false);
 });
 
-test("with digests off nothing is summed", () => {
+test("data tree: with digests off, no digest is computed", () => {
   const tree = new DataTree({ ...TREE_OPTIONS, digest: false });
   expect(tree.treeDigest.toBigInt()).toBe(0n);
 });
 
-test("twenty thousand nodes are found, and half of them still are when the others are gone", () => {
+test("data tree: twenty thousand nodes are found, and after deleting half, the rest still are", () => {
   const { tree, apply } = freshTree();
   const path = (i: number): string => `/dir-${i % 100}/node-${i}`;
   for (let i = 0; i < 100; i++) apply(create(`/dir-${i}`));
@@ -267,7 +267,7 @@ test("twenty thousand nodes are found, and half of them still are when the other
   expect(tree.descendantCount(tree.find("/"))).toBe(10_103);
 });
 
-test("whoever asks what a subtree holds, or makes a quota's stats node, does not go through it", () => {
+test("data tree: counting a subtree or creating a quota stats node does not traverse the subtree", () => {
   const { tree, apply } = freshTree();
   apply(create("/big"));
   for (let i = 0; i < 100_000; i++) apply(create(`/big/${i}`, "x"));

@@ -17,7 +17,7 @@ test("an empty root, an empty /zookeeper and an empty tree have ZooKeeper's dige
   expect(new DataTree(OPTIONS).treeDigest.toBigInt()).toBe(1371985504n);
 });
 
-test("a create on a fresh tree leads to the digest ZooKeeper wrote into its log", () => {
+test("a create on an empty tree gives the same digest as in ZooKeeper's log", () => {
   const tree = new DataTree(OPTIONS);
   const header = { clientId: 0x0100000000000000n as SessionId, cxid: 1, zxid: 2 as Zxid, time: 1700000000000 };
   const data = new Uint8Array([0x78]);
@@ -32,7 +32,7 @@ test("a create on a fresh tree leads to the digest ZooKeeper wrote into its log"
   );
 });
 
-test("the digest covers everything but what is below /zookeeper", () => {
+test("the digest excludes the nodes below /zookeeper", () => {
   expect(["/", "", "/zookeeper", "/zookeeperx/a", "/a"].every(countsInDigest)).toBe(true);
   expect(["/zookeeper/config", "/zookeeper/quota/a"].some(countsInDigest)).toBe(false);
 });

@@ -23,7 +23,7 @@ function kind(owner: bigint, options: typeof PLAIN): OwnerKind {
   return ownerKindOf(ownerHigh(owner), ownerLow(owner), options);
 }
 
-test("an owner is nobody, a session, a container or a time to live", () => {
+test("ephemeralOwner: the value means no owner, a session, a container or a TTL", () => {
   expect(kind(0n, EXTENDED)).toBe(OwnerKind.none);
   expect(kind(0x0100_0000_0000_0001n, EXTENDED)).toBe(OwnerKind.session);
   expect(kind(-5n << 40n, PLAIN)).toBe(OwnerKind.session);
@@ -32,7 +32,7 @@ test("an owner is nobody, a session, a container or a time to live", () => {
   expect([PLAIN, EXTENDED, EMULATE353].map((options) => kind(OLD_TTL_OWNER, options))).toEqual([1, 1, 3]);
 });
 
-test("a time to live survives its encoding", () => {
+test("ephemeralOwner: a TTL round-trips through its encoding", () => {
   for (const options of [EXTENDED, EMULATE353]) {
     for (const ttl of [1, 5000, 2 ** 32 + 7, TTL_MAX]) {
       const owner = ttlOwner(ttl, options)!;
@@ -45,12 +45,12 @@ test("a time to live survives its encoding", () => {
   expect([0, -1, TTL_MAX + 1, Number.NaN].map((ttl) => ttlOwner(ttl, EXTENDED))).toEqual(Array(4).fill(undefined));
 });
 
-test("an extended type nobody has defined is not known, unless extended types are off", () => {
+test("ephemeralOwner: an undefined extended type is unknown, unless extended types are off", () => {
   const owner = BigInt.asIntN(64, 0xff00_0100_0000_0001n);
   expect([PLAIN, EXTENDED].map((options) => isKnownOwner(ownerHigh(owner), options))).toEqual([true, false]);
 });
 
-test("an owner survives being split into halves", () => {
+test("ephemeralOwner: the value round-trips through two 32-bit halves", () => {
   for (const owner of [0n, 1n, -1n, 0x8000_0000n, 0xffff_ffffn, CONTAINER_OWNER, 2n ** 63n - 1n]) {
     expect(ownerOf(ownerHigh(owner), ownerLow(owner))).toBe(owner);
   }

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { isReserved, parentPath, sequenceSuffix } from "../../../core/tree/paths.ts";
 
-test("a path divides at its last slash", () => {
+test("a path is split into parent and name at its last slash", () => {
   expect([parentPath("/a"), parentPath("/a/b"), parentPath("/a/b/c")]).toEqual(["/", "/a", "/a/b"]);
 });
 
-test("a sequence suffix has ten characters, the sign included, and eleven at the very end", () => {
+test("a sequence suffix has ten characters including the sign, and eleven near the minimum int32", () => {
   expect([0, 42, 2147483647, -1, -2147483648].map(sequenceSuffix)).toEqual([
     "0000000000",
     "0000000042",

@@ -30,7 +30,7 @@ function reconnected(request: Partial<CatchUpRequest>): { watches: WatchTable; a
   return { watches, alice, done };
 }
 
-test("a data watch is told of what it missed, or armed again", () => {
+test("setWatches: a data watch fires if it missed a change, and is re-registered otherwise", () => {
   const { watches, alice, done } = reconnected({ dataWatches: ["/old", "/new", "/gone"] });
   expect(done).toBe(true);
   expect(alice.events).toEqual([
@@ -41,13 +41,13 @@ test("a data watch is told of what it missed, or armed again", () => {
   expect(watches.count).toBe(1);
 });
 
-test("a watch for a missing node is told that it exists, however old it is, or armed again", () => {
+test("setWatches: an exists watch fires if the node exists, whatever its zxid, and is re-registered otherwise", () => {
   const { watches, alice } = reconnected({ existWatches: ["/old", "/gone"] });
   expect(alice.events).toEqual([[nodeCreated, "/old", -1]]);
   expect(watches.has("/gone", alice, WatcherType.data)).toBe(true);
 });
 
-test("a child watch goes by the last change of children", () => {
+test("setWatches: a child watch fires if the children changed after the client's zxid", () => {
   const { watches, alice } = reconnected({ childWatches: ["/old", "/new", "/gone"] });
   expect(alice.events).toEqual([
     [nodeChildrenChanged, "/old", -1],
@@ -56,7 +56,7 @@ test("a child watch goes by the last change of children", () => {
   expect(watches.has("/new", alice, WatcherType.children)).toBe(true);
 });
 
-test("persistent watches are armed without a word, whether the node exists or not", () => {
+test("setWatches: persistent watches are re-registered without an event, whether or not the node exists", () => {
   const { watches, alice } = reconnected({
     persistentWatches: ["/new", "/gone"],
     persistentRecursiveWatches: ["/old"],
@@ -76,7 +76,7 @@ test("one path in two lists gives two events, in the order of the lists", () => 
   ]);
 });
 
-test("the older request has no persistent lists", () => {
+test("setWatches: the request from before 3.6 has no persistent lists", () => {
   const watches = new WatchTable(READ_ALL);
   const { relativeZxid, dataWatches, existWatches, childWatches } = EMPTY;
   const request = { relativeZxid, dataWatches, existWatches, childWatches };
@@ -84,7 +84,7 @@ test("the older request has no persistent lists", () => {
 });
 
 test.each(["dataWatches", "existWatches", "childWatches", "persistentWatches", "persistentRecursiveWatches"] as const)(
-  "nothing happens when %s or a path in it is null",
+  "setWatches: nothing is registered if %s or a path in it is null",
   (list) => {
     for (const value of [null, ["/gone", null]]) {
       const { watches, alice, done } = reconnected({ dataWatches: ["/old", "/gone"], [list]: value });
@@ -95,7 +95,7 @@ test.each(["dataWatches", "existWatches", "childWatches", "persistentWatches", "
   },
 );
 
-test("a connection that leaves over an event of its catch-up leaves nothing behind", () => {
+test("setWatches: a connection that closes on a missed event leaves no watches", () => {
   const watches = new WatchTable(READ_ALL);
   const alice: Listener = new Listener("alice", () => watches.removeWatcher(alice));
   const lists = { dataWatches: ["/gone", "/old"], persistentWatches: ["/p"] };
@@ -103,7 +103,7 @@ test("a connection that leaves over an event of its catch-up leaves nothing behi
   expect(watches.isEmpty).toBe(true);
 });
 
-test("the words about watches count and list data watches only", () => {
+test("the four-letter words for watches count and list only data watches", () => {
   const watches = new WatchTable(READ_ALL);
   const alice = new Listener("alice");
   const bob = new Listener("bob");

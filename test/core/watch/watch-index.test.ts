@@ -25,7 +25,7 @@ function listOf(index: WatchIndex, path: string): Watch[] {
   return list;
 }
 
-test("after any order of changes the lists close both ways and every figure can be counted", () => {
+test("watch index: after any sequence of changes, its linked lists and counters are consistent", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: "max" }), (steps) => {
       const index = new WatchIndex("data");

@@ -198,7 +198,7 @@ class Pair {
   }
 }
 
-test("tells everybody what the naive table tells, for any order of watches and changes", () => {
+test("watch table: sends the same events as a naive model, for any sequence of watches and changes", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const pair = new Pair();

@@ -23,7 +23,7 @@ test("a data watch fires once, with the zxid of the txn", () => {
   expect(watches.isEmpty).toBe(true);
 });
 
-test("watches of one kind set twice on a path by one connection collapse into one", () => {
+test("watch table: a connection's duplicate watch on a path is stored once", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addData("/a", alice);
@@ -33,7 +33,7 @@ test("watches of one kind set twice on a path by one connection collapse into on
   expect(alice.take()).toEqual([[nodeDeleted, "/a", 7]]);
 });
 
-test("a watch for a missing node hears of its creation, before the parent's child watchers do", () => {
+test("watch table: a watch on a missing node fires on its creation, before the parent's child watches", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addData("/a/b", alice);
@@ -58,7 +58,7 @@ test("the parent of a top level node is reported as /", () => {
   ]);
 });
 
-test("a connection with a data and a child watch on a deleted node hears of it once, and both are spent", () => {
+test("watch table: a delete notifies a connection with a data and a child watch once, and consumes both", () => {
   const watches = open();
   const alice = new Listener("alice");
   const bob = new Listener("bob");
@@ -75,7 +75,7 @@ test("a connection with a data and a child watch on a deleted node hears of it o
   expect(watches.isEmpty).toBe(true);
 });
 
-test("two deletions in a row are two events even while nobody watches data", () => {
+test("watch table: two consecutive deletes fire two events, even with no data watches", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
@@ -96,7 +96,7 @@ test("setting a child's data fires nothing at its parent", () => {
   expect(alice.events).toEqual([]);
 });
 
-test("a child watch does not hear of the node's own data or creation", () => {
+test("watch table: a child watch does not fire for the node's own data or creation", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addChild("/a", alice);
@@ -105,7 +105,7 @@ test("a child watch does not hear of the node's own data or creation", () => {
   expect(alice.events).toEqual([]);
 });
 
-test("a persistent watch hears every kind of event on its path, again and again, and nothing below it", () => {
+test("watch table: a persistent watch fires repeatedly for every event type on its path, but not for descendants", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
@@ -126,7 +126,7 @@ test("a persistent watch hears every kind of event on its path, again and again,
   }
 });
 
-test("a recursive watch hears of its path and everything below, never of children changed", () => {
+test("watch table: a recursive watch fires for its path and all descendants, but never with a child event", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, true);
@@ -156,7 +156,7 @@ test("a recursive watch on / covers everything, / included", () => {
   expect(alice.events.map(([, path]) => path)).toEqual(["/", "/zookeeper/config", "/a"]);
 });
 
-test("a connection hears of a change once, however many of its watches match", () => {
+test("watch table: a connection is notified once per change, however many of its watches match", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/", alice, true);
@@ -170,7 +170,7 @@ test("a connection hears of a change once, however many of its watches match", (
   expect(alice.take()).toEqual([[nodeDeleted, "/a/b", 7]]);
 });
 
-test("modes are independent: a spent standard watch leaves the persistent and the recursive one in place", () => {
+test("watch table: a fired standard watch leaves the persistent and the recursive watch in place", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, true);
@@ -182,7 +182,7 @@ test("modes are independent: a spent standard watch leaves the persistent and th
   expect(watches.has("/a", alice, WatcherType.persistentRecursive)).toBe(true);
 });
 
-test("removing data or children takes the standard watch only", () => {
+test("watch table: removing by type data or children removes only the standard watch", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
@@ -195,7 +195,7 @@ test("removing data or children takes the standard watch only", () => {
   expect(watches.has("/a", alice, WatcherType.persistent)).toBe(true);
 });
 
-test("removing any takes everything the connection has on the path, and nothing of others", () => {
+test("watch table: removing by type any removes all of the connection's watches on the path, and no others", () => {
   const watches = open();
   const alice = new Listener("alice");
   const bob = new Listener("bob");
@@ -212,7 +212,7 @@ test("removing any takes everything the connection has on the path, and nothing 
   expect(alice.events).toEqual([]);
 });
 
-test("a check does not answer for what another connection watches", () => {
+test("watch table: checkWatches ignores the watches of other connections", () => {
   const watches = open();
   const alice = new Listener("alice");
   const bob = new Listener("bob");
@@ -229,7 +229,7 @@ test("a persistent watch is removed from both tables", () => {
   expect(watches.isEmpty).toBe(true);
 });
 
-test("watchers of a path are told in the order in which they came, whoever left in between", () => {
+test("watch table: watchers are notified in registration order, even after removals", () => {
   const watches = open();
   const told: string[] = [];
   const all = ["a", "b", "c", "d", "e"].map((name) => new Listener(name, () => told.push(name)));
@@ -241,7 +241,7 @@ test("watchers of a path are told in the order in which they came, whoever left 
   expect(told).toEqual(["b", "d", "e", "a"]);
 });
 
-test("standard and persistent watchers side by side: firing keeps the persistent ones only, in order", () => {
+test("watch table: with standard and persistent watchers on a path, firing keeps only the persistent ones, in order", () => {
   const watches = open();
   const told: string[] = [];
   const all = ["a", "b", "c", "d", "e"].map((name) => new Listener(name, () => told.push(name)));
@@ -257,7 +257,7 @@ test("standard and persistent watchers side by side: firing keeps the persistent
   expect(told.slice(7)).toEqual(["b"]);
 });
 
-test("who may not read is not told, and a standard watch is spent all the same", () => {
+test("watch table: a watcher without read permission is not notified, and its standard watch is still consumed", () => {
   const alice = new Listener("alice");
   const bob = new Listener("bob");
   const asked: number[] = [];
@@ -284,7 +284,7 @@ test("who may not read is not told, and a standard watch is spent all the same",
   expect(watches.isEmpty).toBe(true);
 });
 
-test("nobody's permission is asked when nobody watches the path", () => {
+test("watch table: no ACL is checked if a path has no watchers", () => {
   const watches = new WatchTable({
     anyoneMayRead: () => expect.unreachable(),
     mayRead: () => expect.unreachable(),
@@ -295,7 +295,7 @@ test("nobody's permission is asked when nobody watches the path", () => {
   watches.onDeleted("/a", Z, OPEN, OPEN);
 });
 
-test("a connection that leaves takes all its watches with it", () => {
+test("watch table: closing a connection removes all its watches", () => {
   const watches = open();
   const alice = new Listener("alice");
   const bob = new Listener("bob");
@@ -314,7 +314,7 @@ test("a connection that leaves takes all its watches with it", () => {
   expect(watches.isEmpty).toBe(true);
 });
 
-test("a connection may leave while it is being told; the same event still reaches the others", () => {
+test("watch table: if a connection closes during its notification, the others are still notified", () => {
   const watches = open();
   const alice: Listener = new Listener("alice", () => watches.removeWatcher(alice));
   const bob: Listener = new Listener("bob", () => watches.removeWatcher(carol));
@@ -331,18 +331,18 @@ test("a connection may leave while it is being told; the same event still reache
   expect([alice, bob, carol, dave].map((listener) => listener.events.length)).toEqual([1, 2, 0, 2]);
 });
 
-test("setting a watch from within an event is refused as our own bug", () => {
+test("watch table: setting a watch during a notification throws an internal error", () => {
   const watches = open();
   const alice: Listener = new Listener("alice", () => watches.addData("/a", alice));
   watches.addData("/a", alice);
   expect(() => watches.onDataChanged("/a", Z, OPEN)).toThrow("watches stay as they are");
 });
 
-test("only the five types of removal are types", () => {
+test("watch table: only the five defined watcher types are valid for removal", () => {
   expect([0, 1, 2, 3, 4, 5, 6, -1, 1.5].filter(isWatcherType)).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("a thousand watchers of one path share its string and are woken and armed again in any number", () => {
+test("watch table: a thousand watchers of a path share one string, and can fire and re-register repeatedly", () => {
   const watches = open();
   const all = Array.from({ length: 1000 }, (_, i) => new Listener(String(i)));
   for (let round = 0; round < 3; round++) {

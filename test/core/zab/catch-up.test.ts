@@ -23,7 +23,7 @@ function withHistory(bench: LeaderBench, id: number, history: readonly Zxid[]): 
 }
 
 describe("synchronizing a learner", () => {
-  test("from the log on disk, then from memory, when it is far behind", () => {
+  test("a learner that is far behind gets txns from the log on disk, then from memory", () => {
     const bench = established({ history: LONG });
     const learner = withHistory(bench, 2, LONG.slice(0, 100));
     learner.join();
@@ -33,7 +33,7 @@ describe("synchronizing a learner", () => {
     expect([learner.history, show(learner.committed)]).toEqual([LONG, "1:1300"]);
   });
 
-  test("by the tree when the log on disk does not have its last txn", () => {
+  test("a learner gets a snapshot if the log on disk lacks its last txn", () => {
     const bench = established({ history: LONG });
     const learner = withHistory(bench, 2, [...stretch(1, 1, 100), z("1:2000")]);
     learner.join({ info: { isVivarium: false } });
@@ -42,7 +42,7 @@ describe("synchronizing a learner", () => {
     expect([counters.get("snap_count"), counters.get("diff_count")]).toEqual([1, 1]);
   });
 
-  test("by the tree when the log on disk is not to be used, or is longer than a share of the snapshot", () => {
+  test("a learner gets a snapshot if log sync is off or the log is too large relative to the snapshot", () => {
     for (const ensemble of [{ snapshotSizeFactor: -1 }, { snapshotSizeFactor: 0.0001 }]) {
       const bench = established({ history: LONG, ensemble });
       const learner = withHistory(bench, 2, LONG.slice(0, 100));
@@ -51,7 +51,7 @@ describe("synchronizing a learner", () => {
     }
   });
 
-  test("by the tree when the log on disk cannot be read while the learner waits", () => {
+  test("a learner gets a snapshot if the log on disk cannot be read", () => {
     const bench = established({ history: LONG });
     const learner = withHistory(bench, 2, LONG.slice(0, 100));
     bench.diskHeld = true;
@@ -62,7 +62,7 @@ describe("synchronizing a learner", () => {
     expect(learner.takeHeard()).toContain("SNAP 2:0");
   });
 
-  test("by a cut and what follows, when it has what nobody else has", () => {
+  test("a learner with txns that the leader lacks gets a TRUNC and then the later txns", () => {
     const bench = established({ history: [...stretch(1, 1, 5), ...stretch(2, 1, 2)] });
     const learner = withHistory(bench, 2, stretch(1, 1, 8));
     learner.join();
@@ -70,7 +70,7 @@ describe("synchronizing a learner", () => {
     expect(learner.history).toEqual([...stretch(1, 1, 5), ...stretch(2, 1, 2)]);
   });
 
-  test("ZOOKEEPER-2832, 1549: a Java learner gets the tree where others would cut", () => {
+  test("ZOOKEEPER-2832, 1549: a Java learner gets a snapshot instead of a TRUNC", () => {
     const bench = established({ history: stretch(1, 1, 5) });
     const learner = withHistory(bench, 2, stretch(1, 1, 8));
     learner.join({ info: { isVivarium: false } });
@@ -78,14 +78,14 @@ describe("synchronizing a learner", () => {
     expect(learner.history).toEqual(stretch(1, 1, 5));
   });
 
-  test("ZOOKEEPER-4352: a new server gets the tree, however short the history", () => {
+  test("ZOOKEEPER-4352: a new server gets a snapshot, however short the history is", () => {
     const bench = established({ history: stretch(1, 1, 2) });
     const learner = withHistory(bench, 2, []);
     learner.join();
     expect(learner.takeHeard().slice(1, 3)).toEqual(["SNAP 2:0", "tree of 2"]);
   });
 
-  test("ZOOKEEPER-3104: NEWLEADER comes behind everything that was committed while the tree was sent", () => {
+  test("ZOOKEEPER-3104: NEWLEADER follows all txns that were committed while the snapshot was sent", () => {
     const bench = established({ history: stretch(1, 1, 3000) });
     bench.join(2, { last: z("1:3000") });
     const followers = [...bench.learners.values()];
@@ -112,7 +112,7 @@ describe("synchronizing a learner", () => {
     ]);
   });
 
-  test("more than memory holds is committed while the tree is sent: the rest comes from the disk", () => {
+  test("txns committed during a snapshot transfer are read from disk if they no longer fit in memory", () => {
     const bench = established({ history: stretch(1, 1, 2500) });
     const learner = withHistory(bench, 2, []);
     learner.stalled = true;
@@ -131,7 +131,7 @@ describe("synchronizing a learner", () => {
     expect(learner.history).toEqual([...stretch(1, 1, 2500), ...stretch(2, 1, 1200)]);
   });
 
-  test("the learner is kept and pinged for as long as a read of the log after the tree advances", () => {
+  test("the learner stays connected and is pinged while the log read after the snapshot makes progress", () => {
     const sizes = { batchBytes: 65_536, queueBytes: 1 << 20, snapshotNodes: 1000, committedTxns: 500 };
     const bench = established({ history: stretch(1, 1, 200), bytesOfData: 10_000, config: { sizes } });
     const one = bench.learners.values().next().value!;
@@ -159,7 +159,7 @@ describe("synchronizing a learner", () => {
     expect(late.history.at(-1)).toBe(z("2:520"));
   });
 
-  test("at the pace of the network: what waits for a slow learner stays bounded", () => {
+  test("the send queue for a slow learner stays bounded during a snapshot", () => {
     const bench = established({ history: stretch(1, 1, 400), bytesOfData: 20_000 });
     const learner = withHistory(bench, 2, []);
     learner.stalled = true;
@@ -179,7 +179,7 @@ describe("synchronizing a learner", () => {
     expect(learner.history.length).toBe(400);
   });
 
-  test("at the pace of the network: the same with txns it missed", () => {
+  test("the send queue for a slow learner stays bounded during a DIFF", () => {
     const bench = established({ history: stretch(1, 1, 600), bytesOfData: 20_000 });
     for (const behind of [400, 30]) {
       const learner = withHistory(bench, 2, stretch(1, 1, behind));
@@ -197,7 +197,7 @@ describe("synchronizing a learner", () => {
     }
   });
 
-  test("one that takes nothing is given up after initLimit ticks, one that takes a little is not", () => {
+  test("a learner that reads nothing is dropped after initLimit ticks, and one that reads slowly is not", () => {
     const bench = established({ history: stretch(1, 1, 400), bytesOfData: 20_000 });
     const dead = withHistory(bench, 2, []);
     const slow = withHistory(bench, 4, []);
@@ -215,7 +215,7 @@ describe("synchronizing a learner", () => {
     expect([dead.closed, slow.closed]).toEqual([true, false]);
   });
 
-  test("several at once, and only observers are turned away when it is too many", () => {
+  test("several learners sync at once, and only observers are refused above the limit", () => {
     const bench = established({
       history: stretch(1, 1, 400),
       bytesOfData: 20_000,
@@ -232,7 +232,7 @@ describe("synchronizing a learner", () => {
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: too many concurrent syncs");
   });
 
-  test("a connection that ends in the middle leaves nothing behind", () => {
+  test("a connection that closes during the sync leaves no state", () => {
     const bench = established({ history: stretch(1, 1, 3000) });
     const learner = withHistory(bench, 2, []);
     learner.announce(0);
@@ -248,7 +248,7 @@ describe("synchronizing a learner", () => {
   });
 });
 
-test("whatever a learner has, it has the leader's history when it is sent NEWLEADER", () => {
+test("from any starting history, a learner has the leader's history when it is sent NEWLEADER", () => {
   const steps = fc.record({
     /** How far it shares the leader's history, what it has beyond that, and whether that is of an epoch of its own. */
     shared: fc.nat(1300),

@@ -11,7 +11,7 @@ function all(log: CommittedLog): string[] {
 }
 
 describe("the committed log", () => {
-  test("keeps the newest, in order, and knows what they follow on", () => {
+  test("the committed log keeps the newest txns in order, and the zxid that precedes them", () => {
     const log = new CommittedLog(500, [], z("1:0"));
     for (const { zxid, payload } of stretch(1, 1, 1234).map(entry)) log.add(zxid, payload);
     expect([log.length, show(log.min), show(log.max), show(log.base!)]).toEqual([500, "1:735", "1:1234", "1:734"]);
@@ -27,13 +27,13 @@ describe("the committed log", () => {
     expect([log.reaches(z("1:734")), log.reaches(z("1:733"))]).toEqual([true, false]);
   });
 
-  test("that is empty ends where the history ends", () => {
+  test("an empty committed log ends at the last zxid of the history", () => {
     const log = new CommittedLog(500, [], z("3:7"));
     expect([log.min, log.max, log.base].map((zxid) => show(zxid!))).toEqual(["3:7", "3:7", "3:7"]);
     expect([log.has(z("3:7")), log.reaches(z("3:6")), log.indexAfter(z("0:0"))]).toEqual([true, false, 0]);
   });
 
-  test("keeps of what was recovered only what comes after the last gap", () => {
+  test("after recovery, the committed log keeps only the txns after the last gap", () => {
     const recovered = [...stretch(1, 1, 3), ...stretch(1, 5, 6), ...stretch(2, 1, 2)].map(entry);
     const log = new CommittedLog(500, recovered, z("2:2"));
     expect(all(log)).toEqual(["1:5=5", "1:6=6", "2:1=1", "2:2=2"]);
@@ -42,7 +42,7 @@ describe("the committed log", () => {
     expect(all(log).at(-1)).toBe("2:3=9");
   });
 
-  test("keeps no more of what was recovered than of anything else", () => {
+  test("the committed log's size limit also applies to recovered txns", () => {
     const log = new CommittedLog(500, stretch(1, 1, 700).map(entry), z("1:700"));
     expect([log.length, show(log.min), log.base]).toEqual([500, "1:201", undefined]);
     log.add(z("1:701"), Uint8Array.of(0));

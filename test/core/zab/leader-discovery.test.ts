@@ -16,20 +16,20 @@ function discovery(...voters: readonly (readonly number[])[]): Discovery {
   return found;
 }
 
-test("who may have what was committed is not led by one that lacks it", () => {
+test("discovery: a voter that is ahead of the leader with possibly committed txns is not counted", () => {
   const found = discovery([1, 2, 3]);
   expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["newer", false]);
   expect([found.promise(3, 1, z(4)), found.isPromised]).toEqual(["counted", true]);
 });
 
-test("what cannot have been committed any more keeps nobody from leading", () => {
+test("discovery: a voter that is ahead is counted if its extra txns cannot have been committed", () => {
   const found = discovery([1, 2, 3, 4]);
   expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["newer", false]);
   // Servers 2 and 4 alone are no quorum, so 1:6 is nobody's; and the promise of 2 is needed.
   expect([found.promise(3, 1, z(5)), found.isPromised]).toEqual(["counted", true]);
 });
 
-test("while the ensemble is being changed, both configurations have to promise", () => {
+test("discovery: during a reconfig, a quorum of both configurations must accept the new epoch", () => {
   const found = discovery([1, 2, 3], [1, 4, 5]);
   expect([found.promise(2, 1, z(5)), found.isPromised]).toEqual(["counted", false]);
   expect([found.promise(4, 1, z(5)), found.isPromised]).toEqual(["counted", true]);

@@ -79,7 +79,7 @@ const moves: fc.Arbitrary<Move> = fc.oneof(
   ),
 );
 
-test("whatever a connection says, the leader goes on with the others and commits nothing that has no quorum", () => {
+test("leader: arbitrary packets from one learner neither stop the others nor cause a commit without a quorum", () => {
   fc.assert(
     fc.property(fc.array(fc.array(moves, { maxLength: 8 }), { maxLength: 6 }), fc.boolean(), (connections, early) => {
       const bench = new LeaderBench({ history: stretch(1, 1, 5), observers: [5] }).lead();

@@ -71,7 +71,7 @@ function codeOf(request: Request | undefined): number {
 }
 
 describe("requests that learners forward", () => {
-  test("become txns with their session, number, body and identities", () => {
+  test("a forwarded request becomes a txn with its session, cxid, body and auth ids", () => {
     const all = ensemble();
     openSession(all, all.one);
     forward(all.one, OpCode.create, createBody("/a"), SESSION, 42);
@@ -84,7 +84,7 @@ describe("requests that learners forward", () => {
     expect(all.bench.tree.children(all.bench.tree.find("/"))).toContain("a");
   });
 
-  test("that fail take a zxid all the same", () => {
+  test("a forwarded request that fails still takes a zxid", () => {
     const all = ensemble();
     openSession(all, all.one);
     forward(all.one, OpCode.delete, createBody("/nothing"));
@@ -92,7 +92,7 @@ describe("requests that learners forward", () => {
     expect([codeOf(all.bench.committed[1]), show(all.bench.committed[1]!.zxid)]).toEqual([Code.NONODE, "1:2"]);
   });
 
-  test("are refused when the session is served elsewhere, until it is validated there", () => {
+  test("a forwarded request is refused while another server owns the session, until it is revalidated", () => {
     const all = ensemble();
     openSession(all, all.one);
     forward(all.two, OpCode.create, createBody("/a"));
@@ -104,7 +104,7 @@ describe("requests that learners forward", () => {
     expect(all.bench.committed.slice(1).map(codeOf)).toEqual([Code.SESSIONMOVED, Code.OK, Code.SESSIONMOVED]);
   });
 
-  test("of a learner that came back are refused until the session is validated again", () => {
+  test("requests from a reconnected learner are refused until the session is revalidated", () => {
     const all = ensemble();
     openSession(all, all.one);
     const again = all.bench.join(1, { last: z("1:1") });
@@ -114,7 +114,7 @@ describe("requests that learners forward", () => {
     expect(codeOf(all.bench.committed[1])).toBe(Code.SESSIONMOVED);
   });
 
-  test("of an unknown session are refused, and nobody may go on with it", () => {
+  test("a forwarded request of an unknown session is refused, and so is its revalidation", () => {
     const all = ensemble();
     forward(all.one, OpCode.create, createBody("/a"));
     commitAll(all);
@@ -123,7 +123,7 @@ describe("requests that learners forward", () => {
     expect(readRevalidateReply(all.one.lastData)).toEqual({ session: SESSION, valid: false });
   });
 
-  test("that are garbage, or too early, end the connection", () => {
+  test("a malformed or premature forwarded request closes the learner's connection", () => {
     const { bench, one, two } = ensemble();
     one.say((w) => writePacket(w, PacketType.request, -1 as Zxid, new Uint8Array(15)));
     forward(two, OpCode.createSession, new Uint8Array(3));
@@ -139,7 +139,7 @@ describe("requests that learners forward", () => {
 });
 
 describe("sync", () => {
-  test("of a learner's client is answered when all that was proposed before it is committed", () => {
+  test("a sync from a learner's client is answered once all earlier proposals are committed", () => {
     const { bench, one, two } = ensemble();
     forward(one, OpCode.sync, createBody("/"));
     expect(one.takeHeard()).toEqual(["SYNC 0:0"]);
@@ -158,7 +158,7 @@ describe("sync", () => {
     expect(two.takeHeard()).toEqual(["COMMIT 1:3", "SYNC 0:0"]);
   });
 
-  test("of a client here likewise", () => {
+  test("a sync from the leader's own client is answered once all earlier proposals are committed", () => {
     const { bench, one, two } = ensemble();
     bench.diskHeld = true;
     const early = Request.internal(OpCode.sync, 0);
@@ -172,7 +172,7 @@ describe("sync", () => {
     expect(bench.synced).toEqual([early, late]);
   });
 
-  test("of a learner that is gone is nobody's", () => {
+  test("a sync from a disconnected learner is dropped", () => {
     const { bench, one, two } = ensemble();
     bench.diskHeld = true;
     bench.create("/a");
@@ -185,8 +185,8 @@ describe("sync", () => {
   });
 });
 
-describe("time", () => {
-  test("learners are pinged twice in a tick, from NEWLEADER on, with the last proposed zxid", () => {
+describe("timeouts", () => {
+  test("learners are pinged twice per tick after NEWLEADER, with the last proposed zxid", () => {
     const { bench, one } = ensemble();
     const late = bench.join(9, { until: "promised" });
     const invited = bench.join(8, { until: "announced" });
@@ -201,7 +201,7 @@ describe("time", () => {
   });
 
   // In Java not by requests: a leader that is slow to ask learners ends sessions whose writes it has just committed.
-  test("sessions live by what learners say of them, and by the requests that they send on", () => {
+  test("sessions are kept alive by learners' ping replies and by forwarded requests", () => {
     const all = ensemble();
     const { bench, one, two } = all;
     openSession(all, one);
@@ -221,7 +221,7 @@ describe("time", () => {
     expect(one.closed).toBe(true);
   });
 
-  test("a learner that is silent for syncLimit ticks is given up, and without a quorum the leader as well", () => {
+  test("a learner that is silent for syncLimit ticks is dropped, and the leader steps down without a quorum", () => {
     const { bench, one, two } = ensemble();
     for (let i = 0; i < 4; i++) {
       bench.pass(TICK);
@@ -233,7 +233,7 @@ describe("time", () => {
     expect(bench.left).toBe("a quorum no longer supports this leader");
   });
 
-  test("a leader whose time is up while its tree is on its way to the disk waits for that, and for nothing else", () => {
+  test("a leader that times out while writing its snapshot waits only for that write", () => {
     const bench = new LeaderBench({ history: stretch(1, 1, 2) });
     // As with an observer that kept no log.
     bench.committedLog.add(z("1:3"), new Uint8Array(0));
@@ -251,7 +251,7 @@ describe("time", () => {
     expect(bench.run().left).toBe("no quorum agreed on an epoch within initLimit");
   });
 
-  test("one that has acknowledged the epoch may be silent for as long as the others need to do so too", () => {
+  test("a learner that has acknowledged the epoch does not time out while the leader waits for the others", () => {
     const bench = new LeaderBench({ voters: [1, 2, 3, 4, 5] }).lead();
     const learners = [1, 2].map((id) => bench.join(id, { until: "announced" }));
     for (const learner of learners) learner.promise(z("0:0"), 0);
@@ -266,7 +266,7 @@ describe("time", () => {
     expect([one.closed, two.closed]).toEqual([false, false]);
   });
 
-  test("a follower that does not acknowledge a proposal for syncLimit ticks is given up, idle ones are not", () => {
+  test("a follower that does not acknowledge a proposal for syncLimit ticks is dropped, and idle ones are not", () => {
     const { bench, one, two } = ensemble();
     const chat = (): void => {
       for (const learner of [one, two]) learner.say((w) => writePingReply(w, z("1:0"), []));
@@ -286,7 +286,7 @@ describe("time", () => {
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: it does not acknowledge what is proposed");
   });
 
-  test("a learner that does not keep up with what it is sent is dropped, to be brought up to date when it returns", () => {
+  test("a learner whose send queue grows too large is dropped, and resynchronized when it reconnects", () => {
     const { bench, one, two } = ensemble({ ensemble: { learnerQueueBytes: 1_000_000 } });
     one.stalled = true;
     const data = new Uint8Array(100_000);
@@ -301,7 +301,7 @@ describe("time", () => {
     expect(bench.left).toBe(undefined);
   });
 
-  test("a leader whose disk does not keep up ends its role, and one whose disk does never does", () => {
+  test("a leader steps down if its disk falls too far behind, and not if the disk keeps up", () => {
     const { bench, one, two } = ensemble({ ensemble: { learnerQueueBytes: 1_000_000 } });
     const data = new Uint8Array(100_000);
     const write = (i: number): void => {
@@ -319,7 +319,7 @@ describe("time", () => {
     expect(bench.left).toBe("the leader's own disk is too far behind");
   });
 
-  test("what one learner is sent alone comes after what it shares with others, in one event too", () => {
+  test("packets for one learner stay in order after broadcast packets, even within one event", () => {
     const { bench, one } = ensemble();
     const late = bench.join(9, { until: "promised" });
     late.takeHeard();
@@ -362,7 +362,7 @@ describe("reconfiguration", () => {
     return all;
   }
 
-  test("a server that joins: both configurations commit it and what follows, then only the new one counts", () => {
+  test("adding a server needs quorums of both configurations until it commits, then only of the new one", () => {
     const { bench, one, two } = prepared();
     const four = bench.join(4);
     const observer = bench.join(5, { observer: true });
@@ -392,7 +392,7 @@ describe("reconfiguration", () => {
     expect(bench.left).toBe(undefined);
   });
 
-  test("who comes while one is pending is told the configuration in force: the other may never be", () => {
+  test("a learner that connects during a pending reconfig is sent the active configuration", () => {
     const { bench, one } = prepared();
     const before = bench.view.current;
     reconfig(bench, "server.4=10.0.0.4:2888:3888;2181", null);
@@ -404,7 +404,7 @@ describe("reconfiguration", () => {
     expect(again.takeHeard().slice(-2)).toEqual(["NEWLEADER 1:0", "PROPOSAL 1:1"]);
   });
 
-  test("a leader that is no longer a voter says who leads next, commits nothing more and ends its role", () => {
+  test("a leader that loses its vote designates a successor, commits nothing more and steps down", () => {
     const { bench, one, two } = prepared();
     bench.changesRole = true;
     reconfig(bench, null, "3");
@@ -418,7 +418,7 @@ describe("reconfiguration", () => {
     expect(bench.unapplied.map(({ request }) => show(request.zxid))).toEqual(["1:2"]);
   });
 
-  test("one at a time, and only when a quorum of the new configuration is there", () => {
+  test("a reconfig is refused while another is pending, or without a connected quorum of the new configuration", () => {
     const { bench } = prepared();
     expect(codeOf(reconfig(bench, "server.4=10.0.0.4:2888:3888;2181,server.5=10.0.0.5:2888:3888;2181", "1,2"))).toBe(
       Code.NEWCONFIGNOQUORUM,
@@ -429,7 +429,7 @@ describe("reconfiguration", () => {
 
   const OBSERVERS = ["1", "2"].map((id) => `server.${id}=10.0.0.${id}:2888:3888:observer;2181`);
 
-  test("what was proposed behind one needs nobody who has lost the vote by it", () => {
+  test("proposals after a reconfig need no ack from the voters that it removes", () => {
     const { bench, one, two } = prepared();
     const [four, five] = [bench.join(4), bench.join(5)];
     const joining = ["4", "5"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`);
@@ -440,7 +440,7 @@ describe("reconfiguration", () => {
     expect(bench.committed.map(({ zxid }) => show(zxid))).toEqual(["1:1", "1:2"]);
   });
 
-  test("who has lost the vote a moment ago is not there to agree that it gets it back", () => {
+  test("a voter that was just demoted does not count towards the quorum for restoring its vote", () => {
     const { bench, one, two } = prepared();
     const [four, five] = [bench.join(4), bench.join(5)];
     const joining = ["4", "5"].map((id) => `server.${id}=10.0.0.${id}:2888:3888;2181`);
@@ -450,7 +450,7 @@ describe("reconfiguration", () => {
     expect(codeOf(reconfig(bench, back, "4,5"))).toBe(Code.NEWCONFIGNOQUORUM);
   });
 
-  test("one that an earlier leader proposed is completed by the next, with quorums of both configurations", () => {
+  test("a reconfig proposed by an earlier leader is completed by the next, with quorums of both configurations", () => {
     const bench = new LeaderBench(SUPER);
     const pending = QuorumConfig.parse(`${bench.ensemble.members}\nserver.4=10.0.0.4:2888:3888;2181\nversion=1`);
     if ("error" in pending) throw new Error(pending.error);
@@ -470,7 +470,7 @@ describe("reconfiguration", () => {
     expect(bench.journal).toContain("config 0:1 in force, nobody designated");
   });
 
-  test("a leader that such a configuration leaves out lets its learners know, and goes", () => {
+  test("a leader that an inherited reconfig removes informs its learners and steps down", () => {
     const bench = new LeaderBench(SUPER);
     const pending = QuorumConfig.parse(
       `${bench.ensemble.members.replace(/server.3=[^\n]*/, "server.4=10.0.0.4:2888:3888;2181")}\nversion=1`,

@@ -9,7 +9,7 @@ const EMPTY = ["SNAP 1:0", "tree of 0"];
 const HISTORY = stretch(1, 1, 3);
 
 describe("discovery", () => {
-  test("an epoch later than any a quorum has accepted is durable before anybody hears of it", () => {
+  test("the new epoch exceeds every epoch that a quorum has accepted, and is durable before it is sent", () => {
     const bench = new LeaderBench({ history: HISTORY });
     bench.diskHeld = true;
     bench.lead();
@@ -22,7 +22,7 @@ describe("discovery", () => {
     expect(bench.leader.epoch).toBe(5);
   });
 
-  test("neither observers nor strangers count for the epoch, but theirs is passed", () => {
+  test("observers and non-members do not count towards the quorum, but the new epoch exceeds theirs", () => {
     const bench = new LeaderBench({ observers: [4] }).lead();
     bench.accept(4).announce(7, { observer: true });
     bench.accept(9).announce(3);
@@ -33,7 +33,7 @@ describe("discovery", () => {
     expect(bench.journal).toEqual(["promised 8"]);
   });
 
-  test("a server that comes after the epoch is fixed gets that one", () => {
+  test("a server that connects after the epoch is chosen is sent that epoch", () => {
     const bench = new LeaderBench({ observers: [4] }).lead();
     bench.join(1, { until: "announced" });
     const late = bench.accept(2);
@@ -43,7 +43,7 @@ describe("discovery", () => {
     expect([late.takeHeard(), observer.takeHeard()]).toEqual([["LEADERINFO 1:0"], ["LEADERINFO 1:0"]]);
   });
 
-  test("but a voter that has promised a later one can only follow after another election", () => {
+  test("a voter that has accepted a later epoch can only follow after another election", () => {
     const bench = new LeaderBench().lead();
     bench.join(1);
     const late = bench.accept(2);
@@ -56,7 +56,7 @@ describe("discovery", () => {
     ]);
   });
 
-  test("a learner that has more than the leader is turned away, and the leader waits for others", () => {
+  test("a learner that is ahead of the leader is refused, and the leader waits for others", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     const longer = bench.join(1, { last: z("1:4"), current: 1, until: "promised" });
     const newer = bench.join(2, { last: z("1:1"), current: 2, accepted: 1, until: "promised" });
@@ -66,19 +66,19 @@ describe("discovery", () => {
     expect(bench.serving).toBe(true);
   });
 
-  test("no history to speak of does not count at all", () => {
+  test("an ACKEPOCH with zxid -1 is not counted", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     const empty = bench.join(2, { last: -1 as Zxid, current: 0, accepted: 0, until: "promised" });
     expect([empty.closed, bench.journal]).toEqual([false, ["promised 2"]]);
   });
 
-  test("a promise given to another leader does not count: with it there is a quorum, so the next epoch is tried at once", () => {
+  test("the leader steps down at once if its quorum needs a voter that accepted the epoch from another leader", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     bench.join(1, { last: z("1:3"), current: -1, until: "promised" });
     expect(bench.left).toBe("epoch 2 was promised to another leader as well");
   });
 
-  test("whoever cannot be talked to is turned away with one line", () => {
+  test("a learner with an invalid handshake is refused, and one line is logged", () => {
     const bench = new LeaderBench().lead();
     const why = (): string => bench.journal.at(-1)!.replace(/^closing a learner's connection: /, "");
     const reasons: string[] = [];
@@ -118,7 +118,7 @@ describe("discovery", () => {
     expect(bench.left).toBe(undefined);
   });
 
-  test("of two connections of one server the older is closed", () => {
+  test("if a server connects twice, its older connection is closed", () => {
     const bench = new LeaderBench().lead();
     const older = bench.join(1, { until: "announced" });
     const newer = bench.join(1);
@@ -145,7 +145,7 @@ describe("discovery", () => {
     expect(bench.left).toBe(reason);
   });
 
-  test("after leader.maxTimeToWaitForEpoch it gives up as soon as a voter looks for a leader again", () => {
+  test("after leader.maxTimeToWaitForEpoch, the leader steps down as soon as a voter is looking again", () => {
     const bench = new LeaderBench({ ensemble: { maxTimeToWaitForEpoch: 500 } }).lead();
     const voterLooks = (): void => bench.happen((cx) => bench.leader.onVoterLooks(cx));
     voterLooks();
@@ -155,7 +155,7 @@ describe("discovery", () => {
     expect(bench.left).toBe("voters look for a leader again");
   });
 
-  test("that does not concern a leader whose epoch is agreed on, nor one that was not told to", () => {
+  test("leader.maxTimeToWaitForEpoch has no effect once the epoch is agreed, or if it is unset", () => {
     const agreed = new LeaderBench({ ensemble: { maxTimeToWaitForEpoch: 0 } }).lead();
     agreed.join(1, { until: "announced" });
     const untold = new LeaderBench().lead();
@@ -196,7 +196,7 @@ describe("becoming established", () => {
     expect(bench.serving).toBe(true);
   });
 
-  test("an ensemble of one needs nobody", () => {
+  test("the leader of a one-server ensemble serves without followers", () => {
     const bench = new LeaderBench({ voters: [3] }).lead().run();
     expect(bench.journal).toEqual(["promised 1", "adopted 1", "established 1 with 0:0", "serves"]);
     bench.create("/a");
@@ -204,7 +204,7 @@ describe("becoming established", () => {
     expect(bench.committed.map(({ zxid }) => show(zxid))).toEqual(["1:1"]);
   });
 
-  test("the first configuration of all gets a version with the first epoch, where reconfiguration is on", () => {
+  test("with reconfig on, the initial configuration gets its version from the first epoch", () => {
     const bench = new LeaderBench({ config: { reconfigEnabled: true } }).lead();
     const learner = bench.join(1, { until: "promised" });
     expect(Buffer.from(learner.lastData!).toString()).toMatch(/^server\.1=.*\nversion=100000000$/s);
@@ -219,14 +219,14 @@ describe("becoming established", () => {
     ]);
   });
 
-  test("the epoch exceeds that of a configuration which has outlived the data, so that a reconfig is newer", () => {
+  test("the new epoch exceeds that of a configuration left from deleted data, so that later reconfigs are newer", () => {
     const bench = new LeaderBench({ config: { reconfigEnabled: true } });
     bench.view.current = bench.view.lastSeen = bench.view.current.withVersion(z("3:2"));
     bench.lead().join(1, { until: "promised" });
     expect(bench.journal[0]).toBe("promised 4");
   });
 
-  test("late and lagging learners are served while the leader works", () => {
+  test("late and lagging learners are synchronized while the leader serves", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     bench.join(1, { last: z("1:3") });
     const late = bench.join(2, { last: z("1:1"), current: 0 });
@@ -242,7 +242,7 @@ describe("becoming established", () => {
     ]);
   });
 
-  test("sessions have their full timeouts from the moment there is a leader", () => {
+  test("sessions get a full timeout when the leader is established", () => {
     const bench = new LeaderBench().lead();
     bench.happen((cx) => bench.state.sessions.add(77n as never, 4000, cx.now));
     bench.pass(8 * TICK);
@@ -266,7 +266,7 @@ describe("an established leader", () => {
     return { bench, one, two };
   }
 
-  test("ZOOKEEPER-1319: a follower that comes before the first txn is sent that txn", () => {
+  test("ZOOKEEPER-1319: a follower that connects before the first txn is sent that txn", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     bench.join(1, { last: z("1:3") });
     const late = bench.join(2, { last: z("1:3") });
@@ -274,7 +274,7 @@ describe("an established leader", () => {
     expect(late.takeHeard().at(-1)).toBe("PROPOSAL 2:1");
   });
 
-  test("commits what a quorum has logged, in order, itself counted when its log is durable", () => {
+  test("the leader commits in order what a quorum has logged, and counts itself once its log is durable", () => {
     const { bench, one, two } = established();
     bench.diskHeld = true;
     bench.create("/a");
@@ -297,7 +297,7 @@ describe("an established leader", () => {
     expect([bench.leader.outstanding, bench.releases]).toEqual([0, 2]);
   });
 
-  test("neither an unknown zxid nor somebody without a vote commits anything", () => {
+  test("an ACK of an unknown zxid, or from a non-voter, commits nothing", () => {
     const { bench, one } = established();
     bench.diskHeld = true;
     const stranger = bench.join(9);
@@ -311,7 +311,7 @@ describe("an established leader", () => {
     expect(one.closed).toBe(false);
   });
 
-  test("ZOOKEEPER-4685: a follower that acknowledges a proposal before its history counts with both", () => {
+  test("ZOOKEEPER-4685: if a follower acknowledges a proposal before NEWLEADER, both ACKs count", () => {
     const { bench, one, two } = established();
     two.cut();
     bench.diskHeld = true;
@@ -326,7 +326,7 @@ describe("an established leader", () => {
     expect(bench.committed.length).toBe(1);
   });
 
-  test("ZOOKEEPER-4685: and with the very quorum the leader waits for", () => {
+  test("ZOOKEEPER-4685: an early ACK of a proposal is not mistaken for the ACK of NEWLEADER", () => {
     const bench = new LeaderBench({ history: HISTORY }).lead();
     const learner = bench.join(1, { last: z("1:2"), current: 0, until: "promised" });
     learner.ack(z("1:3"));
@@ -335,7 +335,7 @@ describe("an established leader", () => {
     expect(bench.serving).toBe(true);
   });
 
-  test("ZOOKEEPER-4394: nothing uncommitted comes before NEWLEADER, and what comes after may be committed at any time", () => {
+  test("ZOOKEEPER-4394: uncommitted proposals are sent only after NEWLEADER, and may then commit at any time", () => {
     const { bench, one } = established();
     bench.diskHeld = true;
     bench.create("/a");
@@ -351,7 +351,7 @@ describe("an established leader", () => {
     expect(late.takeHeard()).toEqual(["UPTODATE -1"]);
   });
 
-  test("observers hear of commits only, with all there is to know", () => {
+  test("observers are sent only committed txns, each complete in an INFORM", () => {
     const { bench } = established({ observers: [5] });
     const observer = bench.join(5, { observer: true });
     expect(observer.takeHeard()).toEqual(["LEADERINFO 1:0", ...EMPTY, "NEWLEADER 1:0", "UPTODATE -1"]);
@@ -364,7 +364,7 @@ describe("an established leader", () => {
     expect(observer.lastData!.length).toBeGreaterThan(32);
   });
 
-  test("ZOOKEEPER-1277: the last zxid of an epoch is never given", () => {
+  test("ZOOKEEPER-1277: the last zxid of an epoch is never assigned", () => {
     const bench = new LeaderBench({ ensemble: { initialCounter: 0xffff_fffd } }).lead();
     const one = bench.join(1);
     one.takeHeard();
@@ -375,7 +375,7 @@ describe("an established leader", () => {
     expect(bench.unapplied.map(({ request }) => show(request.zxid))).toEqual([show(packZxid(1, 0xffff_fffe))]);
   });
 
-  test("what was proposed and not committed is handed back when the role ends", () => {
+  test("uncommitted proposals are returned to the server when the leader steps down", () => {
     const { bench, one, two } = established();
     bench.diskHeld = true;
     bench.create("/a");
@@ -390,7 +390,7 @@ describe("an established leader", () => {
     expect(bench.committed.length).toBe(1);
   });
 
-  test("a full disk ends the process: what it cannot log others may have", () => {
+  test("a full disk stops the leader's process, since followers may have txns that it could not log", () => {
     const { bench } = established();
     bench.capacity = 0;
     bench.create("/a");

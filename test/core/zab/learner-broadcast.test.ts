@@ -63,7 +63,7 @@ function write(bench: LearnerBench, request: Request, body: Uint8Array = BODY): 
   bench.ask((cx, learner) => learner.submitWrite(cx, request, new Reader(body, 1, body.length)));
 }
 
-test("a proposal is acknowledged when it is durable, and applied when it is committed, whichever comes first", () => {
+test("learner: a proposal is acknowledged once durable and applied once committed, in either order", () => {
   const { bench, history } = follower();
   const [a, b] = [history.create("/a"), history.create("/b")];
   bench.say(proposal(a));
@@ -80,7 +80,7 @@ test("a proposal is acknowledged when it is durable, and applied when it is comm
   expect(bench.trace.filter((line) => line.startsWith("error"))).toEqual([]);
 });
 
-test("everything that one sync covers is acknowledged in one send", () => {
+test("learner: all proposals covered by one fsync are acknowledged in one send", () => {
   const { bench, history } = follower();
   const txns = [1, 2, 3, 4, 5].map((i) => history.create(`/n${i}`));
   bench.say(...txns.map(proposal));
@@ -90,7 +90,7 @@ test("everything that one sync covers is acknowledged in one send", () => {
   expect(bench.sends - before).toBe(1);
 });
 
-test("after a power failure everything that was acknowledged is there", () => {
+test("learner: every acknowledged proposal survives a power failure", () => {
   const { bench, history } = follower();
   const txns = [1, 2, 3].map((i) => history.create(`/n${i}`));
   bench.say(...txns.map(proposal));
@@ -101,7 +101,7 @@ test("after a power failure everything that was acknowledged is there", () => {
   expect(bench.epochs.current).toBe(1);
 });
 
-test("a tree that differs from what the leader predicted is an error", () => {
+test("learner: a tree digest that differs from the leader's is an error", () => {
   const { bench, history } = follower();
   const txn = history.create("/a");
   txn.payload[txn.payload.length - 1]! ^= 1;
@@ -109,7 +109,7 @@ test("a tree that differs from what the leader predicted is an error", () => {
   expect(bench.trace.at(-1)).toBe("error: the tree differs from what its leader predicted");
 });
 
-test("a full disk, and a broken one, end the server", () => {
+test("learner: a full or failing disk stops the server", () => {
   for (const outcome of ["full", "io"] as const) {
     const { bench, history } = follower();
     if (outcome === "full") bench.capacity = 0;
@@ -125,7 +125,7 @@ test("a full disk, and a broken one, end the server", () => {
   }
 });
 
-test("a disk that is behind holds the leader up, who is not silent meanwhile", () => {
+test("learner: reading pauses while the log's backlog is large, and the leader does not time out meanwhile", () => {
   const { bench, history } = follower();
   const data = new Uint8Array(1_000_000);
   for (let i = 0; i < 34; i++) bench.say(proposal(history.bulk(data)));
@@ -135,7 +135,7 @@ test("a disk that is behind holds the leader up, who is not silent meanwhile", (
   expect(bench.heard().length).toBe(34);
 });
 
-test("a snapshot is asked for when enough was logged", () => {
+test("learner: a snapshot is requested once enough has been logged", () => {
   const history = new History(1);
   const bench = serving(new LearnerBench({ config: { snapCount: 20 } }), history, 1);
   bench.say(...history.fill(40).txns.flatMap(pair));
@@ -144,7 +144,7 @@ test("a snapshot is asked for when enough was logged", () => {
 
 // Clients
 
-test("a write goes to the leader as the client sent it, with what the client has proved", () => {
+test("learner: a write is forwarded to the leader unchanged, with the client's auth ids", () => {
   const { bench } = follower();
   const client = new Client(SESSION);
   write(bench, client.request(11));
@@ -162,7 +162,7 @@ test("a write goes to the leader as the client sent it, with what the client has
   );
 });
 
-test("the request whose txn is committed is the one that was asked first in its session", () => {
+test("learner: a commit is matched to the oldest pending request of its session", () => {
   const { bench, history } = follower();
   const [client, other] = [new Client(SESSION), new Client(OTHER)];
   const [first, second, third] = [client.request(1), client.request(2), other.request(1)];
@@ -186,7 +186,7 @@ test("the request whose txn is committed is the one that was asked first in its 
   expect(bench.learner.outstanding).toBe(0);
 });
 
-test("ZOOKEEPER-1863: a commit of the same session for another request is somebody else's", () => {
+test("ZOOKEEPER-1863: a commit with the same session but another cxid does not complete a pending request", () => {
   const { bench, history } = follower();
   const client = new Client(SESSION);
   write(bench, client.request(5));
@@ -196,7 +196,7 @@ test("ZOOKEEPER-1863: a commit of the same session for another request is somebo
   expect(client.replies).toEqual([5]);
 });
 
-test("who was held back goes on once per event in which something came back", () => {
+test("learner: blocked connections are resumed once per event that delivers a result", () => {
   const { bench, history } = follower();
   const client = new Client(SESSION);
   for (const xid of [1, 2]) write(bench, client.request(xid));
@@ -207,7 +207,7 @@ test("who was held back goes on once per event in which something came back", ()
   expect(bench.releases).toBe(1);
 });
 
-test("a new session is asked for with its timeout, and is not taken for its end", () => {
+test("learner: createSession is forwarded with its timeout, and is not confused with closeSession", () => {
   const { bench, history } = follower();
   const session = 0x0100_0000_0000_0009n;
   const client = new Client(session as SessionId);
@@ -224,7 +224,7 @@ test("a new session is asked for with its timeout, and is not taken for its end"
   expect(bench.state.sessions.get(session as SessionId)?.timeout).toBe(8000);
 });
 
-test("requests that are only forwarded are dropped with the role, those already logged are handed back", () => {
+test("learner: when the role ends, requests that were only forwarded are dropped, and logged ones are returned", () => {
   const { bench, history } = follower();
   const client = new Client(SESSION);
   for (const xid of [1, 2]) write(bench, client.request(xid));
@@ -234,7 +234,7 @@ test("requests that are only forwarded are dropped with the role, those already 
   expect(client.replies).toEqual([]);
 });
 
-test("a multi's body is kept, for its results cannot be told from its txn", () => {
+test("learner: a multi's request body is kept, since its result types cannot be derived from the txn", () => {
   const { bench } = follower();
   const request = new Client(SESSION).request(1, OpCode.multi);
   const body = BODY.slice();
@@ -243,7 +243,7 @@ test("a multi's body is kept, for its results cannot be told from its txn", () =
   expect(request.body).toEqual(BODY.slice(1));
 });
 
-test("syncs are answered in the order in which they were asked, after what was committed before", () => {
+test("learner: syncs are answered in request order, after the preceding commits", () => {
   const { bench, history } = follower();
   const [one, two] = [new Client(SESSION).request(1, OpCode.sync), new Client(OTHER).request(1, OpCode.sync)];
   one.body = encodeUtf8("one");
@@ -265,7 +265,7 @@ function bodyOf({ data }: Said): string {
   return Buffer.from(data!.subarray(16)).toString();
 }
 
-test("sessions are asked about, and each answer finds who asked", () => {
+test("learner: each session revalidation reply is matched to its request", () => {
   const { bench } = follower();
   const answers: string[] = [];
   bench.ask((cx, learner) => {
@@ -282,7 +282,7 @@ test("sessions are asked about, and each answer finds who asked", () => {
   expect(answers).toEqual(["other false", "first true", "second false"]);
 });
 
-test("however many sessions are asked about, an answer finds who asked without going through the others", () => {
+test("learner: matching a revalidation reply does not scan the other pending revalidations", () => {
   const { bench } = follower();
   const ids = Array.from({ length: 150_000 }, (_, i) => (SESSION + BigInt(i)) as SessionId);
   let valid = 0;
@@ -294,7 +294,7 @@ test("however many sessions are asked about, an answer finds who asked without g
   expect(valid).toBe(ids.length);
 });
 
-test("a ping is answered with the sessions that were heard of since the last one, never without data", () => {
+test("learner: a ping is answered with the sessions touched since the last ping, and never with null data", () => {
   const { bench } = follower();
   bench.state.sessions.takeTouched();
   bench.state.sessions.touch(SESSION, 4000, bench.now);
@@ -308,7 +308,7 @@ test("a ping is answered with the sessions that were heard of since the last one
 
 // Observers
 
-test("an observer applies what it is informed of, logs it, and acknowledges nothing", () => {
+test("learner: an observer applies and logs each INFORM, and acknowledges nothing", () => {
   const history = new History(1).fill(2);
   const bench = serving(new LearnerBench({ observer: true }), history, 1);
   const txn = history.create("/new");
@@ -320,7 +320,7 @@ test("an observer applies what it is informed of, logs it, and acknowledges noth
   expect(bench.lastZxid).toBe("0x100000003");
 });
 
-test("an observer that was left with a proposal when it was brought up to date learns of its commit by an INFORM", () => {
+test("learner: an observer commits a proposal left pending by its sync when the INFORM arrives", () => {
   const history = new History(1).fill(2);
   const [a, b] = history.txns;
   const bench = inDiff(new LearnerBench({ observer: true }), 1);
@@ -331,7 +331,7 @@ test("an observer that was left with a proposal when it was brought up to date l
   expect(bench.left).toBeUndefined();
 });
 
-test("an observer is not sent proposals: skipping them; a follower is not informed", () => {
+test("learner: an observer ignores a PROPOSAL, and a follower ends its role on an INFORM", () => {
   const history = new History(1).fill(1);
   const bench = serving(new LearnerBench({ observer: true }), history, 1);
   bench.say(...pair(history.create("/a")));
@@ -341,7 +341,7 @@ test("an observer is not sent proposals: skipping them; a follower is not inform
   expect(other.bench.left).toBe("the leader sent INFORM, which cannot come while broadcasting");
 });
 
-test("an observer that keeps no log puts what it has onto the disk before it begins to keep one", () => {
+test("learner: an observer without a log writes a snapshot before it starts logging", () => {
   const history = new History(1).fill(3);
   const bench = serving(new LearnerBench({ observer: true, ensemble: { observerLogs: false } }), history, 1);
   expect(bench.lastZxid).toBe("0x100000003");
@@ -355,7 +355,7 @@ test("an observer that keeps no log puts what it has onto the disk before it beg
   expect(bench.lastZxid).toBe("0x100000003");
 });
 
-test("an observer that may get a vote keeps a log before its leader can count it", () => {
+test("learner: an observer that may become a voter starts logging before the leader can count it", () => {
   const config = { reconfigEnabled: true };
   const bench = inDiff(new LearnerBench({ observer: true, config, ensemble: { observerLogs: false } }), 1);
   const history = new History(1).fill(3);
@@ -376,7 +376,7 @@ function reconfig(history: History, version: string): ReturnType<History["txn"]>
   return history.txn({ type: OpCode.reconfig, path: "/zookeeper/config", data, version: -1 });
 }
 
-test("a proposed configuration counts at once; committed, it is applied and then in force", () => {
+test("learner: a proposed configuration is used at once, and on commit is applied and then activated", () => {
   const history = new History(1).fill(1);
   const bench = serving(new LearnerBench({ config: { reconfigEnabled: true } }), history, 1);
   const txn = reconfig(history, "100000002");
@@ -395,14 +395,14 @@ test("a proposed configuration counts at once; committed, it is applied and then
   expect(bench.left).toBe("the configuration changed, 2 leads");
 });
 
-test("an observer is informed of a configuration and that it is in force, at once", () => {
+test("learner: an observer applies and activates a configuration in one step", () => {
   const history = new History(1).fill(1);
   const bench = serving(new LearnerBench({ observer: true, config: { reconfigEnabled: true } }), history, 1);
   bench.say(activate(reconfig(history, "100000002"), 3, true));
   expect(bench.trace.slice(-2)).toEqual(["config 1:2 proposed", "config 1:2 in force, 3 designated"]);
 });
 
-test("ZOOKEEPER-2819: with reconfig off a configuration is a txn and nothing more", () => {
+test("ZOOKEEPER-2819: with reconfig off, a reconfig txn is applied but does not change the membership", () => {
   const { bench, history } = follower();
   const txn = reconfig(history, "100000003");
   bench.say(proposal(txn), activate(txn, 2));

@@ -30,7 +30,7 @@ function withUnusedZxid() {
   return [history.create("/a"), history.error(-5), history.create("/b")] as const;
 }
 
-test("gaps: Apache's leader may leave out a zxid that changed nothing", () => {
+test("zxid gaps: a gap is accepted from Apache's leader if the skipped zxid changed nothing", () => {
   const [a, , b] = withUnusedZxid();
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(...pair(a), ...pair(b));
@@ -38,7 +38,7 @@ test("gaps: Apache's leader may leave out a zxid that changed nothing", () => {
   expect(bench.log.appendedZxid).toBe(b.zxid);
 });
 
-test("gaps: a txn after a missing change is not logged, and the role ends", () => {
+test("zxid gaps: a txn after a missing change is not logged, and the learner's role ends", () => {
   const [a, , c] = new History(1).fill(3).txns;
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(...pair(a!), ...pair(c!));
@@ -46,7 +46,7 @@ test("gaps: a txn after a missing change is not logged, and the role ends", () =
   expect([bench.left, bench.log.appendedZxid, bench.unapplied]).toEqual([bench.otherHistory, a!.zxid, []]);
 });
 
-test("gaps: without digests, one in a DIFF ends the role, and the next synchronization asks for a snapshot", () => {
+test("zxid gaps: without digests, a gap in a DIFF ends the role, and the next sync requests a snapshot", () => {
   const [a, , b] = withUnusedZxid();
   const bench = inDiff(new LearnerBench({ config: { digestEnabled: false } }), 1);
   bench.say(...pair(a), ...pair(b));
@@ -59,7 +59,7 @@ test("gaps: without digests, one in a DIFF ends the role, and the next synchroni
   expect(bench.heardLines()).toEqual([expect.stringMatching(/^ACKEPOCH 0x0\b/)]);
 });
 
-test("gaps: Vivarium's leader may leave out no zxid", () => {
+test("zxid gaps: no gap is accepted from Vivarium's leader", () => {
   const [a, , b] = withUnusedZxid();
   const bench = new LearnerBench();
   bench.begin();
@@ -72,7 +72,7 @@ test("gaps: Vivarium's leader may leave out no zxid", () => {
   expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
 });
 
-test("gaps: NEWLEADER before the end of a DIFF ends the role", () => {
+test("zxid gaps: NEWLEADER before the end of a DIFF ends the learner's role", () => {
   const [a, b] = new History(1).fill(2).txns;
   const bench = asked(new LearnerBench(), 2);
   bench.say(diff(b!.zxid), ...pair(a!), newLeader(2));
@@ -80,7 +80,7 @@ test("gaps: NEWLEADER before the end of a DIFF ends the role", () => {
   expect(bench.epochs.current).toBe(0);
 });
 
-test("other history: a DIFF with the same zxids is found out by its first digest, before it is logged", () => {
+test("diverged history: a DIFF with matching zxids is detected by its first digest, before it is logged", () => {
   const mine = new History(1).fill(2, "/mine");
   const theirs = new History(1).fill(4, "/theirs");
   const bench = withHistory(mine);
@@ -89,7 +89,7 @@ test("other history: a DIFF with the same zxids is found out by its first digest
   expect(bench.log.appendedZxid).toBe(mine.last);
 });
 
-test("other history: a TRUNC of committed txns is refused, and the SNAP after it sets the files aside", () => {
+test("diverged history: a TRUNC of committed txns is refused, and the following SNAP sets the old files aside", () => {
   const mine = new History(1).fill(5);
   const theirs = mine.forkAt(packZxid(1, 2));
   const bench = withHistory(mine);
@@ -115,7 +115,7 @@ function continued(history: History, go: (history: History) => unknown): History
   return history;
 }
 
-test.each(LATER_TREES)("SNAP: a tree with %s, files are kept: %s", (_, isKept, make) => {
+test.each(LATER_TREES)("SNAP: when the snapshot has %s, the old files are kept: %s", (_, isKept, make) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
   const bench = withHistory(mine);
@@ -124,27 +124,30 @@ test.each(LATER_TREES)("SNAP: a tree with %s, files are kept: %s", (_, isKept, m
   expect(setAside(bench)).toEqual(isKept ? ["snapshot.0", "log.100000001"] : []);
 });
 
-test.each([false, true])("SNAP: a crash at any step of a set-aside keeps both histories (power loss: %s)", (power) => {
-  const mine = new History(1).fill(3, "/mine");
-  const theirs = new History(1).fill(3, "/theirs");
-  const found = new Set<boolean>();
-  for (let steps = 0, isDone = false; !isDone; steps++) {
-    const bench = withHistory(mine);
-    // The old history has a snapshot with the name of the new one.
-    bench.say(mine.snap());
-    bench.run();
-    bench.cut();
-    bench.settleRole();
-    asked(bench, 4).say(theirs.snap());
-    for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
-    bench.restart(power);
-    const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
-    found.add(isReplaced);
-    expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
-    expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
-  }
-  expect([...found]).toEqual([false, true]);
-});
+test.each([false, true])(
+  "SNAP: a crash at any step of setting old files aside keeps both histories (power loss: %s)",
+  (power) => {
+    const mine = new History(1).fill(3, "/mine");
+    const theirs = new History(1).fill(3, "/theirs");
+    const found = new Set<boolean>();
+    for (let steps = 0, isDone = false; !isDone; steps++) {
+      const bench = withHistory(mine);
+      // The old history has a snapshot with the name of the new one.
+      bench.say(mine.snap());
+      bench.run();
+      bench.cut();
+      bench.settleRole();
+      asked(bench, 4).say(theirs.snap());
+      for (let i = 0; i < steps && !isDone; i++) isDone = !bench.step();
+      bench.restart(power);
+      const isReplaced = bench.tree.treeDigest.equals(theirs.tree.treeDigest);
+      found.add(isReplaced);
+      expect(isReplaced || bench.tree.treeDigest.equals(mine.tree.treeDigest), `step ${steps}`).toBe(true);
+      expect(setAside(bench), `step ${steps}`).toEqual(isReplaced ? ["snapshot.100000003"] : []);
+    }
+    expect([...found]).toEqual([false, true]);
+  },
+);
 
 test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a digest mismatch", () => {
   const theirs = new History(1).fill(3);
@@ -167,7 +170,7 @@ test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a d
   expect(recovered()).toMatchObject({ lastZxid: theirs.last, digestMismatches: 0 });
 });
 
-test("other history: an observer that sets it aside gives up its later epoch", () => {
+test("diverged history: an observer that sets its files aside also drops its later epoch", () => {
   const bench = new LearnerBench({ observer: true });
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();

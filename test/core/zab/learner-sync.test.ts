@@ -39,7 +39,7 @@ function cutInto(bytes: Uint8Array, size: number): Uint8Array[] {
 
 // SNAP
 
-test("a snapshot takes the place of everything, in memory and on the disk, in however many pieces it comes", () => {
+test("learner sync: a snapshot replaces all data in memory and on disk, however it is split", () => {
   const theirs = new History(1).fill(200, "/n", "y".repeat(100));
   theirs.createSession(0x300n, 4000);
   theirs.create("/e", "x", 0x300n, 1, true);
@@ -63,7 +63,7 @@ test("a snapshot takes the place of everything, in memory and on the disk, in ho
   }
 });
 
-test("what comes in the same bytes as the end of the snapshot waits until that is durable", () => {
+test("learner sync: packets that arrive with the end of the snapshot wait until the snapshot is durable", () => {
   const theirs = new History(1).fill(3);
   const snap = theirs.snap();
   const [a, b] = [theirs.create("/a"), theirs.create("/b")];
@@ -83,7 +83,7 @@ test("what comes in the same bytes as the end of the snapshot waits until that i
   expect(bench.trace.filter((line) => line.startsWith("error"))).toEqual([]);
 });
 
-test("ZOOKEEPER-2872: the snapshot is durable under its name before anything is acknowledged", () => {
+test("ZOOKEEPER-2872: a received snapshot is durable under its final name before anything is acknowledged", () => {
   const theirs = new History(1).fill(3);
   for (let steps = 0; ; steps++) {
     const bench = withHistory(new History(1).fill(1, "/old"));
@@ -100,7 +100,7 @@ test("ZOOKEEPER-2872: the snapshot is durable under its name before anything is 
   }
 });
 
-test("ZOOKEEPER-3642: a snapshot that does not come to its end leaves everything as it was", () => {
+test("ZOOKEEPER-3642: an incomplete snapshot transfer changes nothing", () => {
   const mine = new History(1).fill(2, "/mine");
   const theirs = new History(1).fill(50);
   const snap = theirs.snap();
@@ -119,7 +119,7 @@ test("ZOOKEEPER-3642: a snapshot that does not come to its end leaves everything
   }
 });
 
-test("a damaged snapshot ends the role and leaves everything as it was", () => {
+test("learner sync: a damaged snapshot ends the role and changes nothing", () => {
   const mine = new History(1).fill(2, "/mine");
   const snap = new History(1).fill(5).snap();
   snap[snap.length - 3]! ^= 1;
@@ -140,7 +140,7 @@ const BENCHES: readonly (readonly [string, () => LearnerBench])[] = [
   ["freed", freeing],
 ];
 
-test("a large tree is freed when a snapshot begins, and is back before the role ends if that breaks off", () => {
+test("learner sync: a large tree is freed when a snapshot starts, and reloaded if the transfer fails", () => {
   const mine = new History(1).fill(9, "/mine", "x".repeat(1_000_000));
   mine.createSession(0x300n, 4000);
   const snap = new History(1).fill(50).snap();
@@ -160,50 +160,56 @@ test("a large tree is freed when a snapshot begins, and is back before the role 
   }
 });
 
-test.each(BENCHES)("a role that ends at any step of a snapshot leaves one history (old tree %s)", (_, newBench) => {
-  const mine = new History(1).fill(2, "/mine");
-  const theirs = new History(1).fill(5);
-  const outcomes = new Set<string>();
-  for (let steps = 0; ; steps++) {
-    const bench = withHistory(mine, newBench());
-    bench.say(theirs.snap());
-    let left = steps;
-    while (left > 0 && bench.step()) left--;
-    bench.cut();
-    bench.run();
-    expect(bench.left).toBe("the connection to the leader is gone (peer)");
-    bench.settleRole();
-    const [zxid, digest] = [bench.lastZxid, bench.tree.treeDigest.to53()];
-    outcomes.add(zxid);
-    const history = zxid === formatZxid(mine.last) ? mine : theirs;
-    expectTree(bench, history);
-    bench.settle({ onDiskDone: () => {} });
-    expect(bench.names().filter((name) => name.endsWith(".tmp"))).toEqual([]);
-    bench.restart(true);
-    expect([bench.lastZxid, bench.tree.treeDigest.to53()]).toEqual([zxid, digest]);
-    if (left > 0) break;
-  }
-  expect(outcomes).toEqual(new Set(["0x100000002", "0x100000005"]));
-});
+test.each(BENCHES)(
+  "learner sync: a role that ends at any step of a snapshot leaves the old or the new history (old tree %s)",
+  (_, newBench) => {
+    const mine = new History(1).fill(2, "/mine");
+    const theirs = new History(1).fill(5);
+    const outcomes = new Set<string>();
+    for (let steps = 0; ; steps++) {
+      const bench = withHistory(mine, newBench());
+      bench.say(theirs.snap());
+      let left = steps;
+      while (left > 0 && bench.step()) left--;
+      bench.cut();
+      bench.run();
+      expect(bench.left).toBe("the connection to the leader is gone (peer)");
+      bench.settleRole();
+      const [zxid, digest] = [bench.lastZxid, bench.tree.treeDigest.to53()];
+      outcomes.add(zxid);
+      const history = zxid === formatZxid(mine.last) ? mine : theirs;
+      expectTree(bench, history);
+      bench.settle({ onDiskDone: () => {} });
+      expect(bench.names().filter((name) => name.endsWith(".tmp"))).toEqual([]);
+      bench.restart(true);
+      expect([bench.lastZxid, bench.tree.treeDigest.to53()]).toEqual([zxid, digest]);
+      if (left > 0) break;
+    }
+    expect(outcomes).toEqual(new Set(["0x100000002", "0x100000005"]));
+  },
+);
 
-test.each(BENCHES)("a power failure at any step of a snapshot leaves one history (old tree %s)", (_, newBench) => {
-  const mine = new History(1).fill(2, "/mine");
-  const theirs = new History(2).fill(5);
-  const outcomes = new Set<string>();
-  for (let steps = 0; ; steps++) {
-    const bench = withHistory(mine, newBench());
-    bench.say(theirs.snap(), newLeader(2));
-    let left = steps;
-    while (left > 0 && bench.step()) left--;
-    bench.restart(true);
-    outcomes.add(bench.lastZxid);
-    expectTree(bench, bench.lastZxid === formatZxid(mine.last) ? mine : theirs);
-    if (left > 0) break;
-  }
-  expect(outcomes).toEqual(new Set(["0x100000002", "0x200000005"]));
-});
+test.each(BENCHES)(
+  "learner sync: a power failure at any step of a snapshot leaves the old or the new history (old tree %s)",
+  (_, newBench) => {
+    const mine = new History(1).fill(2, "/mine");
+    const theirs = new History(2).fill(5);
+    const outcomes = new Set<string>();
+    for (let steps = 0; ; steps++) {
+      const bench = withHistory(mine, newBench());
+      bench.say(theirs.snap(), newLeader(2));
+      let left = steps;
+      while (left > 0 && bench.step()) left--;
+      bench.restart(true);
+      outcomes.add(bench.lastZxid);
+      expectTree(bench, bench.lastZxid === formatZxid(mine.last) ? mine : theirs);
+      if (left > 0) break;
+    }
+    expect(outcomes).toEqual(new Set(["0x100000002", "0x200000005"]));
+  },
+);
 
-test("a snapshot may hold more than its zxid says: what follows is applied again, and no digest is missed", () => {
+test("learner sync: the txns after a fuzzy snapshot are applied again, without a digest mismatch", () => {
   const theirs = new History(2).fill(3);
   const zxid = theirs.last;
   const [a, b] = [theirs.create("/a"), theirs.create("/b")];
@@ -218,7 +224,7 @@ test("a snapshot may hold more than its zxid says: what follows is applied again
   expect(bench.trace.filter((line) => line.startsWith("error"))).toEqual([]);
 });
 
-test("a disk without room for the snapshot ends the server", () => {
+test("learner sync: a disk without space for the snapshot stops the server", () => {
   const bench = withHistory(new History(1).fill(1));
   bench.capacity = 0;
   bench.say(new History(1).fill(5).snap());
@@ -226,7 +232,7 @@ test("a disk without room for the snapshot ends the server", () => {
   expect(bench.halted).toMatch(/^3 the leader's snapshot: data.*full/);
 });
 
-test("a leader that waits for our disk is not silent", () => {
+test("learner sync: the leader does not time out while the learner waits for its own disk", () => {
   const bench = withHistory(new History(1).fill(1));
   bench.say(new History(1).fill(5).snap());
   while (bench.learner.deadline() !== Infinity) expect(bench.step()).toBe(true);
@@ -248,7 +254,7 @@ function diverged(): { readonly mine: History; readonly theirs: History } {
   return { mine, theirs };
 }
 
-test("after a TRUNC everything beyond is gone, from memory, log and snapshots, for good", () => {
+test("learner sync: TRUNC permanently removes later txns from memory, log and snapshots", () => {
   const { mine, theirs } = diverged();
   const bench = withHistory(mine);
   bench.say(trunc(theirs.last));
@@ -261,7 +267,7 @@ test("after a TRUNC everything beyond is gone, from memory, log and snapshots, f
   expectTree(bench, theirs);
 });
 
-test("a large tree is freed before the log that a TRUNC has cut is read", () => {
+test("learner sync: a large tree is freed before the log is reloaded after a TRUNC", () => {
   const { mine, theirs } = diverged();
   const bench = withHistory(mine, freeing());
   bench.say(trunc(theirs.last));
@@ -271,7 +277,7 @@ test("a large tree is freed before the log that a TRUNC has cut is read", () => 
   expectTree(bench, theirs);
 });
 
-test("ZOOKEEPER-1489: what is logged after a TRUNC follows right on what was left", () => {
+test("ZOOKEEPER-1489: txns logged after a TRUNC directly follow the remaining ones", () => {
   const { mine, theirs } = diverged();
   const bench = withHistory(mine);
   theirs.beginEpoch(2);
@@ -284,7 +290,7 @@ test("ZOOKEEPER-1489: what is logged after a TRUNC follows right on what was lef
   expect(bench.epochs.current).toBe(2);
 });
 
-test("when the role or the power ends at any step of a TRUNC, there is one history, old or new", () => {
+test("learner sync: a role change or power failure at any step of a TRUNC leaves the old or the new history", () => {
   for (const power of [false, true]) {
     const outcomes = new Set<string>();
     for (let steps = 0; ; steps++) {
@@ -309,7 +315,7 @@ test("when the role or the power ends at any step of a TRUNC, there is one histo
   }
 });
 
-test("a TRUNC to where this server's files do not reach back to: it asks the same leader for the tree", () => {
+test("learner sync: after a TRUNC to a zxid older than its files, the learner asks the same leader for a snapshot", () => {
   const theirs = new History(1).fill(3);
   const bench = asked(new LearnerBench(), 1);
   // All there is here is a snapshot of 1:3: nothing leads to 1:1.
@@ -336,7 +342,7 @@ test("a TRUNC to where this server's files do not reach back to: it asks the sam
   expectTree(bench, shorter);
 });
 
-test("who asked for the tree takes nothing else", () => {
+test("learner sync: a learner that requested a snapshot refuses any other kind of sync", () => {
   const bench = asked(new LearnerBench(), 1);
   bench.say(new History(1).fill(3).snap(), newLeader(1));
   bench.run();
@@ -350,7 +356,7 @@ test("who asked for the tree takes nothing else", () => {
   expect(bench.left).toBe("the leader sent DIFF, which cannot come while choosing");
 });
 
-test("ZOOKEEPER-3701: a TRUNC that the disk cannot carry out ends the server", () => {
+test("ZOOKEEPER-3701: a disk error during a TRUNC stops the server", () => {
   const { mine, theirs } = diverged();
   const bench = withHistory(mine);
   bench.say(trunc(theirs.last));

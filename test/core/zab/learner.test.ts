@@ -19,7 +19,7 @@ import {
   upToDate,
 } from "./scripted-leader.ts";
 
-test("a follower says what Java's says, and eight bytes more about itself", () => {
+test("learner: FOLLOWERINFO matches Java's, plus eight extra bytes", () => {
   const bench = new LearnerBench();
   bench.begin();
   expect(bench.dialled).toEqual(["10.0.0.3:2888"]);
@@ -41,7 +41,7 @@ test("a follower says what Java's says, and eight bytes more about itself", () =
   expect(bench.heardBytes()).toBe("00000005000000010000000700000000ffffffff");
 });
 
-test("an observer introduces itself as one", () => {
+test("learner: an observer sends OBSERVERINFO", () => {
   const bench = new LearnerBench({ observer: true });
   bench.begin();
   bench.connected();
@@ -49,7 +49,7 @@ test("an observer introduces itself as one", () => {
   expect(bench.learner.kind).toBe("observing");
 });
 
-test("a promise is durable before it is given", () => {
+test("learner: the accepted epoch is durable before ACKEPOCH is sent", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -64,7 +64,7 @@ test("a promise is durable before it is given", () => {
   expect(bench.epochs.accepted).toBe(4);
 });
 
-test("an epoch that was promised before is answered with -1, an earlier one ends the role", () => {
+test("learner: an already accepted epoch is answered with -1, and an earlier one ends the role", () => {
   const bench = new LearnerBench();
   inDiff(bench, 4);
   bench.cut();
@@ -83,7 +83,7 @@ test("an epoch that was promised before is answered with -1, an earlier one ends
   expect(bench.left).toBe("the leader's epoch 3 is over: this server has accepted epoch 4");
 });
 
-test("without a vote an earlier epoch will do, and the later one stays noted", () => {
+test("learner: a non-voter follows a leader with an earlier epoch, and keeps its later accepted epoch", () => {
   const bench = inDiff(new LearnerBench({ observer: true }), 5);
   bench.say(newLeader(5));
   bench.run();
@@ -96,7 +96,7 @@ test("without a vote an earlier epoch will do, and the later one stays noted", (
   expect([bench.epochs.accepted, bench.epochs.current]).toEqual([5, 5]);
 });
 
-test("a leader of another version of the protocol is refused", () => {
+test("learner: a leader with another protocol version is refused", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -104,7 +104,7 @@ test("a leader of another version of the protocol is refused", () => {
   expect(bench.left).toContain("the leader speaks version 69632 of the protocol");
 });
 
-test("the leader is dialled ten times, with pauses, and then given up", () => {
+test("learner: the leader is dialed ten times with pauses, and then the role ends", () => {
   const bench = new LearnerBench();
   bench.begin();
   const times: number[] = [];
@@ -119,7 +119,7 @@ test("the leader is dialled ten times, with pauses, and then given up", () => {
   expect(bench.left).toBe("the leader cannot be reached (refused)");
 });
 
-test("a connection that ends before the leader said a word is a failed try", () => {
+test("learner: a connection that closes before the leader sends anything counts as a failed attempt", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -133,7 +133,7 @@ test("a connection that ends before the leader said a word is a failed try", () 
   expect(bench.heardLines()).toEqual(["FOLLOWERINFO 0x0"]);
 });
 
-test("a connection that is held for a second and closed without a word uses up all tries", () => {
+test("learner: a connection that stays open for a second and closes without data uses up all attempts", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -142,7 +142,7 @@ test("a connection that is held for a second and closed without a word uses up a
   expect(bench.left).toBe("the leader cannot be reached (peer)");
 });
 
-test("all tries together take no longer than initLimit, however long one hangs", () => {
+test("learner: all connection attempts together take at most initLimit, even if one hangs", () => {
   const bench = new LearnerBench();
   bench.begin();
   const began = bench.now;
@@ -151,7 +151,7 @@ test("all tries together take no longer than initLimit, however long one hangs",
   expect(bench.closed).toBe(true);
 });
 
-test("a leader whose address nobody knows is looked for as long as one that refuses", () => {
+test("learner: a leader with an unknown address is retried as long as one that refuses connections", () => {
   const bench = new LearnerBench();
   bench.makeStranger(3);
   bench.begin();
@@ -160,7 +160,7 @@ test("a leader whose address nobody knows is looked for as long as one that refu
   expect(bench.dialled).toEqual([]);
 });
 
-test("a silent leader is left: after initLimit before NEWLEADER, after syncLimit from then on", () => {
+test("learner: a silent leader times out after initLimit before NEWLEADER, and after syncLimit afterwards", () => {
   const early = inDiff(new LearnerBench(), 1);
   const heardAt = early.now;
   expect(early.toDeadline() - heardAt).toBeGreaterThan(9_000);
@@ -173,7 +173,7 @@ test("a silent leader is left: after initLimit before NEWLEADER, after syncLimit
   expect(bench.left).toMatch(/^the leader was silent/);
 });
 
-test("ZOOKEEPER-2355: the zxid of a DIFF is not taken for one's own", () => {
+test("ZOOKEEPER-2355: a learner does not adopt the zxid of a DIFF packet as its last zxid", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -191,7 +191,7 @@ test("ZOOKEEPER-2355: the zxid of a DIFF is not taken for one's own", () => {
   expect(bench.heardLines()).toEqual(["ACKEPOCH 0x0"]);
 });
 
-test("ZOOKEEPER-1367: what comes in a DIFF is applied like anything else, sessions too", () => {
+test("ZOOKEEPER-1367: the txns of a DIFF are applied like any others, including session txns", () => {
   const history = new History(1);
   history.createSession(0x300n, 4000);
   history.create("/a", "hello");
@@ -224,7 +224,7 @@ test("ZOOKEEPER-3911, 4643, 4646: the history is durable before the epoch, and t
   ]);
 });
 
-test("ZOOKEEPER-4643: whenever the power fails before NEWLEADER is acknowledged, the epoch is not ahead of the history", () => {
+test("ZOOKEEPER-4643: a power failure before NEWLEADER is acknowledged never leaves the epoch ahead of the history", () => {
   const history = new History(1).fill(3);
   for (let steps = 0; ; steps++) {
     const bench = inDiff(new LearnerBench(), 1);
@@ -239,7 +239,7 @@ test("ZOOKEEPER-4643: whenever the power fails before NEWLEADER is acknowledged,
   }
 });
 
-test("ZOOKEEPER-4685: the first acknowledgement is NEWLEADER's, and then come those of txns that are not committed", () => {
+test("ZOOKEEPER-4685: NEWLEADER is acknowledged first, and then the uncommitted proposals", () => {
   const bench = inDiff(new LearnerBench(), 1);
   const history = new History(1).fill(4);
   const [a, b, c, d] = history.txns;
@@ -251,7 +251,7 @@ test("ZOOKEEPER-4685: the first acknowledgement is NEWLEADER's, and then come th
   expect(bench.heardLines()).toEqual(["ACK 0x100000000", "ACK 0x100000002", "ACK 0x100000003", "ACK 0x100000004"]);
 });
 
-test("ZOOKEEPER-4394: a commit may come between NEWLEADER and UPTODATE for what came before NEWLEADER", () => {
+test("ZOOKEEPER-4394: a proposal from before NEWLEADER may be committed between NEWLEADER and UPTODATE", () => {
   const bench = inDiff(new LearnerBench(), 1);
   const [a, b] = new History(1).fill(2).txns;
   bench.say(proposal(a!), newLeader(1), commit(a!));
@@ -271,7 +271,7 @@ test("NEWLEADER of another epoch ends the role", () => {
   expect(bench.left).toBe("the leader said NEWLEADER of 0x100000000 in epoch 2");
 });
 
-test("txns that are here already are passed over, and so are their commits", () => {
+test("learner: proposals that are already logged are skipped, and so are their commits", () => {
   const history = new History(1).fill(3);
   const bench = serving(new LearnerBench(), history, 1);
   bench.say(...history.txns.flatMap(pair));
@@ -279,7 +279,7 @@ test("txns that are here already are passed over, and so are their commits", () 
   expect(bench.committed.length).toBe(3);
 });
 
-test("a commit for what was not proposed, or not next, ends the role", () => {
+test("learner: a COMMIT that is out of order or has no proposal ends the role", () => {
   const [a, b] = new History(1).fill(2).txns;
   const unknown = inDiff(new LearnerBench(), 1);
   unknown.say(commit(a!));
@@ -290,7 +290,7 @@ test("a commit for what was not proposed, or not next, ends the role", () => {
   expect(early.unapplied.map(({ request }) => request.zxid)).toEqual([a!.zxid, b!.zxid]);
 });
 
-test("a proposal that is no txn, or another one, ends the role and is not logged", () => {
+test("learner: a proposal with an undecodable txn or a mismatched zxid ends the role and is not logged", () => {
   const [a, b] = new History(1).fill(2).txns;
   const garbage = inDiff(new LearnerBench(), 1);
   garbage.say(proposal({ zxid: a!.zxid, payload: a!.payload.slice(0, 40) }));
@@ -304,14 +304,14 @@ test("a proposal that is no txn, or another one, ends the role and is not logged
   }
 });
 
-test("bytes that are no packet end the role", () => {
+test("learner: a malformed packet ends the role", () => {
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(new Uint8Array(20).fill(0x7f));
   expect(bench.left).toBe("the leader sent a malformed packet");
   expect(bench.closed).toBe(true);
 });
 
-test("a packet that cannot come now ends the role, with a line that says which and when", () => {
+test("learner: an unexpected packet ends the role, and the log names the packet and the phase", () => {
   const zxid = packZxid(1, 1);
   const known = Object.values(PacketType);
   const expected = new Map<string, readonly number[]>([
@@ -338,7 +338,7 @@ test("a packet that cannot come now ends the role, with a line that says which a
   }
 });
 
-test("a type that nobody knows, and UPTODATE said again, are passed over", () => {
+test("learner: an unknown packet type and a repeated UPTODATE are ignored", () => {
   const bench = serving(new LearnerBench(), new History(1).fill(1), 1);
   bench.say(packet(77, 0 as Zxid), upToDate(), packet(-5, 0 as Zxid), ping(packZxid(1, 1)));
   expect(bench.left).toBeUndefined();
@@ -354,13 +354,13 @@ test("pings before UPTODATE are not answered", () => {
   expect(bench.heardLines()).toEqual(["ACK 0x100000000"]);
 });
 
-test("SYNC and answers about sessions mean nothing before UPTODATE", () => {
+test("learner: SYNC and REVALIDATE are ignored before UPTODATE", () => {
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(sync());
   expect(bench.left).toBe("the leader sent SYNC, which cannot come while syncing");
 });
 
-test("it makes no difference how the bytes are cut", () => {
+test("learner: the result does not depend on how the stream is split", () => {
   const history = new History(1).fill(3);
   const whole = [diff(0 as Zxid), ...history.txns.flatMap(pair), newLeader(1)];
   for (const size of [1, 7, 64]) {
@@ -378,7 +378,7 @@ test("it makes no difference how the bytes are cut", () => {
   }
 });
 
-test("ZOOKEEPER-2845: what was logged and not committed is handed back, so that memory and log are one history again", () => {
+test("ZOOKEEPER-2845: logged but uncommitted txns are returned when the role ends, so that memory matches the log", () => {
   const history = new History(1).fill(2);
   const bench = serving(new LearnerBench(), history, 1);
   const [c, d] = [history.create("/c"), history.create("/d")];
@@ -398,7 +398,7 @@ test("ZOOKEEPER-2845: what was logged and not committed is handed back, so that 
   expect(bench.tree.treeDigest.equals(history.tree.treeDigest)).toBe(true);
 });
 
-test("with reconfig off the leader's configuration is not kept; with it on it counts at once and is in force at UPTODATE", () => {
+test("learner: the leader's configuration is ignored with reconfig off, and otherwise used at once and activated at UPTODATE", () => {
   const text = `${MEMBERS}\nversion=100000000`;
   const off = inDiff(new LearnerBench(), 1);
   off.say(newLeader(1, text));
@@ -419,7 +419,7 @@ test("with reconfig off the leader's configuration is not kept; with it on it co
   expect(bad.left).toContain("the leader's configuration is invalid");
 });
 
-test("a role that the leader's configuration changes ends at UPTODATE", () => {
+test("learner: if the leader's configuration changes this server's role, the role ends at UPTODATE", () => {
   const bench = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
   bench.changesRole = true;
   bench.say(newLeader(1, `${MEMBERS}\nversion=100000000`));

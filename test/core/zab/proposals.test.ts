@@ -20,7 +20,7 @@ function propose(to: Proposals, zxid: Zxid): void {
 const THREE = [1, 2, 3].map((id) => `server.${id}=10.0.0.${id}:2888:3888:participant`).join("\n");
 const GROUPED = `${THREE}\ngroup.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=1`;
 
-test("who comes back is not counted for what it acknowledged before, and is when it does so again", () => {
+test("a reconnected follower's earlier ACKs do not count until it sends them again", () => {
   for (const members of [THREE, GROUPED]) {
     const pending = proposals(`${members}\nversion=0`);
     propose(pending, packZxid(1, 1));

@@ -38,7 +38,7 @@ function membersOf(next: QuorumConfig | number): unknown {
   return typeof next === "number" ? next : next.linesForFile();
 }
 
-test("servers leave before others join, and an entry of the same id is replaced", () => {
+test("reconfig: removals are applied before additions, and an entry with the same id is replaced", () => {
   const next = asked({
     leavingServers: "3, 9",
     joiningServers: "server.4=c:2888:3888;2181,2=b:2888:3888:observer;2181",
@@ -51,13 +51,13 @@ test("servers leave before others join, and an entry of the same id is replaced"
   ]);
 });
 
-test("a request that names nothing makes the same members with a new version", () => {
+test("reconfig: an empty request keeps the members and gets a new version", () => {
   const next = asked({ joiningServers: "", leavingServers: " , " });
   expect(next).toBeInstanceOf(QuorumConfig);
   expect([(next as QuorumConfig).sameMembers(servers(3)), (next as QuorumConfig).version]).toEqual([true, ZXID]);
 });
 
-test("a full list replaces everything, whatever version it gives itself", () => {
+test("reconfig: a full member list replaces the configuration, and its own version is ignored", () => {
   const members = "server.1=a:2888:3888;2181,server.5=e:2888:3888;2181\nserver.3=c:2888:3888:observer\nversion=1";
   const next = asked({ newMembers: members, joiningServers: "nonsense" }, servers(3, 7), {
     syncedFollowers: new Set([5]),
@@ -67,7 +67,7 @@ test("a full list replaces everything, whatever version it gives itself", () => 
   expect(asked({ newMembers: groups })).toMatchObject({ version: ZXID, isHierarchical: true });
 });
 
-test("checks are made in Java's order", () => {
+test("reconfig: checks run in the same order as in Java", () => {
   const bad: Partial<ReconfigRequest> = { curConfigId: 8 as Zxid, newMembers: "nonsense" };
   const pending = new QuorumView(1, servers(3, 7), servers(4, 8));
   expect(asked(bad, undefined, { view: pending })).toBe(Code.RECONFIGINPROGRESS);
@@ -78,7 +78,7 @@ test("checks are made in Java's order", () => {
   expect(asked({ curConfigId: -2 as Zxid })).toBe(Code.BADVERSION);
 });
 
-test("what is malformed, ambiguous or could not be started again is refused", () => {
+test("reconfig: a malformed, ambiguous or unstartable configuration is refused", () => {
   const refused: readonly Partial<ReconfigRequest>[] = [
     { leavingServers: "x" },
     { joiningServers: "server.4" },
@@ -101,20 +101,20 @@ test("what is malformed, ambiguous or could not be started again is refused", ()
   expect(asked({ leavingServers: "3" }, grouped)).toBe(Code.BADARGUMENTS);
 });
 
-test("loopback and wildcard addresses may be used by several servers: each machine has its own", () => {
+test("reconfig: several servers may use the same loopback or wildcard address", () => {
   const local = parsed("server.1=localhost:2888:3888;2181,server.2=127.0.0.1:2888:3888;2181,server.3=[::1]:2888:3888");
   const joining = "server.4=localhost:2888:3888;2181,server.5=[::1]:2888:3888;[::]:2181";
   expect(asked({ joiningServers: joining }, local)).toMatchObject({ voters: [1, 2, 3, 4, 5] });
 });
 
-test("at least two servers must vote, or one where a standalone server is not wanted", () => {
+test("reconfig: at least two voters are required, or one with standaloneEnabled off", () => {
   const one = { leavingServers: "2,3" };
   expect(asked(one)).toBe(Code.BADARGUMENTS);
   expect(asked(one, undefined, { standaloneEnabled: false })).toMatchObject({ voters: [1] });
   expect(asked({ leavingServers: "1,2,3" }, undefined, { standaloneEnabled: false })).toBe(Code.BADARGUMENTS);
 });
 
-test("the leader counts itself only where the new configuration lets it vote", () => {
+test("reconfig: the leader counts itself only if it votes in the new configuration", () => {
   const withLeader = { newMembers: "server.1=a:1:2,server.2=b:1:2,server.4=d:1:2" };
   const without = { newMembers: "server.5=e:1:2,server.2=b:1:2,server.4=d:1:2" };
   const change = { syncedFollowers: new Set([2]) };
@@ -123,7 +123,7 @@ test("the leader counts itself only where the new configuration lets it vote", (
   expect(asked(without, undefined, { syncedFollowers: new Set([2, 4, 1]) })).toBeInstanceOf(QuorumConfig);
 });
 
-test("no text of a client makes the checks throw", () => {
+test("reconfig: no client input makes the checks throw", () => {
   const part = fc.constantFrom("server.4=", "d:1:2", ";", "3", ",", "server.", "|", "[::1]", ":", "-1", "=", "\n", "é");
   const words = fc.option(
     fc.oneof(
@@ -147,7 +147,7 @@ function acks(config: QuorumConfig, ...ids: number[]): AckSet {
   return set;
 }
 
-test("the leader stays while it votes at the same quorum address", () => {
+test("reconfig: the leader keeps leading if it remains a voter at the same quorum address", () => {
   const before = servers(3, 1);
   const after = servers(5, 2);
   expect(designatedLeader(1, before, after, acks(after, 2, 3, 4), [])).toBe(1);
@@ -157,7 +157,7 @@ test("the leader stays while it votes at the same quorum address", () => {
   expect(designatedLeader(1, before, otherElection, acks(after, 2, 3), [])).toBe(1);
 });
 
-test("a leader that goes names the voter that acknowledged most of what came after", () => {
+test("reconfig: a departing leader designates the voter that acknowledged the most later proposals", () => {
   const before = servers(5, 1);
   const after = parsed(
     `${servers(5)
@@ -174,7 +174,7 @@ test("a leader that goes names the voter that acknowledged most of what came aft
   expect(designatedLeader(1, before, after, acks(before, 1), [])).toBe(1);
 });
 
-test("a server without weight is not named", () => {
+test("reconfig: a server of weight 0 is never designated as leader", () => {
   const after = parsed(
     `${servers(4)
       .text()
@@ -183,7 +183,7 @@ test("a server without weight is not named", () => {
   expect(designatedLeader(1, servers(4), after, acks(after, 2, 3, 4), [])).toBe(3);
 });
 
-test("a designated leader has acknowledged the reconfig and votes in the new configuration, or is the old one", () => {
+test("reconfig: the designated leader is the old leader, or a voter of the new configuration that acknowledged it", () => {
   const ids = fc.array(fc.integer({ min: 0, max: 12 }));
   fc.assert(
     fc.property(
@@ -208,7 +208,7 @@ test("a designated leader has acknowledged the reconfig and votes in the new con
   );
 });
 
-test("a role ends when it, or the leader, becomes another one", () => {
+test("reconfig: a server's role ends if its role or the leader changes", () => {
   const before = servers(4, 1, 4);
   const after = servers(4, 2, 3);
   expect(roleAfterReconfig(2, "following", 1, before, after, 1)).toEqual({
@@ -237,7 +237,7 @@ test("a role ends when it, or the leader, becomes another one", () => {
   });
 });
 
-test("who is removed goes on without a vote, and who joined is what the list says", () => {
+test("reconfig: a removed server continues as a non-voter, and an added one takes its configured role", () => {
   const before = servers(4, 1, 4);
   const after = servers(2, 2);
   expect(membershipOf(3, after)).toBe("participant");
@@ -251,7 +251,7 @@ test("who is removed goes on without a vote, and who joined is what the list say
   });
 });
 
-test("a configuration that came without a commit ends a role only where the leader is gone or moved", () => {
+test("reconfig: a configuration received without a commit ends the role only if the leader was removed or moved", () => {
   const before = servers(3, 1);
   const moved = parsed("server.1=a:2999:3888,server.2=b:2888:3888,version=2");
   expect(roleAfterReconfig(2, "following", 1, before, servers(5, 2), undefined)).toMatchObject({

@@ -22,66 +22,66 @@ function plan(peer: string, committed: CommittedLog, more: Partial<SyncFacts> = 
   return decided.kind === "snap" ? "snap" : `${decided.kind} after ${show(decided.after)}`;
 }
 
-describe("the decision, row by row", () => {
+describe("choosing between DIFF, TRUNC and SNAP", () => {
   const log = leader(z("2:4"), [...stretch(2, 5, 9), ...stretch(3, 1, 4)]);
 
-  test("a server that always wants trees sent sends trees", () => {
+  test("with snapshot sync forced, every learner gets a snapshot", () => {
     expect(plan("3:4", log, { forced: true })).toBe("snap");
     // Both have nothing, unless the learner wants to be rid of what it has.
     expect(plan("0:0", leader(z("0:0"), []))).toBe("diff after 0:0");
     expect(plan("0:0", leader(z("0:0"), []), { isAgain: true })).toBe("snap");
   });
-  test("a learner that is where the leader is needs nothing", () => {
+  test("a learner at the leader's zxid gets no txns", () => {
     expect(plan("3:4", log)).toBe("diff after 3:4");
     expect(plan("5:0", log, { last: z("5:0") })).toBe("diff after 5:0");
   });
-  test("a learner that is ahead cuts what it has too much, or gets a tree if it cannot be trusted to", () => {
+  test("a learner that is ahead gets a TRUNC, or a snapshot if it cannot truncate safely", () => {
     expect(plan("3:7", log)).toBe("trunc after 3:4");
     expect(plan("4:1", log)).toBe("trunc after 3:4");
     expect(plan("3:7", log, { mayTruncate: false })).toBe("snap");
   });
-  test("a learner that is a few txns behind gets those", () => {
+  test("a learner that is a few txns behind gets those txns", () => {
     expect(plan("2:5", log)).toBe("diff after 2:5");
     expect(plan("3:3", log)).toBe("diff after 3:3");
     expect(plan("2:9", log, { last: z("4:0") })).toBe("diff after 2:9");
   });
-  test("a learner that is right in front of the oldest entry gets all of them", () => {
+  test("a learner just before the oldest txn in memory gets all txns in memory", () => {
     expect(plan("2:4", log)).toBe("diff after 2:4");
   });
-  test("ZOOKEEPER-1154: a learner whose last txn nobody else has does not keep it", () => {
+  test("ZOOKEEPER-1154: a learner whose last txn the leader lacks does not keep it", () => {
     expect(plan("2:11", log)).toBe("trunc after 2:9");
     expect(plan("2:11", log, { mayTruncate: false })).toBe("snap");
   });
-  test("no cut goes across the end of an epoch", () => {
+  test("a TRUNC never crosses an epoch boundary", () => {
     const later = leader(z("2:4"), [...stretch(2, 5, 9), ...stretch(5, 1, 4)]);
     expect(plan("4:2", later)).toBe("snap");
   });
-  test("a learner that was given a tree at the beginning of an epoch has everything before it", () => {
+  test("a learner at the first zxid of an epoch is treated as having all earlier txns", () => {
     expect(plan("3:0", log)).toBe("diff after 3:0");
     expect(plan("3:0", leader(z("2:9"), stretch(3, 1, 4)))).toBe("diff after 3:0");
     expect(plan("3:0", leader(z("3:2"), stretch(3, 3, 4)))).toBe("snap");
   });
-  test("a learner that is further behind gets txns from the disk, where that is allowed", () => {
+  test("a learner that is further behind gets txns from the log on disk, if that is enabled", () => {
     expect(plan("2:2", log)).toBe("disk after 2:2");
     expect(plan("2:2", log, { disk: false })).toBe("snap");
   });
-  test("a committed log that follows on the tree of an epoch's beginning cannot be joined to the log on disk", () => {
+  test("a committed log that starts at an epoch's first zxid is not joined to the log on disk", () => {
     expect(plan("2:2", leader(z("3:0"), stretch(3, 1, 4)))).toBe("snap");
     expect(plan("2:2", leader(z("3:0"), []), { last: z("4:0") })).toBe("snap");
   });
-  test("ZOOKEEPER-4352: no history at all is not the end of an empty epoch", () => {
+  test("ZOOKEEPER-4352: a learner without history is not treated as being at the end of an empty epoch", () => {
     expect(plan("0:0", leader(z("0:0"), stretch(1, 1, 3)))).toBe("snap");
     expect(plan("0:0", leader(z("1:7"), []))).toBe("snap");
     expect(planSync({ ...facts(leader(z("1:7"), [])), peer: -1 as Zxid }).kind).toBe("snap");
     expect(plan("0:0", leader(z("0:0"), []))).toBe("diff after 0:0");
   });
-  test("an empty committed log stands where the history ends", () => {
+  test("an empty committed log is treated as ending at the last zxid", () => {
     const empty = leader(z("4:9"), []);
     expect(plan("4:9", empty, { last: z("5:0") })).toBe("diff after 4:9");
     expect(plan("4:11", empty, { last: z("5:0") })).toBe("trunc after 4:9");
     expect(plan("4:7", empty, { last: z("5:0") })).toBe("disk after 4:7");
   });
-  test("what was recovered is not known to follow on anything", () => {
+  test("the zxid before a recovered committed log is treated as unknown", () => {
     const recovered = new CommittedLog(
       500,
       stretch(2, 5, 9).map((zxid) => ({ zxid, payload: PAYLOAD })),
@@ -149,7 +149,7 @@ function isBetter(adopted: readonly number[], servers: readonly Zxid[][], a: num
   return (servers[a]!.at(-1) ?? 0) > (servers[b]!.at(-1) ?? 0);
 }
 
-test("whatever the plan, the learner has the leader's history after it", () => {
+test("after any sync plan, the learner has the leader's history", () => {
   fc.assert(
     fc.property(
       worlds,
@@ -189,7 +189,7 @@ function after(
   return [...kept, ...history.filter((zxid) => zxid > from)];
 }
 
-test("a learner that knows nothing of this history's epochs is never sent a part of it", () => {
+test("a learner from older epochs gets a snapshot, never a partial history, if the log on disk is not used", () => {
   const committed = leader(z("4:2"), stretch(4, 3, 9));
   for (const peer of ["3:9", "2:1", "1:0", "0:0"]) {
     const decided = planSync({ ...facts(committed), peer: z(peer), disk: false });
