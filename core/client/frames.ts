@@ -7,8 +7,8 @@ const LENGTH_BYTES = 4;
 const CAPACITY_FIRST = 64 * 1024;
 
 /**
- * `bytes[start..end)` is one frame's payload; with `owned` it is the handler's to keep, otherwise borrowed for this call.
- * Return false to drop the rest.
+ * `bytes[start..end)` is one frame's payload. With `owned` the handler may keep it; otherwise it is only valid during
+ * this call. Return false to drop the rest.
  */
 export type FrameHandler = (bytes: Uint8Array, start: number, end: number, owned: boolean) => boolean;
 
