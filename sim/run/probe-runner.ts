@@ -1,6 +1,6 @@
 /** What a run needs of the probes. They are passed in, so that the testing kit can run a scenario without loading them. */
-import { DiskTruth } from "../checkers/disk-truth.ts";
-import { Ensemble } from "../ensemble/ensemble.ts";
+import type { DiskTruth } from "../checkers/disk-truth.ts";
+import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { Micros } from "../base/time.ts";
 import type { ProbeName } from "../scenario/probe-names.ts";
 import type { ReportViolation } from "../base/report-violation.ts";

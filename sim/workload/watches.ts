@@ -2,7 +2,7 @@
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
 import type { Call, Rearmed } from "./history.ts";
-import { WATCHER_TYPES } from "./steps.ts";
+import type { WATCHER_TYPES } from "./steps.ts";
 
 export interface Watch {
   readonly kind: "data" | "exists" | "child" | "persistent" | "persistent recursive";

@@ -4,7 +4,7 @@ import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/checkers/invariants.ts";
 import type { Violation } from "../../sim/run/report.ts";
 import type { RunEvent } from "../../sim/timeline/event-log.ts";
-import { EventLog } from "../../sim/timeline/event-log.ts";
+import type { EventLog } from "../../sim/timeline/event-log.ts";
 import { answerOf, Operations } from "../../sim/timeline/operations.ts";
 import { errorOf } from "../../sim/workload/history.ts";
 import type { Timeline } from "../../sim/timeline/timeline.ts";
@@ -12,7 +12,7 @@ import { formatAct } from "../../sim/workload/steps.ts";
 import type { Item, Recording, StateChange } from "../recording.ts";
 import { lanesIn, markCauses } from "./causes.ts";
 import { HostItems } from "./hosts.ts";
-import { Probe } from "./probe.ts";
+import type { Probe } from "./probe.ts";
 import type { Change } from "./watches.ts";
 import { changesOf, watchItems } from "./watches.ts";
 
