@@ -1,6 +1,4 @@
-/**
- * Validates the kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything.
- */
+/** Validates the kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything. */
 import * as v from "valibot";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";

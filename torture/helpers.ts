@@ -2,7 +2,7 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment, Exclusive, World } from "../testing/index.ts";
 import type { SessionOptions } from "./adapter.ts";
-import type { Latch } from "./recipes.ts";
+import type { Held, Latch, Lock, Recipe } from "./recipes.ts";
 
 export const SESSION: Millis = 1000;
 
@@ -27,6 +27,20 @@ export function loseRequest(world: World, client: string, request: string, nth: 
       { kind: "cut", from: client, to: server, how: "reset" },
     );
   }
+}
+
+/** Acquires /lock in a new session, does `work`, releases the lock and closes the session. */
+export async function holdOnce(
+  world: World,
+  env: Environment,
+  lock: Recipe<Lock>,
+  work: (held: Held) => Promise<unknown>,
+): Promise<void> {
+  const mutex = await lock(env, "/lock", anyServer(world));
+  const held = await mutex.acquire();
+  await work(held);
+  await held.release();
+  await mutex.close();
 }
 
 /** Partitions a client from all servers. */

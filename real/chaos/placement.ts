@@ -127,9 +127,7 @@ export class Placer {
     return { ...this.#settings, ...(isEager && { containerCheck: EAGER_CONTAINER_CHECK }), seed, faults };
   }
 
-  /**
-   * Counts the faults that took effect (`acted`) in a run from {@link next}, and records the points of its recoveries.
-   */
+  /** Counts the faults that took effect (`acted`) in a run from {@link next}, and records the points of its recoveries. */
   learn(run: Recorded, acted: readonly Struck[]): void {
     const alignment = new Alignment(this.#baseline.recording, run.recording);
     for (const { fault, when } of acted) {

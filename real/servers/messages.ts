@@ -82,9 +82,7 @@ export function parseMessage(text: string): Message {
 export class ParentChannel implements FactListener {
   #points: readonly Point[] = [];
 
-  /**
-   * Reports that the modules are loaded, and blocks until the parent starts the server. Exits if the parent is gone.
-   */
+  /** Reports that the modules are loaded, and blocks until the parent starts the server. Exits if the parent is gone. */
   ready(): StartOptions {
     const answer = this.#ask("ready");
     if (answer === undefined) process.exit(0);

@@ -1,6 +1,4 @@
-/**
- * Status reports from a server to its parent process, over Node's IPC channel. The server stops when the channel closes.
- */
+/** Status reports from a server to its parent process, over Node's IPC channel. The server stops when the channel closes. */
 import type { Facts, RoleName } from "../../core/actor.ts";
 import type { RunningServer } from "../../net/server.ts";
 

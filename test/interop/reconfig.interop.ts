@@ -1,6 +1,4 @@
-/**
- * Adds and removes members while an ensemble serves, with Apache ZooKeeper 3.9 as leader, follower and joining member.
- */
+/** Adds and removes members while an ensemble serves, with Apache ZooKeeper 3.9 as leader, follower and joining member. */
 import { afterEach, expect, test } from "vitest";
 import type { ZooKeeper } from "../../core/client/index.ts";
 import { connect } from "../../net/client.ts";

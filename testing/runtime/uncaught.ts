@@ -9,9 +9,7 @@ export const UNCAUGHT: readonly string[] = ["unhandledRejection", "uncaughtExcep
 let activeRuns = 0;
 let release: () => void = () => {};
 
-/**
- * Active until the returned function is called. Other errors go to the previous listeners. Concurrent runs share this.
- */
+/** Active until the returned function is called. Other errors go to the previous listeners. Concurrent runs share this. */
 export function catchUncaught(): () => void {
   if (activeRuns++ === 0) {
     const releases = UNCAUGHT.map(listenFirst);

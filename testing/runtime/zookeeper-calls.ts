@@ -1,6 +1,4 @@
-/**
- * Finds the fault points of ZooKeeper calls by decoding a process's traffic, so that it works for any client library.
- */
+/** Finds the fault points of ZooKeeper calls by decoding a process's traffic, so that it works for any client library. */
 import type { Address, ConnId } from "../../core/actor.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";

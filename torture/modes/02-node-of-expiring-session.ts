@@ -4,7 +4,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying, NaiveLock } from "../naive-lock.ts";
 import type { Lock, Recipe } from "../recipes.ts";
-import { anyServer, SESSION } from "../helpers.ts";
+import { SESSION, holdOnce } from "../helpers.ts";
 
 export const nodeOfExpiringSession: Mode = mode({
   number: 2,
@@ -18,16 +18,14 @@ export const nodeOfExpiringSession: Mode = mode({
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
-      const contender = world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await holding.run(async () => {
-          if (name === "ann" && env.run === 1) contender.crash(50);
-          for (let remaining = 150; remaining > 0 && held.held; remaining--) await env.sleep(10);
-        });
-        await held.release();
-        await mutex.close();
-      });
+      const contender = world.process(name, (env) =>
+        holdOnce(world, env, lock, (held) =>
+          holding.run(async () => {
+            if (name === "ann" && env.run === 1) contender.crash(50);
+            for (let remaining = 150; remaining > 0 && held.held; remaining--) await env.sleep(10);
+          }),
+        ),
+      );
     }
   },
   plan: { faultPeriod: 3 * SESSION },

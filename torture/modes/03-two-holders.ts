@@ -2,7 +2,7 @@ import { exclusive } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer, isolate, SESSION } from "../helpers.ts";
+import { isolate, SESSION, holdOnce } from "../helpers.ts";
 
 export const twoHolders: Mode = mode({
   number: 3,
@@ -16,16 +16,14 @@ export const twoHolders: Mode = mode({
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await holding.run(async () => {
-          if (name === "ann") isolate(world, "ann", 2.5 * SESSION);
-          for (let remaining = 300; remaining > 0 && held.held; remaining--) await env.sleep(10);
-        });
-        await held.release();
-        await mutex.close();
-      });
+      world.process(name, (env) =>
+        holdOnce(world, env, lock, (held) =>
+          holding.run(async () => {
+            if (name === "ann") isolate(world, "ann", 2.5 * SESSION);
+            for (let remaining = 300; remaining > 0 && held.held; remaining--) await env.sleep(10);
+          }),
+        ),
+      );
     }
   },
 });

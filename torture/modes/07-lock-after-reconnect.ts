@@ -2,7 +2,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
 import { withoutWatchRestore } from "../naive-session.ts";
-import { anyServer, isolate } from "../helpers.ts";
+import { isolate, holdOnce } from "../helpers.ts";
 import { LIVENESS } from "../../testing/violation.ts";
 
 export const lockAfterReconnect: Mode = mode({
@@ -17,13 +17,7 @@ export const lockAfterReconnect: Mode = mode({
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     for (const name of ["ann", "bob", "carl"]) {
-      world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await env.sleep(300);
-        await held.release();
-        await mutex.close();
-      });
+      world.process(name, (env) => holdOnce(world, env, lock, () => env.sleep(300)));
     }
     await world.sleep(200);
     // The restart is shorter than the session timeout.

@@ -3,7 +3,7 @@ import type { SimulatedBackend } from "../../testing/backend/simulated.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer } from "../helpers.ts";
+import { holdOnce } from "../helpers.ts";
 
 const LAST = 2 ** 31 - 1;
 
@@ -21,13 +21,7 @@ export const sequenceOverflow: Mode = mode({
     (world.backend as SimulatedBackend).countFrom("/lock", LAST - 1);
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob", "carl", "dora"]) {
-      world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await holding.run(() => env.sleep(150));
-        await held.release();
-        await mutex.close();
-      });
+      world.process(name, (env) => holdOnce(world, env, lock, () => holding.run(() => env.sleep(150))));
       await world.sleep(100);
     }
   },

@@ -4,7 +4,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying, firstOf } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
-import { anyServer } from "../helpers.ts";
+import { holdOnce } from "../helpers.ts";
 import { NO_HERD } from "../properties.ts";
 
 const CONTENDERS = 12;
@@ -25,11 +25,7 @@ export const herdEffect: Mode = mode({
     await (await world.connect()).create("/lock");
     for (let index = 0; index < CONTENDERS; index++) {
       world.process(`client${index + 1}`, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await env.sleep(20);
-        await held.release();
-        await mutex.close();
+        await holdOnce(world, env, lock, () => env.sleep(20));
         if (notifications > 2 * CONTENDERS) {
           world.reportViolation(NO_HERD, `${notifications} notifications for at most ${CONTENDERS} releases`);
         }

@@ -2,7 +2,7 @@ import { exclusive } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { anyServer, SESSION } from "../helpers.ts";
+import { SESSION, holdOnce } from "../helpers.ts";
 
 export const pause: Mode = mode({
   number: 35,
@@ -17,16 +17,14 @@ export const pause: Mode = mode({
     // The grace period covers the first action after the pause, which only fencing can stop (mode 16).
     const holding = exclusive(world, "the lock", { grace: 10 });
     for (const name of ["ann", "bob"]) {
-      const contender = world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await holding.run(async () => {
-          if (name === "ann") contender.pause(1.5 * SESSION);
-          for (let remaining = 100; remaining > 0 && held.held; remaining--) await env.sleep(10);
-        });
-        await held.release();
-        await mutex.close();
-      });
+      const contender = world.process(name, (env) =>
+        holdOnce(world, env, lock, (held) =>
+          holding.run(async () => {
+            if (name === "ann") contender.pause(1.5 * SESSION);
+            for (let remaining = 100; remaining > 0 && held.held; remaining--) await env.sleep(10);
+          }),
+        ),
+      );
     }
   },
 });

@@ -4,7 +4,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
-import { anyServer } from "../helpers.ts";
+import { holdOnce } from "../helpers.ts";
 
 export const clockSkew: Mode = mode({
   number: 37,
@@ -18,15 +18,13 @@ export const clockSkew: Mode = mode({
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
-      world.process(name, async (env) => {
-        const mutex = await lock(env, "/lock", anyServer(world));
-        const held = await mutex.acquire();
-        await holding.run(async () => {
-          for (let remaining = 30; remaining > 0 && held.held; remaining--) await env.sleep(10);
-        });
-        await held.release();
-        await mutex.close();
-      });
+      world.process(name, (env) =>
+        holdOnce(world, env, lock, (held) =>
+          holding.run(async () => {
+            for (let remaining = 30; remaining > 0 && held.held; remaining--) await env.sleep(10);
+          }),
+        ),
+      );
       if (name === "bob") world.strike({ kind: "stepWall", host: name, by: 60_000 });
       await world.sleep(50);
     }

@@ -1,6 +1,4 @@
-/**
- * The workloads on which the two linearizability checkers are compared: random operations, and their correct replies.
- */
+/** The workloads on which the two linearizability checkers are compared: random operations, and their correct replies. */
 import { pick } from "../../../sim/base/random.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type {

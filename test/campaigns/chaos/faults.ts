@@ -1,6 +1,4 @@
-/**
- * The fault of each round: a sequence of fault records, with the progress expected in between. {@link settle} heals it.
- */
+/** The fault of each round: a sequence of fault records, with the progress expected in between. {@link settle} heals it. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Prng } from "../../../core/base/prng.ts";
 import { pick } from "../../../sim/base/random.ts";
@@ -80,201 +78,132 @@ function othersOf({ ensemble }: World, member: Member): readonly Member[] {
   return ensemble.members.filter((other) => other !== member);
 }
 
-const KILLS: readonly Fault[] = [
-  {
-    name: "kill the leader",
-    run: async (world) => {
-      await kill(world, await leaderOf(world));
-      await progress(world);
-    },
+const ROUNDS: Readonly<Record<string, Fault["run"]>> = {
+  async "kill the leader"(world) {
+    await kill(world, await leaderOf(world));
+    await progress(world);
   },
-  {
-    name: "kill a follower",
-    run: async (world) => {
-      await kill(world, await followerOf(world));
-      await progress(world);
-    },
+  async "kill a follower"(world) {
+    await kill(world, await followerOf(world));
+    await progress(world);
   },
-  {
-    name: "kill the leader, and the next one",
-    run: async (world) => {
-      const first = await leaderOf(world);
-      await kill(world, first);
-      const second = await world.ensemble.awaitLeader(SERVE_TIMEOUT, first);
-      first.launch(world.kindOf(first));
-      await delay(world.prng.below(500));
-      await kill(world, second);
-      await progress(world);
-    },
+  async "kill the leader, and the next one"(world) {
+    const first = await leaderOf(world);
+    await kill(world, first);
+    const second = await world.ensemble.awaitLeader(SERVE_TIMEOUT, first);
+    first.launch(world.kindOf(first));
+    await delay(world.prng.below(500));
+    await kill(world, second);
+    await progress(world);
   },
-  {
-    name: "kill leader and follower together",
-    votersMin: 5,
-    run: async (world) => {
-      const [leader, follower] = [await leaderOf(world), await followerOf(world)];
-      await kill(world, leader, follower);
-      await progress(world);
-    },
+  async "kill leader and follower together"(world) {
+    const [leader, follower] = [await leaderOf(world), await followerOf(world)];
+    await kill(world, leader, follower);
+    await progress(world);
   },
-  {
-    name: "kill a follower, and again while it catches up",
-    run: async (world) => {
-      const follower = await followerOf(world);
-      await kill(world, follower);
-      await progress(world);
-      follower.launch(world.kindOf(follower));
-      await delay(world.prng.below(600));
-      await kill(world, follower);
-      await progress(world);
-    },
+  async "kill a follower, and again while it catches up"(world) {
+    const follower = await followerOf(world);
+    await kill(world, follower);
+    await progress(world);
+    follower.launch(world.kindOf(follower));
+    await delay(world.prng.below(600));
+    await kill(world, follower);
+    await progress(world);
   },
-  { name: "kill all", run: (world) => kill(world, ...world.ensemble.members) },
-  {
-    name: "kill all but one",
-    run: async (world) => {
-      const spared = pick(world.prng, world.ensemble.members);
-      await kill(world, ...othersOf(world, spared));
-      await hold(world);
-    },
+  "kill all": (world) => kill(world, ...world.ensemble.members),
+  async "kill all but one"(world) {
+    const spared = pick(world.prng, world.ensemble.members);
+    await kill(world, ...othersOf(world, spared));
+    await hold(world);
   },
-  {
-    name: "stop the leader cleanly",
-    run: async (world) => {
-      await strike(world.ensemble, { kind: "stop", host: (await leaderOf(world)).name });
-      await progress(world);
-    },
+  async "stop the leader cleanly"(world) {
+    await strike(world.ensemble, { kind: "stop", host: (await leaderOf(world)).name });
+    await progress(world);
   },
-];
 
-const PAUSES: readonly Fault[] = [
-  {
-    name: "pause the leader until there is another",
-    run: async (world) => {
-      await pause(world, await leaderOf(world));
-      await progress(world);
-      await delay(world.prng.below(1000));
-    },
+  async "pause the leader until there is another"(world) {
+    await pause(world, await leaderOf(world));
+    await progress(world);
+    await delay(world.prng.below(1000));
   },
-  {
-    name: "pause a follower",
-    run: async (world) => {
-      await pause(world, await followerOf(world));
-      await progress(world);
-      await hold(world);
-    },
+  async "pause a follower"(world) {
+    await pause(world, await followerOf(world));
+    await progress(world);
+    await hold(world);
   },
-  {
-    name: "pause the leader for a moment",
-    run: async (world) => {
-      await pause(world, await leaderOf(world));
-      await hold(world);
-    },
+  async "pause the leader for a moment"(world) {
+    await pause(world, await leaderOf(world));
+    await hold(world);
   },
-  {
-    name: "pause all for a moment",
-    run: async (world) => {
-      for (const member of world.ensemble.members) await pause(world, member);
-      await hold(world);
-    },
+  async "pause all for a moment"(world) {
+    for (const member of world.ensemble.members) await pause(world, member);
+    await hold(world);
   },
-];
 
-const CUTS: readonly Fault[] = [
-  {
-    name: "cut the leader off from all servers",
-    run: async (world) => {
-      await isolate(world, await leaderOf(world));
-      await progress(world);
-      await delay(world.prng.below(1000));
-    },
+  async "cut the leader off from all servers"(world) {
+    await isolate(world, await leaderOf(world));
+    await progress(world);
+    await delay(world.prng.below(1000));
   },
-  {
-    name: "cut a follower off from all servers",
-    run: async (world) => {
-      await isolate(world, await followerOf(world));
-      await progress(world);
-      await hold(world);
-    },
+  async "cut a follower off from all servers"(world) {
+    await isolate(world, await followerOf(world));
+    await progress(world);
+    await hold(world);
   },
-  {
-    name: "cut the leader and one follower apart",
-    run: async (world) => {
-      await partition(world, (await leaderOf(world)).name, (await followerOf(world)).name);
-      await hold(world);
-    },
+  async "cut the leader and one follower apart"(world) {
+    await partition(world, (await leaderOf(world)).name, (await followerOf(world)).name);
+    await hold(world);
   },
-  {
-    name: "cut two followers apart",
-    run: async (world) => {
-      const leader = await leaderOf(world);
-      const [a, b] = othersOf(world, leader) as [Member, Member];
-      await partition(world, a.name, b.name);
-      await hold(world);
-    },
+  async "cut two followers apart"(world) {
+    const leader = await leaderOf(world);
+    const [a, b] = othersOf(world, leader) as [Member, Member];
+    await partition(world, a.name, b.name);
+    await hold(world);
   },
-  {
-    name: "cut all servers apart",
-    run: async (world) => {
-      for (const member of world.ensemble.members) await isolate(world, member);
-      await hold(world);
-    },
+  async "cut all servers apart"(world) {
+    for (const member of world.ensemble.members) await isolate(world, member);
+    await hold(world);
   },
-  {
-    name: "nothing from the leader arrives",
-    run: async (world) => {
-      const leader = await leaderOf(world);
-      for (const other of othersOf(world, leader)) await block(world, leader.name, other.name);
-      await hold(world);
-    },
+  async "nothing from the leader arrives"(world) {
+    const leader = await leaderOf(world);
+    for (const other of othersOf(world, leader)) await block(world, leader.name, other.name);
+    await hold(world);
   },
-  {
-    name: "nothing arrives at the leader",
-    run: async (world) => {
-      const leader = await leaderOf(world);
-      for (const other of othersOf(world, leader)) await block(world, other.name, leader.name);
-      await hold(world);
-    },
+  async "nothing arrives at the leader"(world) {
+    const leader = await leaderOf(world);
+    for (const other of othersOf(world, leader)) await block(world, other.name, leader.name);
+    await hold(world);
   },
-  {
-    name: "nothing from one follower arrives at the leader",
-    run: async (world) => {
-      await block(world, (await followerOf(world)).name, (await leaderOf(world)).name);
-      await hold(world);
-    },
+  async "nothing from one follower arrives at the leader"(world) {
+    await block(world, (await followerOf(world)).name, (await leaderOf(world)).name);
+    await hold(world);
   },
-];
 
-const NETWORK: readonly Fault[] = [
-  {
-    name: "break connections of the leader",
-    run: async (world) => {
-      const leader = await leaderOf(world);
-      for (const other of othersOf(world, leader)) {
-        if (world.prng.chance(2, 3)) await cut(world, leader.name, other.name);
-      }
-    },
+  async "break connections of the leader"(world) {
+    const leader = await leaderOf(world);
+    for (const other of othersOf(world, leader)) {
+      if (world.prng.chance(2, 3)) await cut(world, leader.name, other.name);
+    }
   },
-  {
-    name: "delay everything",
-    run: async (world) => {
-      const { ensemble, prng } = world;
-      for (const a of ensemble.members) {
-        for (const b of othersOf(world, a))
-          await strike(ensemble, { kind: "slow", from: a.name, to: b.name, by: prng.below(DELAY_MAX), lasts });
-      }
-      await hold(world);
-    },
+  async "delay everything"(world) {
+    const { ensemble, prng } = world;
+    for (const a of ensemble.members) {
+      for (const b of othersOf(world, a))
+        await strike(ensemble, { kind: "slow", from: a.name, to: b.name, by: prng.below(DELAY_MAX), lasts });
+    }
+    await hold(world);
   },
-  {
-    name: "cut clients off from one server",
-    run: async (world) => {
-      const { ensemble, prng } = world;
-      const member = pick(prng, ensemble.members);
-      await partition(world, CLIENTS, member.name);
-      await hold(world);
-      await cut(world, CLIENTS, member.name);
-    },
+  async "cut clients off from one server"(world) {
+    const { ensemble, prng } = world;
+    const member = pick(prng, ensemble.members);
+    await partition(world, CLIENTS, member.name);
+    await hold(world);
+    await cut(world, CLIENTS, member.name);
   },
-];
+};
 
-export const FAULTS: readonly Fault[] = [...KILLS, ...PAUSES, ...CUTS, ...NETWORK];
+export const FAULTS: readonly Fault[] = Object.entries(ROUNDS).map(([name, run]) => ({
+  name,
+  run,
+  ...(name === "kill leader and follower together" && { votersMin: 5 }),
+}));

@@ -184,9 +184,7 @@ function namesText(names: readonly (string | null)[] | null): string {
         .join(" ")}]`;
 }
 
-/**
- * In order, except for the entries that an `auth` entry may have expanded to, since a connection's ids are unordered.
- */
+/** In order, except for the entries that an `auth` entry may have expanded to, since a connection's ids are unordered. */
 function aclText(acl: readonly RawAcl[] | null): string {
   if (acl === null) return "null";
   const texts: string[] = [];

@@ -72,9 +72,7 @@ export const DEFAULTS: Settings = {
   preAllocSize: 64,
 };
 
-/**
- * An Apache server that is still starting may accept `srvr` and never answer, so it is asked again after this many ms.
- */
+/** An Apache server that is still starting may accept `srvr` and never answer, so it is asked again after this many ms. */
 const WORD_TIMEOUT = 500;
 
 export function repositoryPath(...parts: readonly string[]): string {
