@@ -6,6 +6,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { faultAt } from "../sim/faults/records.ts";
 
 const FAULT_AT = 600;
 const LASTS = 5000;
@@ -33,10 +34,12 @@ function writes(path: string, step: (i: number) => { readonly at: number; readon
 }
 
 const EVENTS = writes(LONG_PATH, () => ({ at: 510 }));
-const SLOW_HOLDER: ScheduledFault = {
-  when: { at: 500 },
-  fault: { kind: "slowReader", host: "client1", bytesPerMilli: 1, lasts: LASTS },
-};
+const SLOW_HOLDER: ScheduledFault = faultAt(500, {
+  kind: "slowReader",
+  host: "client1",
+  bytesPerMilli: 1,
+  lasts: LASTS,
+});
 
 /** Partitions `server`. The others see a reset at once. With `half`, the server itself sees none. */
 function isolate(server: string, how: "reset" | "half"): ScheduledFault[] {
@@ -48,10 +51,7 @@ function isolate(server: string, how: "reset" | "half"): ScheduledFault[] {
 
 /** The holder cannot take its session to another server. */
 function keepAt(server: string): ScheduledFault {
-  return {
-    when: { at: FAULT_AT },
-    fault: { kind: "partition", groups: [["client1"], othersOf(server)], lasts: LASTS },
-  };
+  return faultAt(FAULT_AT, { kind: "partition", groups: [["client1"], othersOf(server)], lasts: LASTS });
 }
 
 function othersOf(server: string): string[] {
@@ -76,10 +76,7 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
       name: "slow-client-when-session-expires",
       about: "A slow client's pings are lost while it is behind with its watch events. It is reset when it expires.",
       clients: [holder("server1"), contender(EVENTS)],
-      faults: [
-        SLOW_HOLDER,
-        { when: { at: FAULT_AT }, fault: { kind: "block", from: "client1", to: "server1", lasts: LASTS } },
-      ],
+      faults: [SLOW_HOLDER, faultAt(FAULT_AT, { kind: "block", from: "client1", to: "server1", lasts: LASTS })],
       calmAt: HEAL_AT,
     }),
     shows: ["session expired", "watch fired"],
@@ -93,7 +90,7 @@ export const DEAD_SESSIONS: readonly NamedScenario[] = [
       ensemble: { syncLimit: 3 },
       clients: [holder("server1"), contender(writes("/large", (i) => ({ at: FAULT_AT + 50 * i, data: 200 })))],
       faults: [
-        { when: { at: FAULT_AT }, fault: { kind: "slowReader", host: "server1", bytesPerMilli: 2, lasts: LASTS } },
+        faultAt(FAULT_AT, { kind: "slowReader", host: "server1", bytesPerMilli: 2, lasts: LASTS }),
         keepAt("server1"),
       ],
       calmAt: HEAL_AT,

@@ -2,6 +2,7 @@
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt } from "../sim/faults/records.ts";
 
 export const DISKS: readonly NamedScenario[] = [
   {
@@ -16,10 +17,7 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { at: 300 },
-          fault: { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 },
-        },
+        faultAt(300, { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 }),
       ],
     }),
     shows: [],
@@ -38,7 +36,7 @@ export const DISKS: readonly NamedScenario[] = [
           { at: 1000, op: "create", path: "/small" },
         ]),
       ],
-      faults: [{ when: { at: 300 }, fault: { kind: "diskFull", host: "server3", room: 1000, lasts: 1000 } }],
+      faults: [faultAt(300, { kind: "diskFull", host: "server3", room: 1000, lasts: 1000 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /small: OK"],
@@ -58,10 +56,10 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 300 } },
+        crashAt(400, "server3", { down: 300 }),
         // Corrupts the entry's length field.
-        { when: { at: 1500 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 88, mask: 1 } },
-        { when: { at: 1500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
+        faultAt(1500, { kind: "rot", host: "server1", name: "/log.", offset: 88, mask: 1 }),
+        crashAt(1500, "server1", { down: 100 }),
       ],
     }),
     shows: ["epoch changed", "SNAP", "repaired from a leader"],
@@ -80,10 +78,10 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 400 } },
-        { when: { at: 500 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } },
+        crashAt(300, "server2", { down: 400 }),
+        faultAt(500, { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 }),
+        crashAt(500, "server1", { down: 100 }),
+        crashAt(500, "server3", { down: 1500 }),
       ],
     }),
     shows: ["repaired from a leader"],
@@ -101,12 +99,9 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 400 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } },
-        {
-          when: { host: "server1", nth: 3, disk: "rename", name: "acceptedEpoch" },
-          fault: { kind: "crash", host: "server1", seed: 0, down: 100 },
-        },
+        faultAt(400, { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 }),
+        crashAt(500, "server3", { down: 100 }),
+        crashAt({ host: "server1", nth: 3, disk: "rename", name: "acceptedEpoch" }, "server1", { down: 100 }),
       ],
     }),
     shows: ["repaired from a leader"],
@@ -128,11 +123,8 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 200 } },
-        {
-          when: { at: 600 },
-          fault: { kind: "rot", host: "server1", name: "data/version-2/snapshot.100000003", offset: 100, mask: 1 },
-        },
+        crashAt(500, "server1", { down: 200 }),
+        faultAt(600, { kind: "rot", host: "server1", name: "data/version-2/snapshot.100000003", offset: 100, mask: 1 }),
       ],
     }),
     shows: ["broken snapshot passed over"],
@@ -150,16 +142,13 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1100 } },
+        crashAt(300, "server2", { down: 1100 }),
         // After this restart it has only the snapshot from a SNAP, and no log.
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } },
-        { when: { at: 800 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
-        {
-          when: { at: 850 },
-          fault: { kind: "diskError", host: "server1", verb: "readAt", name: "snapshot.", error: "io", times: 1 },
-        },
+        crashAt(500, "server1", { down: 50 }),
+        crashAt(800, "server1", { down: 100 }),
+        faultAt(850, { kind: "diskError", host: "server1", verb: "readAt", name: "snapshot.", error: "io", times: 1 }),
         // The remaining server, server2, lacks the write.
-        { when: { at: 800 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1700 } },
+        crashAt(800, "server3", { down: 1700 }),
       ],
     }),
     shows: ["SNAP", "epoch changed"],
@@ -177,17 +166,14 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 1 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
+        crashAt(1, "server1", { down: 600 }),
         // It has received a SNAP, and is about to remove its initial empty snapshot.
-        {
-          when: { host: "server1", disk: "rename", name: "/rewriting", nth: 1 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 50 },
-        },
-        { when: { at: 1000 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } },
-        {
-          when: { at: 1000 },
-          fault: { kind: "diskError", host: "server1", verb: "readAt", name: "snapshot.", error: "io", times: 1 },
-        },
+        crashAt({ host: "server1", disk: "rename", name: "/rewriting", nth: 1 }, "server1", {
+          power: "nothing",
+          down: 50,
+        }),
+        crashAt(1000, "server1", { down: 50 }),
+        faultAt(1000, { kind: "diskError", host: "server1", verb: "readAt", name: "snapshot.", error: "io", times: 1 }),
       ],
     }),
     shows: ["SNAP"],
@@ -199,11 +185,15 @@ export const DISKS: readonly NamedScenario[] = [
       about: "Writing the new epoch fails. The server does not acknowledge it until the write succeeds.",
       clients: [clientAt("server2", [{ at: 300, op: "create", path: "/kept" }])],
       faults: [
-        {
-          when: { at: 350 },
-          fault: { kind: "diskError", host: "server1", verb: "sync", name: "acceptedEpoch", error: "io", times: 1 },
-        },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1000 } },
+        faultAt(350, {
+          kind: "diskError",
+          host: "server1",
+          verb: "sync",
+          name: "acceptedEpoch",
+          error: "io",
+          times: 1,
+        }),
+        crashAt(400, "server3", { down: 1000 }),
       ],
     }),
     shows: ["epoch changed"],
@@ -222,8 +212,8 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 400 }, fault: { kind: "slowDisk", host: "server3", by: 500, lasts: 1000 } },
-        { when: { at: 550 }, fault: { kind: "crash", host: "server3", power: "nothing", seed: 0, down: 1200 } },
+        faultAt(400, { kind: "slowDisk", host: "server3", by: 500, lasts: 1000 }),
+        crashAt(550, "server3", { power: "nothing", down: 1200 }),
       ],
     }),
     shows: ["epoch changed"],
@@ -240,7 +230,7 @@ export const DISKS: readonly NamedScenario[] = [
           { at: 3100, op: "exists", path: "/a" },
         ]),
       ],
-      faults: [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "server1", down: 2200 } }],
+      faults: [faultAt(500, { kind: "loseDisk", host: "server1", down: 2200 })],
       calmAt: 3500,
     }),
     shows: ["SNAP"],
@@ -259,9 +249,9 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 400 } },
-        { when: { at: 500 }, fault: { kind: "loseDisk", host: "server1", down: 100 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } },
+        crashAt(300, "server2", { down: 400 }),
+        faultAt(500, { kind: "loseDisk", host: "server1", down: 100 }),
+        crashAt(500, "server3", { down: 1500 }),
       ],
     }),
     shows: ["repaired from a leader"],
@@ -281,9 +271,9 @@ export const DISKS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 700 } },
-        { when: { at: 1000 }, fault: { kind: "loseFiles", host: "server1", files: "logs", down: 100 } },
-        { when: { at: 1000 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1000 } },
+        crashAt(400, "server3", { down: 700 }),
+        faultAt(1000, { kind: "loseFiles", host: "server1", files: "logs", down: 100 }),
+        crashAt(1000, "server2", { down: 1000 }),
       ],
     }),
     shows: ["repaired from a leader"],
@@ -299,10 +289,7 @@ export const DISKS: readonly NamedScenario[] = [
           { at: 2000, op: "create", path: "/b" },
         ]),
       ],
-      faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 700 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 2400 } },
-      ],
+      faults: [crashAt(0, "server1", { down: 700 }), crashAt(500, "server3", { down: 2400 })],
     }),
     shows: ["epoch changed"],
     never: ["repaired from a leader"],

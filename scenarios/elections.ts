@@ -4,6 +4,7 @@
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 export const ELECTIONS: readonly NamedScenario[] = [
   {
@@ -16,12 +17,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           { at: 1000, op: "exists", path: "/a" },
         ]),
       ],
-      faults: [
-        {
-          when: { host: "server3", fact: "committed", nth: 2 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1000 },
-        },
-      ],
+      faults: [crashAt({ host: "server3", fact: "committed", nth: 2 }, "server3", { down: 1000 })],
     }),
     shows: ["write without an answer", "epoch changed"],
     told: ["client1 create /a: no answer", "client1 exists /a: OK"],
@@ -37,12 +33,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           { at: 1000, op: "exists", path: "/a" },
         ]),
       ],
-      faults: [
-        {
-          when: { host: "server3", fact: "proposed", nth: 2 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1000 },
-        },
-      ],
+      faults: [crashAt({ host: "server3", fact: "proposed", nth: 2 }, "server3", { down: 1000 })],
     }),
     shows: ["write without an answer", "epoch changed"],
     told: ["client1 create /a: no answer", "client1 exists /a: NONODE"],
@@ -57,10 +48,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           { at: 1500, op: "exists", path: "/kept" },
         ]),
       ],
-      faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server3", seed: 0, down: 700 } },
-        { when: { at: 900 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1200 } },
-      ],
+      faults: [crashAt(300, "server3", { down: 700 }), crashAt(900, "server2", { down: 1200 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /kept: OK", "client1 exists /kept: OK"],
@@ -93,20 +81,9 @@ export const ELECTIONS: readonly NamedScenario[] = [
         ),
       ],
       faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["client1", "server3"],
-              ["server1", "server2", "client2"],
-            ],
-            oneWay: false,
-            lasts: 1700,
-          },
-        },
+        partitionAt(400, ["client1", "server3"], ["server1", "server2", "client2"], { lasts: 1700 }),
         // On resuming it processes the queued requests before it notices the partition.
-        { when: { at: 450 }, fault: { kind: "pause", host: "server3", lasts: 1150 } },
+        faultAt(450, { kind: "pause", host: "server3", lasts: 1150 }),
       ],
     }),
     shows: ["epoch changed", "write without an answer"],
@@ -134,7 +111,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           { sessionTimeout: 600 },
         ),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "pause", host: "server3", lasts: 2000 } }],
+      faults: [faultAt(400, { kind: "pause", host: "server3", lasts: 2000 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 exists /meanwhile: OK"],
@@ -144,10 +121,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
       name: "restarted-server-joins",
       about: "A restarted server joins the current leader without a new election.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
-      faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
-        { when: { at: 700 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } },
-      ],
+      faults: [crashAt(400, "server1", { down: 100 }), crashAt(700, "server1", { down: 100 })],
     }),
     shows: ["DIFF"],
     never: ["epoch changed"],
@@ -164,10 +138,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           { at: 2500, op: "create", path: "/b" },
         ]),
       ],
-      faults: ["server3", "server4", "server5"].map((host, i) => ({
-        when: { at: 400 },
-        fault: { kind: "crash", host, seed: 0, down: 1500 + 400 * i },
-      })),
+      faults: ["server3", "server4", "server5"].map((host, i) => crashAt(400, host, { down: 1500 + 400 * i })),
     }),
     shows: ["epoch changed"],
     told: ["client1 create /b: OK"],
@@ -184,10 +155,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           steps: [400, 4500].map((at) => ({ at, op: "create", path: `/at-${at}` })),
         },
       ],
-      faults: ["server2", "server3"].map((host) => ({
-        when: { at: 500 },
-        fault: { kind: "crash", host, seed: 1, down: 3500 },
-      })),
+      faults: ["server2", "server3"].map((host) => crashAt(500, host, { seed: 1, down: 3500 })),
       calmAt: 5000,
     }),
     shows: ["read-only server", "client of a read-only server"],
@@ -199,10 +167,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
       about: "The leader can send but not receive. It steps down, and another server leads.",
       clients: [clientAt("server1", [{ at: 1500, op: "create", path: "/a" }])],
       faults: [
-        {
-          when: { at: 400 },
-          fault: { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: true, lasts: 2000 },
-        },
+        faultAt(400, { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: true, lasts: 2000 }),
       ],
     }),
     shows: ["leader without a quorum", "epoch changed"],
@@ -216,21 +181,18 @@ export const ELECTIONS: readonly NamedScenario[] = [
       voters: 5,
       clients: [clientAt("server1", [{ at: 1200, op: "create", path: "/a" }])],
       faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["server1", "server2"],
-              ["server2", "server3"],
-              ["server3", "server4"],
-              ["server4", "server5"],
-              ["server5", "server1"],
-            ],
-            oneWay: false,
-            lasts: 1500,
-          },
-        },
+        faultAt(400, {
+          kind: "partition",
+          groups: [
+            ["server1", "server2"],
+            ["server2", "server3"],
+            ["server3", "server4"],
+            ["server4", "server5"],
+            ["server5", "server1"],
+          ],
+          oneWay: false,
+          lasts: 1500,
+        }),
       ],
     }),
     shows: [],
@@ -247,10 +209,7 @@ export const ELECTIONS: readonly NamedScenario[] = [
           [400, 800, 1200, 1600, 2000].map((at) => ({ at, op: "create", path: "/n-", mode: "persistentSequential" })),
         ),
       ],
-      faults: ["server1", "server2", "server3"].map((host, i) => ({
-        when: { at: 500 + 500 * i },
-        fault: { kind: "stop", host },
-      })),
+      faults: ["server1", "server2", "server3"].map((host, i) => faultAt(500 + 500 * i, { kind: "stop", host })),
     }),
     shows: ["epoch changed"],
   },
@@ -261,8 +220,8 @@ export const ELECTIONS: readonly NamedScenario[] = [
       clients: [clientAt("server2", [{ at: 900, op: "create", path: "/a" }])],
       voters: 5,
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", power: "everything", seed: 0, down: Infinity } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server5", seed: 0, down: Infinity } },
+        crashAt(300, "server1", { power: "everything", down: Infinity }),
+        crashAt(400, "server5", { down: Infinity }),
       ],
     }),
     shows: ["epoch changed"],
@@ -275,8 +234,8 @@ export const ELECTIONS: readonly NamedScenario[] = [
       about: "An election message is corrupted. The receiver closes the connection and keeps listening.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
       faults: [
-        { when: { at: 399 }, fault: { kind: "garble", from: "server1", to: "server2", at: 0 } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1000 } },
+        faultAt(399, { kind: "garble", from: "server1", to: "server2", at: 0 }),
+        crashAt(400, "server3", { down: 1000 }),
       ],
     }),
     shows: ["epoch changed"],

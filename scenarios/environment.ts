@@ -3,6 +3,7 @@ import { FAST_NETWORK } from "../sim/world/network/network.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt } from "../sim/faults/records.ts";
 
 export const ENVIRONMENT: readonly NamedScenario[] = [
   {
@@ -17,7 +18,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
           { at: 1600, op: "create", path: "/b" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 2000 } }],
+      faults: [crashAt(400, "server3", { down: 2000 })],
     }),
     shows: ["observer", "epoch changed"],
     told: ["client1 create /a: OK", "client1 create /b: OK"],
@@ -33,10 +34,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
           { at: 2500, op: "create", path: "/b" },
         ]),
       ],
-      faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 1500 } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1500 } },
-      ],
+      faults: [crashAt(400, "server1", { down: 1500 }), crashAt(400, "server2", { down: 1500 })],
     }),
     shows: ["observer", "leader without a quorum"],
     told: ["client1 create /b: OK"],
@@ -57,8 +55,8 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
         ),
       ],
       faults: [
-        { when: { at: 500 }, fault: { kind: "stepWall", host: "server3", by: -3_600_000 } },
-        { when: { at: 1500 }, fault: { kind: "stepWall", host: "server3", by: 7_200_000 } },
+        faultAt(500, { kind: "stepWall", host: "server3", by: -3_600_000 }),
+        faultAt(1500, { kind: "stepWall", host: "server3", by: 7_200_000 }),
       ],
     }),
     shows: [],
@@ -70,7 +68,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
       about: "The network delivers a few bytes at a time. Election, SNAP and a write still succeed.",
       network: { ...FAST_NETWORK, segmentation: "bytes" },
       clients: [clientAt("server2", [{ at: 500, op: "create", path: "/a", data: 300 }])],
-      faults: [{ when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 800 } }],
+      faults: [crashAt(0, "server1", { down: 800 })],
     }),
     shows: ["SNAP"],
     told: ["client1 create /a: OK"],
@@ -80,7 +78,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
       name: "half-open-connection",
       about: "A follower's connection is left half-open. Its new connection replaces the old one at the leader.",
       clients: [clientAt("server2", [{ at: 1500, op: "create", path: "/a" }])],
-      faults: [{ when: { at: 400 }, fault: { kind: "cut", from: "server1", to: "server3", how: "half" } }],
+      faults: [faultAt(400, { kind: "cut", from: "server1", to: "server3", how: "half" })],
     }),
     shows: [],
     told: ["client1 create /a: OK"],
@@ -90,7 +88,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
       name: "server-changes-address",
       about: "A server restarts at a new address while DNS still has the old one.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
-      faults: [{ when: { at: 400 }, fault: { kind: "moveAddress", host: "server3", down: 100, stale: 1000 } }],
+      faults: [faultAt(400, { kind: "moveAddress", host: "server3", down: 100, stale: 1000 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /a: OK"],
@@ -109,8 +107,8 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 200 } },
-        { when: { at: 600 }, fault: { kind: "slowReader", host: "server1", bytesPerMilli: 20, lasts: 2000 } },
+        crashAt(500, "server1", { down: 200 }),
+        faultAt(600, { kind: "slowReader", host: "server1", bytesPerMilli: 20, lasts: 2000 }),
       ],
     }),
     shows: ["SNAP"],
@@ -124,7 +122,7 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
       about:
         "A server starts with another's myid. The ensemble continues, and the server joins once its myid is fixed.",
       clients: [clientAt("server2", [{ at: 1000, op: "create", path: "/a" }])],
-      faults: [{ when: { at: 400 }, fault: { kind: "twin", host: "server1", id: 2, lasts: 1500 } }],
+      faults: [faultAt(400, { kind: "twin", host: "server1", id: 2, lasts: 1500 })],
     }),
     shows: [],
     told: ["client1 create /a: OK"],
@@ -142,9 +140,9 @@ export const ENVIRONMENT: readonly NamedScenario[] = [
         },
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 6000 } },
-        { when: { at: 400 }, fault: { kind: "twin", host: "server2", id: 1, lasts: 1520 } },
-        { when: { at: 1650 }, fault: { kind: "slowDisk", host: "server3", by: 250, lasts: 1000 } },
+        crashAt(300, "server1", { down: 6000 }),
+        faultAt(400, { kind: "twin", host: "server2", id: 1, lasts: 1520 }),
+        faultAt(1650, { kind: "slowDisk", host: "server3", by: 250, lasts: 1000 }),
       ],
     }),
     shows: [],

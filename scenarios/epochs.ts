@@ -3,6 +3,7 @@ import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt } from "../sim/faults/records.ts";
 
 /** The zxid in the ACK of the second epoch's NEWLEADER. */
 const SECOND_EPOCH = 0x2_0000_0000;
@@ -20,17 +21,11 @@ export const EPOCHS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
+        crashAt(400, "server1", { down: 600 }),
+        crashAt(500, "server3", { down: 50 }),
         // Twice it is elected, writes its epoch, and crashes before another server learns of it.
-        {
-          when: { host: "server3", fact: "promised", value: 2, nth: 1 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 50 },
-        },
-        {
-          when: { host: "server3", fact: "promised", value: 3, nth: 1 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1000 },
-        },
+        crashAt({ host: "server3", fact: "promised", value: 2, nth: 1 }, "server3", { down: 50 }),
+        crashAt({ host: "server3", fact: "promised", value: 3, nth: 1 }, "server3", { down: 1000 }),
       ],
     }),
     shows: ["leader gave way to a promise"],
@@ -49,10 +44,9 @@ export const EPOCHS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [400, 1000].flatMap((at) =>
-        ["server1", "server2", "server3"].map((host) => ({
-          when: { at },
-          fault: { kind: "crash" as const, host, seed: 0, down: 50 },
-        })),
+        ["server1", "server2", "server3"].map((host) =>
+          faultAt(at, { kind: "crash" as const, host, seed: 0, down: 50 }),
+        ),
       ),
     }),
     shows: ["epoch changed"],
@@ -71,12 +65,12 @@ export const EPOCHS: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 400 } },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
-        {
-          when: { host: "server1", fact: "acknowledged", value: SECOND_EPOCH, nth: 1 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 100 },
-        },
+        crashAt(300, "server1", { down: 400 }),
+        crashAt(500, "server3", { down: 500 }),
+        crashAt({ host: "server1", fact: "acknowledged", value: SECOND_EPOCH, nth: 1 }, "server1", {
+          power: "nothing",
+          down: 100,
+        }),
       ],
     }),
     shows: ["epoch changed"],
@@ -92,11 +86,11 @@ export const EPOCHS: readonly NamedScenario[] = [
       disk: { ...FAST_DISK, sync: [5000, 7000] },
       clients: [clientAt("server5", [{ at: 600, op: "create", path: "/a" }])],
       faults: [
-        { when: { at: 400 }, fault: { kind: "crash", host: "server4", seed: 0, down: Infinity } },
-        { when: { at: 590 }, fault: { kind: "block", from: "server5", to: "server3", lasts: Infinity } },
+        crashAt(400, "server4", { down: Infinity }),
+        faultAt(590, { kind: "block", from: "server5", to: "server3", lasts: Infinity }),
         // The third ACK arrives after the second ACK's sender has truncated the txn.
-        { when: { at: 500 }, fault: { kind: "slow", from: "server2", to: "server5", by: 172, lasts: 500 } },
-        { when: { at: 710 }, fault: { kind: "crash", host: "server1", seed: 0, down: 10 } },
+        faultAt(500, { kind: "slow", from: "server2", to: "server5", by: 172, lasts: 500 }),
+        crashAt(710, "server1", { down: 10 }),
       ],
     }),
     shows: ["TRUNC"],
@@ -110,20 +104,14 @@ export const EPOCHS: readonly NamedScenario[] = [
       calmAt: 5000,
       clients: [{ steps: [{ at: 3000, op: "create", path: "/a" }] }],
       faults: [
-        { when: { at: 390 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1370 } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-        {
-          when: { host: "server3", fact: "promised", value: 2, nth: 1 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 50 },
-        },
-        {
-          when: { says: "LEADERINFO epoch 3", from: "server3", to: "server1", nth: 1 },
-          fault: { kind: "slowDisk", host: "server1", by: 200, lasts: 2000 },
-        },
-        {
-          when: { host: "server1", disk: "append", name: "acceptedEpoch", nth: 3 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1500 },
-        },
+        crashAt(390, "server2", { down: 1370 }),
+        crashAt(400, "server3", { down: 50 }),
+        crashAt({ host: "server3", fact: "promised", value: 2, nth: 1 }, "server3", { down: 50 }),
+        faultAt(
+          { says: "LEADERINFO epoch 3", from: "server3", to: "server1", nth: 1 },
+          { kind: "slowDisk", host: "server1", by: 200, lasts: 2000 },
+        ),
+        crashAt({ host: "server1", disk: "append", name: "acceptedEpoch", nth: 3 }, "server3", { down: 1500 }),
       ],
     }),
     shows: ["epoch changed"],

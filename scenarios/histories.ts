@@ -3,6 +3,7 @@ import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 /** The second txn of the first epoch, after the createSession. */
 const SECOND = 0x1_0000_0002;
@@ -19,12 +20,12 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server2", seed: 0, down: 500 } },
-        {
-          when: { host: "server1", fact: "acknowledged", value: SECOND, nth: 1 },
-          fault: { kind: "block", from: "server3", to: "server1", lasts: 300 },
-        },
-        { when: { at: 510 }, fault: { kind: "crash", host: "server3", seed: 0, down: Infinity } },
+        crashAt(300, "server2", { down: 500 }),
+        faultAt(
+          { host: "server1", fact: "acknowledged", value: SECOND, nth: 1 },
+          { kind: "block", from: "server3", to: "server1", lasts: 300 },
+        ),
+        crashAt(510, "server3", { down: Infinity }),
       ],
     }),
     shows: ["epoch changed"],
@@ -46,19 +47,8 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["client1", "server3"],
-              ["server1", "server2", "client2"],
-            ],
-            oneWay: false,
-            lasts: 1200,
-          },
-        },
-        { when: { at: 2000 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
+        partitionAt(400, ["client1", "server3"], ["server1", "server2", "client2"], { lasts: 1200 }),
+        crashAt(2000, "server3", { down: 50 }),
       ],
     }),
     shows: ["TRUNC"],
@@ -77,12 +67,7 @@ export const HISTORIES: readonly NamedScenario[] = [
           Array.from({ length: 20 }, (_, i) => ({ at: 500 + i, op: "create", path: `/n${i}` })),
         ),
       ],
-      faults: [
-        {
-          when: { host: "server1", fact: "logged", nth: 10 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1000 },
-        },
-      ],
+      faults: [crashAt({ host: "server1", fact: "logged", nth: 10 }, "server3", { down: 1000 })],
     }),
     shows: ["epoch changed", "write without an answer"],
     historic: "ZOOKEEPER-4541",
@@ -99,10 +84,7 @@ export const HISTORIES: readonly NamedScenario[] = [
           { at: 1300, op: "exists", path: "/missed" },
         ]),
       ],
-      faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
-        { when: { at: 600 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-      ],
+      faults: [crashAt(300, "server1", { down: 600 }), crashAt(600, "server3", { down: 50 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 exists /missed: OK"],
@@ -123,9 +105,9 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server4", seed: 0, down: 300 } },
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 900 } },
-        { when: { at: 800 }, fault: { kind: "crash", host: "server5", seed: 0, down: Infinity } },
+        crashAt(300, "server4", { down: 300 }),
+        crashAt(300, "server1", { down: 900 }),
+        crashAt(800, "server5", { down: Infinity }),
       ],
     }),
     shows: ["epoch changed"],
@@ -149,9 +131,9 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server5", seed: 0, down: 600 } },
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 900 } },
-        { when: { at: 900 }, fault: { kind: "crash", host: "server4", seed: 0, down: Infinity } },
+        crashAt(0, "server5", { down: 600 }),
+        crashAt(300, "server1", { down: 900 }),
+        crashAt(900, "server4", { down: Infinity }),
       ],
     }),
     shows: ["SNAP", "epoch changed"],
@@ -176,17 +158,11 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
-        { when: { at: 690 }, fault: { kind: "block", from: "server2", to: "server1", lasts: 100 } },
+        crashAt(0, "server3", { down: 500 }),
+        faultAt(690, { kind: "block", from: "server2", to: "server1", lasts: 100 }),
         // Only server3 has the write, and it returns after the others have established an epoch.
-        {
-          when: { host: "server3", fact: "logged", nth: 1 },
-          fault: { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 50 },
-        },
-        {
-          when: { host: "server3", fact: "logged", nth: 1 },
-          fault: { kind: "partition", groups: [["server3"], ["server1", "server2"]], oneWay: false, lasts: 1000 },
-        },
+        crashAt({ host: "server3", fact: "logged", nth: 1 }, "server2", { power: "nothing", down: 50 }),
+        partitionAt({ host: "server3", fact: "logged", nth: 1 }, ["server3"], ["server1", "server2"], { lasts: 1000 }),
       ],
     }),
     shows: ["SNAP", "TRUNC"],
@@ -206,22 +182,15 @@ export const HISTORIES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["client1", "server3"],
-              ["server1", "server2", "client2"],
-            ],
-            oneWay: false,
-            lasts: 1200,
-          },
-        },
-        {
-          when: { at: 400 },
-          fault: { kind: "diskError", host: "server3", verb: "append", name: "rewriting", error: "full", times: 1 },
-        },
+        partitionAt(400, ["client1", "server3"], ["server1", "server2", "client2"], { lasts: 1200 }),
+        faultAt(400, {
+          kind: "diskError",
+          host: "server3",
+          verb: "append",
+          name: "rewriting",
+          error: "full",
+          times: 1,
+        }),
       ],
     }),
     shows: ["TRUNC"],
@@ -235,11 +204,8 @@ export const HISTORIES: readonly NamedScenario[] = [
       about: "Two of three servers establish an epoch with no writes. The third discards the only write it has.",
       clients: [{ steps: [{ at: 3500, op: "create", path: "/a" }] }],
       faults: [
-        { when: { at: 1 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1500 } },
-        {
-          when: { says: "PROPOSAL", from: "server3", to: "server1", nth: 1 },
-          fault: { kind: "crash", host: "server1", seed: 0, down: 100 },
-        },
+        crashAt(1, "server2", { down: 1500 }),
+        crashAt({ says: "PROPOSAL", from: "server3", to: "server1", nth: 1 }, "server1", { down: 100 }),
         // The snapshot is lost in transit, and its sender stays down.
         ...[100, 2500].map((down, i) => ({
           when: { host: "server1", fact: "synced", nth: 2 } as const,
@@ -250,15 +216,11 @@ export const HISTORIES: readonly NamedScenario[] = [
           when: { host: "server1", fact: "adopted", value: 3, nth: 1 } as const,
           fault: { kind: "crash", host: i === 0 ? "server1" : "server2", seed: 0, down } as const,
         })),
-        ...["server1", "server2"].map((host) => ({
-          when: { at: 500 },
-          fault: { kind: "refuse", host, port: "client", how: "refused", lasts: 2500 } as const,
-        })),
+        ...["server1", "server2"].map((host) =>
+          faultAt(500, { kind: "refuse", host, port: "client", how: "refused", lasts: 2500 } as const),
+        ),
         // Two servers are a quorum, so the client gets its reply before the third returns.
-        {
-          when: { client: "client1", nth: 1, write: "answered" },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 100 },
-        },
+        crashAt({ client: "client1", nth: 1, write: "answered" }, "server3", { down: 100 }),
       ],
       calmAt: 5500,
     }),

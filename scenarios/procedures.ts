@@ -3,6 +3,7 @@ import type { ProcedureStep } from "../sim/scenario/procedure.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt } from "../sim/faults/records.ts";
 
 const THREE = ["server1", "server2", "server3"];
 const [OLD, OTHERS] = [THREE.slice(0, 1), THREE.slice(1)];
@@ -142,12 +143,7 @@ export const PROCEDURES: readonly NamedScenario[] = [
       name: "best-copy-killed-after-the-command",
       about: "The member with the best copy is killed as it is elected. The emptied members wait for it to return.",
       procedure: { kind: "lost-quorum", steps: [...FIRST_HISTORY, ...LOST_QUORUM] },
-      faults: [
-        {
-          when: { host: "server1", fact: "elected", nth: 2 },
-          fault: { kind: "crash", host: "server1", seed: 0, down: 2500 },
-        },
-      ],
+      faults: [crashAt({ host: "server1", fact: "elected", nth: 2 }, "server1", { down: 2500 })],
       calmAt: 10_000,
     }),
     shows: ["loss accepted"],

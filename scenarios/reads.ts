@@ -3,24 +3,19 @@ import type { ScheduledFault } from "../sim/faults/table.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 /** The other servers refuse new clients for 200 ms from `at`. */
 function onlyAt(server: string, at: number): ScheduledFault[] {
   const others = ["server1", "server2", "server3"].filter((name) => name !== server);
-  return others.map((host) => ({
-    when: { at },
-    fault: { kind: "refuse", host, port: "client", how: "refused", lasts: 200 },
-  }));
+  return others.map((host) => faultAt(at, { kind: "refuse", host, port: "client", how: "refused", lasts: 200 }));
 }
 
 /** The leader is partitioned and paused. When clients can reach it again, it is unaware that it was replaced. */
 const OLD_LEADER_COMES_BACK: readonly ScheduledFault[] = [
-  {
-    when: { at: 400 },
-    fault: { kind: "partition", groups: [["server1", "server2"], ["server3"]], oneWay: false, lasts: 1200 },
-  },
-  { when: { at: 450 }, fault: { kind: "pause", host: "server3", lasts: 510 } },
-  { when: { at: 450 }, fault: { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 } },
+  partitionAt(400, ["server1", "server2"], ["server3"], { lasts: 1200 }),
+  faultAt(450, { kind: "pause", host: "server3", lasts: 510 }),
+  faultAt(450, { kind: "refuse", host: "server3", port: "client", how: "refused", lasts: 490 }),
 ];
 
 export const READS: readonly NamedScenario[] = [
@@ -36,7 +31,7 @@ export const READS: readonly NamedScenario[] = [
         ]),
         clientAt("server2", [{ at: 500, op: "create", path: "/new", data: "here" }]),
       ],
-      faults: [{ when: { at: 490 }, fault: { kind: "block", from: "server3", to: "server1", lasts: 200 } }],
+      faults: [faultAt(490, { kind: "block", from: "server3", to: "server1", lasts: 200 })],
     }),
     shows: [],
     told: ["client1 exists /new: NONODE", 'client1 getData /new: "here"'],
@@ -98,10 +93,7 @@ export const READS: readonly NamedScenario[] = [
         // Both clients start at server1. The second can reconnect only to server2.
         ...onlyAt("server1", 0),
         ...onlyAt("server2", 490),
-        {
-          when: { at: 400 },
-          fault: { kind: "partition", groups: [["server2"], ["server1", "server3"]], oneWay: false, lasts: 1000 },
-        },
+        partitionAt(400, ["server2"], ["server1", "server3"], { lasts: 1000 }),
       ],
     }),
     shows: ["client of a newer state refused", "watch fired"],
@@ -118,17 +110,7 @@ export const READS: readonly NamedScenario[] = [
         ]),
         clientAt("server2", [{ at: 600, op: "setData", path: "/watched", data: "new" }]),
       ],
-      faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [["client1"], ["server1", "server2", "server3"]],
-            oneWay: false,
-            lasts: 600,
-          },
-        },
-      ],
+      faults: [partitionAt(400, ["client1"], ["server1", "server2", "server3"], { lasts: 600 })],
     }),
     shows: ["missed event told on return"],
     told: ["client1 hears that /watched has new data"],
@@ -150,7 +132,7 @@ export const READS: readonly NamedScenario[] = [
           { at: 1700, op: "setData", path: "/a/b", data: "x" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 2000 } }],
+      faults: [crashAt(400, "server3", { down: 2000 })],
     }),
     shows: ["epoch changed", "watch fired"],
     told: [
@@ -192,7 +174,7 @@ export const READS: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/q/n-", mode: "persistentSequential" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } }],
+      faults: [crashAt(400, "server3", { down: 500 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /q/n-: /q/n-0000000002"],
@@ -216,7 +198,7 @@ export const READS: readonly NamedScenario[] = [
           { pipeline: 10 },
         ),
       ],
-      faults: [{ when: { at: 390 }, fault: { kind: "slow", from: "server3", to: "server1", by: 50, lasts: 300 } }],
+      faults: [faultAt(390, { kind: "slow", from: "server3", to: "server1", by: 50, lasts: 300 })],
     }),
     shows: [],
     told: ['client1 getData /a: "one"', "client1 exists /b: NONODE", 'client1 getData /a: "two"'],

@@ -1,28 +1,26 @@
 /** Scenarios that lose the leader during a reconfiguration, while the set of voters is undecided. */
 import type { Millis } from "../core/actor.ts";
-import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
+import type { ScheduledFault } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withVote } from "./membership.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt, reset } from "../sim/faults/records.ts";
 
 function crash(when: When, host: string, down: Millis): ScheduledFault {
-  return { when, fault: { kind: "crash", host, power: "nothing", seed: 0, down } };
+  return crashAt(when, host, { power: "nothing", down });
 }
 function slowDisk(at: Millis, host: string, by: Millis): ScheduledFault {
-  return { when: { at }, fault: { kind: "slowDisk", host, by, lasts: 100 } };
-}
-function cut(from: string, to: string): Fault {
-  return { kind: "cut", from, to, how: "reset" };
+  return faultAt(at, { kind: "slowDisk", host, by, lasts: 100 });
 }
 /** Partitions `host` from the new voters, which include the leader, server3. */
 function cutOff(when: When, host: string): ScheduledFault[] {
   const groups = [[host], ["server3", "server4", "server5"]];
   return [
-    { when, fault: cut("server3", host) },
-    { when, fault: { kind: "partition", groups, oneWay: false, lasts: 2000 } },
+    { when, fault: reset("server3", host) },
+    faultAt(when, { kind: "partition", groups, oneWay: false, lasts: 2000 }),
   ];
 }
 /** These start after the first election, so that server3 leads. */
@@ -51,12 +49,7 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
           ],
         },
       ],
-      faults: [
-        {
-          when: { host: "server1", fact: "durable", value: 0x2_0000_0001, nth: 1 },
-          fault: { kind: "crash", host: "server1", seed: 0, down: 100 },
-        },
-      ],
+      faults: [crashAt({ host: "server1", fact: "durable", value: 0x2_0000_0001, nth: 1 }, "server1", { down: 100 })],
     }),
     shows: ["configuration activated", "epoch changed"],
     told: ["client1 create /a: OK"],
@@ -76,44 +69,28 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { host: "server4", fact: "role", value: 1, nth: 1 },
-          fault: { kind: "slowDisk", host: "server4", by: 60, lasts: 1000 },
-        },
-        {
-          when: { says: "COMMITANDACTIVATE", from: "server3", to: "server1", nth: 1 },
-          fault: { kind: "cut", from: "server3", to: "server1", how: "reset" },
-        },
-        {
-          when: { says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 1 },
-          fault: { kind: "cut", from: "server3", to: "server2", how: "reset" },
-        },
-        {
-          when: { says: "COMMITANDACTIVATE", from: "server3", nth: 1 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["server1", "server2"],
-              ["server3", "server5"],
-            ],
-            oneWay: false,
-            lasts: 3000,
-          },
-        },
-        {
-          when: { says: "COMMITANDACTIVATE", from: "server3", nth: 1 },
-          fault: { kind: "partition", groups: [["server1", "server2"], ["server4"]], oneWay: false, lasts: 1100 },
-        },
-        { when: { at: 410 }, fault: { kind: "crash", host: "server3", seed: 0, down: 5 } },
-        {
-          when: { host: "server5", fact: "committed", value: 0x2_0000_0001, nth: 1 },
-          fault: { kind: "crash", host: "server4", power: "nothing", seed: 0, down: 800 },
-        },
-        {
-          when: { at: 1500 },
-          fault: { kind: "partition", groups: [["server4"], ["server3", "server5"]], oneWay: false, lasts: 1900 },
-        },
-        { when: { at: 1500 }, fault: { kind: "slow", from: "server4", to: "server2", by: 5, lasts: 1900 } },
+        faultAt(
+          { host: "server4", fact: "role", value: 1, nth: 1 },
+          { kind: "slowDisk", host: "server4", by: 60, lasts: 1000 },
+        ),
+        faultAt({ says: "COMMITANDACTIVATE", from: "server3", to: "server1", nth: 1 }, reset("server3", "server1")),
+        faultAt({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 1 }, reset("server3", "server2")),
+        partitionAt(
+          { says: "COMMITANDACTIVATE", from: "server3", nth: 1 },
+          ["server1", "server2"],
+          ["server3", "server5"],
+          { lasts: 3000 },
+        ),
+        partitionAt({ says: "COMMITANDACTIVATE", from: "server3", nth: 1 }, ["server1", "server2"], ["server4"], {
+          lasts: 1100,
+        }),
+        crashAt(410, "server3", { down: 5 }),
+        crashAt({ host: "server5", fact: "committed", value: 0x2_0000_0001, nth: 1 }, "server4", {
+          power: "nothing",
+          down: 800,
+        }),
+        partitionAt(1500, ["server4"], ["server3", "server5"], { lasts: 1900 }),
+        faultAt(1500, { kind: "slow", from: "server4", to: "server2", by: 5, lasts: 1900 }),
       ],
     }),
     shows: ["configuration activated", "epoch changed"],
@@ -135,13 +112,10 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "slow", from: "server4", to: "server3", by: 40, lasts: 1000 } },
-        { when: { at: 320 }, fault: { kind: "cut", from: "server4", to: "server3", how: "reset" } },
-        {
-          when: { host: "server4", fact: "role", value: 0, nth: 3 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 1500 },
-        },
-        { when: { at: 1200 }, fault: { kind: "crash", host: "server4", seed: 0, down: 50 } },
+        faultAt(300, { kind: "slow", from: "server4", to: "server3", by: 40, lasts: 1000 }),
+        faultAt(320, reset("server4", "server3")),
+        crashAt({ host: "server4", fact: "role", value: 0, nth: 3 }, "server3", { down: 1500 }),
+        crashAt(1200, "server4", { down: 50 }),
       ],
     }),
     shows: ["configuration activated", "epoch changed"],
@@ -162,7 +136,7 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
           { at: 1200, op: "reconfig", leaving: "1" },
         ]),
       ],
-      faults: [{ when: { at: 1600 }, fault: { kind: "cut", from: "server1", to: "server2", how: "reset" } }],
+      faults: [faultAt(1600, reset("server1", "server2"))],
     }),
     shows: ["configuration activated"],
     told: ["client1 reconfig: OK"],
@@ -223,11 +197,11 @@ export const RECONFIGURATION_FAILOVER: readonly NamedScenario[] = [
       ],
       faults: [
         ...LATE,
-        { when: { at: 1295 }, fault: cut("server3", "server1") },
-        {
-          when: { says: "LEADING", from: "server3", to: "server1", nth: 1 },
-          fault: { kind: "slow", from: "server1", to: "server3", by: 15, lasts: 3000 },
-        },
+        { when: { at: 1295 }, fault: reset("server3", "server1") },
+        faultAt(
+          { says: "LEADING", from: "server3", to: "server1", nth: 1 },
+          { kind: "slow", from: "server1", to: "server3", by: 15, lasts: 3000 },
+        ),
         ...cutOff({ says: "COMMITANDACTIVATE", from: "server3", to: "server2", nth: 2 }, "server2"),
         ...cutOff({ host: "server1", disk: "rename", name: "snapshot.1000", nth: 1 }, "server1"),
       ],

@@ -4,6 +4,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import { ENABLED, withoutVote, withVote } from "./membership.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt } from "../sim/faults/records.ts";
 
 export const RECONFIGURATION: readonly NamedScenario[] = [
   {
@@ -19,10 +20,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      faults: ["server1", "server2", "server3"].map((host) => ({
-        when: { at: 800 },
-        fault: { kind: "crash", host, seed: 0, down: 1500 },
-      })),
+      faults: ["server1", "server2", "server3"].map((host) => crashAt(800, host, { down: 1500 })),
     }),
     shows: ["configuration activated"],
     told: ["client1 reconfig: OK", "client1 create /a: OK"],
@@ -39,7 +37,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      faults: [{ when: { at: 800 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } }],
+      faults: [crashAt(800, "server3", { down: 1500 })],
     }),
     shows: ["observer", "configuration activated", "epoch changed"],
     told: ["client1 reconfig: OK", "client1 create /a: OK"],
@@ -71,12 +69,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      faults: [
-        {
-          when: { host: "server4", fact: "logged", nth: 2 },
-          fault: { kind: "crash", host: "server5", seed: 0, down: 1000 },
-        },
-      ],
+      faults: [crashAt({ host: "server4", fact: "logged", nth: 2 }, "server5", { down: 1000 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /a: OK"],
@@ -116,7 +109,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
         ]),
       ],
       // The delay makes the leader still see server2 as a follower.
-      faults: [{ when: { at: 300 }, fault: { kind: "slow", from: "server2", to: "server3", by: 50, lasts: 1000 } }],
+      faults: [faultAt(300, { kind: "slow", from: "server2", to: "server3", by: 50, lasts: 1000 })],
     }),
     shows: ["configuration activated"],
     told: ["client1 reconfig: OK", "client1 reconfig: NEWCONFIGNOQUORUM", "client1 create /a: OK"],
@@ -137,19 +130,15 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server3", seed: 0, down: 200 } },
+        crashAt(300, "server3", { down: 200 }),
         // server3 misses the write, takes part in one more election, and then stays down.
-        { when: { at: 1000 }, fault: { kind: "pause", host: "server3", lasts: 300 } },
-        { when: { at: 1025 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
-        {
-          when: { host: "server3", fact: "elected", nth: 3 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 6000 },
-        },
-        { when: { at: 1026 }, fault: { kind: "crash", host: "server2", seed: 0, down: 50 } },
-        ...["server4", "server5"].map((host) => ({
-          when: { host: "server2", fact: "established", value: 3, nth: 1 } as const,
-          fault: { kind: "crash", host, power: "nothing", seed: 0, down: 300 } as const,
-        })),
+        faultAt(1000, { kind: "pause", host: "server3", lasts: 300 }),
+        crashAt(1025, "server3", { down: 500 }),
+        crashAt({ host: "server3", fact: "elected", nth: 3 }, "server3", { down: 6000 }),
+        crashAt(1026, "server2", { down: 50 }),
+        ...["server4", "server5"].map((host) =>
+          crashAt({ host: "server2", fact: "established", value: 3, nth: 1 }, host, { power: "nothing", down: 300 }),
+        ),
       ],
     }),
     shows: ["configuration activated", "epoch changed"],
@@ -169,17 +158,17 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 390 }, fault: { kind: "crash", host: "server2", seed: 0, down: 600 } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
+        crashAt(390, "server2", { down: 600 }),
+        crashAt(400, "server3", { down: 50 }),
         // Twice it accepts an epoch that no other server learns of; the others establish the one before.
         ...[50, 1500].map((down, i) => ({
           when: { host: "server3", fact: "promised", value: 2 + i, nth: 1 } as const,
           fault: { kind: "crash", host: "server3", seed: 0, down } as const,
         })),
-        {
-          when: { host: "server3", fact: "elected", value: 2, nth: 1 },
-          fault: { kind: "slow", from: "server2", to: "server3", by: 300, lasts: 1500 },
-        },
+        faultAt(
+          { host: "server3", fact: "elected", value: 2, nth: 1 },
+          { kind: "slow", from: "server2", to: "server3", by: 300, lasts: 1500 },
+        ),
       ],
     }),
     shows: ["configuration activated", "epoch changed"],
@@ -198,14 +187,15 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        ...["server1", "server2"].map((to) => ({
-          when: { says: "PROPOSAL 1:2", from: "server3", to, nth: 1 },
-          fault: { kind: "cut", from: "server3", to, how: "reset" } as const,
-        })),
-        {
-          when: { host: "server3", fact: "durable", value: 0x1_0000_0002, nth: 1 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 100 },
-        },
+        ...["server1", "server2"].map((to) =>
+          faultAt({ says: "PROPOSAL 1:2", from: "server3", to, nth: 1 }, {
+            kind: "cut",
+            from: "server3",
+            to,
+            how: "reset",
+          } as const),
+        ),
+        crashAt({ host: "server3", fact: "durable", value: 0x1_0000_0002, nth: 1 }, "server3", { down: 100 }),
       ],
     }),
     shows: ["epoch changed"],
@@ -221,7 +211,7 @@ export const RECONFIGURATION: readonly NamedScenario[] = [
           { at: 1500, op: "create", path: "/a" },
         ]),
       ],
-      faults: [{ when: { at: 800 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } }],
+      faults: [crashAt(800, "server3", { down: 1500 })],
     }),
     shows: ["epoch changed"],
     never: ["configuration activated"],

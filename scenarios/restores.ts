@@ -4,6 +4,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 /** /kept is in the backup, and /undone is not. */
 const BACKUP: readonly Step[] = [
@@ -33,7 +34,7 @@ export const RESTORES: readonly NamedScenario[] = [
       clients: [
         clientAt("server1", [...BACKUP, { at: 1200, op: "reconnect", to: "server1" }, { at: 1500, op: "restore" }]),
       ],
-      faults: [{ when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1500 } }],
+      faults: [crashAt(500, "server3", { down: 1500 })],
     }),
     shows: ["restored"],
   },
@@ -49,11 +50,13 @@ export const RESTORES: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { host: "server1", nth: 1, disk: "remove", name: "rewriting.tmp" },
-          fault: { kind: "partition", groups: [["server1"], ["server2", "server3"]], oneWay: false, lasts: 2000 },
-        },
-        { when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 2000 } },
+        partitionAt(
+          { host: "server1", nth: 1, disk: "remove", name: "rewriting.tmp" },
+          ["server1"],
+          ["server2", "server3"],
+          { lasts: 2000 },
+        ),
+        crashAt(600, "server1", { down: 2000 }),
       ],
       calmAt: 4000,
     }),
@@ -75,10 +78,10 @@ export const RESTORES: readonly NamedScenario[] = [
       ],
       disk: { ...FAST_DISK, sync: [5000, 8000] },
       faults: [
-        {
-          when: { host: "server1", nth: 1, disk: "append", name: "snapshot.2" },
-          fault: { kind: "pause", host: "server3", lasts: 2500 },
-        },
+        faultAt(
+          { host: "server1", nth: 1, disk: "append", name: "snapshot.2" },
+          { kind: "pause", host: "server3", lasts: 2500 },
+        ),
       ],
       calmAt: 4000,
     }),

@@ -2,6 +2,7 @@
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt } from "../sim/faults/records.ts";
 
 export const SESSIONS: readonly NamedScenario[] = [
   {
@@ -46,7 +47,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           ],
         },
       ],
-      faults: [{ when: { at: 500 }, fault: { kind: "slow", from: "server2", to: "server3", by: 200, lasts: 500 } }],
+      faults: [faultAt(500, { kind: "slow", from: "server2", to: "server3", by: 200, lasts: 500 })],
     }),
     shows: ["session moved", "write without an answer"],
     told: ["client1 create /late: no answer", "client1 exists /late: NONODE"],
@@ -61,7 +62,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { at: 1500, op: "exists", path: "/mine" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 2000 } }],
+      faults: [crashAt(400, "server3", { down: 2000 })],
     }),
     shows: ["epoch changed", "session moved"],
     told: ["client1 exists /mine: OK"],
@@ -78,13 +79,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { at: 5000, op: "exists", path: "/mine" },
         ]),
       ],
-      faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
-        {
-          when: { at: 2000 },
-          fault: { kind: "partition", groups: [["client1"], ["server2"]], oneWay: false, lasts: 4000 },
-        },
-      ],
+      faults: [crashAt(500, "server3", { down: 500 }), partitionAt(2000, ["client1"], ["server2"], { lasts: 4000 })],
       calmAt: 7000,
     }),
     shows: ["epoch changed", "session moved"],
@@ -127,12 +122,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { sessionTimeout: 600, pipeline: 18 },
         ),
       ],
-      faults: [
-        {
-          when: { at: 1000 },
-          fault: { kind: "narrow", from: "server1", to: "server3", bytesPerMilli: 2, lasts: 2500 },
-        },
-      ],
+      faults: [faultAt(1000, { kind: "narrow", from: "server1", to: "server3", bytesPerMilli: 2, lasts: 2500 })],
       calmAt: 5000,
     }),
     shows: [],
@@ -151,7 +141,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { at: 700, op: "exists", path: "/late" },
         ]),
       ],
-      faults: [{ when: { at: 390 }, fault: { kind: "slow", from: "server1", to: "server3", by: 150, lasts: 100 } }],
+      faults: [faultAt(390, { kind: "slow", from: "server1", to: "server3", by: 150, lasts: 100 })],
     }),
     shows: ["session moved"],
     told: ["client1 create /late: no answer", "client1 create /next: OK", "client1 exists /late: NONODE"],
@@ -165,7 +155,7 @@ export const SESSIONS: readonly NamedScenario[] = [
         clientAt("server1", [{ at: 510, op: "create", path: "/late", mode: "ephemeral" }], { sessionTimeout: 200 }),
         clientAt("server2", [{ at: 1500, op: "exists", path: "/late" }]),
       ],
-      faults: [{ when: { at: 500 }, fault: { kind: "block", from: "server1", to: "server3", lasts: 450 } }],
+      faults: [faultAt(500, { kind: "block", from: "server1", to: "server3", lasts: 450 })],
     }),
     shows: ["session expired"],
     told: ["client2 exists /late: NONODE"],
@@ -187,10 +177,7 @@ export const SESSIONS: readonly NamedScenario[] = [
         ),
         clientAt("server1", [{ at: 2500, op: "exists", path: "/mine" }]),
       ],
-      faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server3", seed: 0, down: 500 } },
-        { when: { at: 890 }, fault: { kind: "crash", host: "server2", seed: 0, down: 1000 } },
-      ],
+      faults: [crashAt(0, "server3", { down: 500 }), crashAt(890, "server2", { down: 1000 })],
     }),
     shows: ["SNAP", "epoch changed", "session expired"],
     told: ["client2 exists /mine: NONODE"],
@@ -211,7 +198,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { at: 1300, op: "exists", path: "/mine" },
         ]),
       ],
-      faults: [{ when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 100 } }],
+      faults: [crashAt(600, "server1", { down: 100 })],
     }),
     shows: [],
     told: ["client2 exists /mine: NONODE"],
@@ -232,7 +219,7 @@ export const SESSIONS: readonly NamedScenario[] = [
           { at: 1400, op: "exists", path: "/mine" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } }],
+      faults: [crashAt(400, "server1", { down: 500 })],
     }),
     shows: [],
     told: ["client1 closeSession: OK", "client2 exists /mine: NONODE"],

@@ -3,6 +3,7 @@ import { FAST_DISK } from "../sim/world/disk/disk.ts";
 import { scenario } from "../sim/scenario/scenario.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt } from "../sim/faults/records.ts";
 
 export const STORAGE: readonly NamedScenario[] = [
   {
@@ -15,10 +16,13 @@ export const STORAGE: readonly NamedScenario[] = [
           { at: 1500, op: "exists", path: "/kept" },
         ]),
       ],
-      faults: [1, 2, 3].map((id) => ({
-        when: { host: "server3", fact: "committed", nth: 2 },
-        fault: { kind: "crash", host: `server${id}`, power: "nothing", seed: 1, down: 100 * id },
-      })),
+      faults: [1, 2, 3].map((id) =>
+        crashAt({ host: "server3", fact: "committed", nth: 2 }, `server${id}`, {
+          power: "nothing",
+          seed: 1,
+          down: 100 * id,
+        }),
+      ),
     }),
     shows: ["write without an answer", "epoch changed"],
     told: ["client1 create /kept: no answer", "client1 exists /kept: OK"],
@@ -41,17 +45,11 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 600 } },
-        { when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 0, down: 1000 } },
+        crashAt(300, "server1", { down: 600 }),
+        crashAt(700, "server3", { down: 1000 }),
         // server1 has the newest epoch, so it wins the election against server3 and must have the committed writes.
-        {
-          when: { host: "server1", fact: "adopted", value: 2, nth: 1 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 1000 },
-        },
-        {
-          when: { host: "server1", fact: "adopted", value: 2, nth: 1 },
-          fault: { kind: "crash", host: "server2", seed: 0, down: 5000 },
-        },
+        crashAt({ host: "server1", fact: "adopted", value: 2, nth: 1 }, "server1", { power: "nothing", down: 1000 }),
+        crashAt({ host: "server1", fact: "adopted", value: 2, nth: 1 }, "server2", { down: 5000 }),
       ],
     }),
     shows: ["epoch changed"],
@@ -76,22 +74,10 @@ export const STORAGE: readonly NamedScenario[] = [
       ],
       faults: [
         // Only the leader logs its proposal. It then leads again with server1.
-        {
-          when: { host: "server3", fact: "proposed", nth: 2 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 600 },
-        },
-        {
-          when: { host: "server3", fact: "proposed", nth: 2 },
-          fault: { kind: "crash", host: "server2", power: "nothing", seed: 0, down: 1400 },
-        },
-        {
-          when: { host: "server3", fact: "established", nth: 2 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 1000 },
-        },
-        {
-          when: { host: "server3", fact: "established", nth: 2 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: Infinity },
-        },
+        crashAt({ host: "server3", fact: "proposed", nth: 2 }, "server1", { power: "nothing", down: 600 }),
+        crashAt({ host: "server3", fact: "proposed", nth: 2 }, "server2", { power: "nothing", down: 1400 }),
+        crashAt({ host: "server3", fact: "established", nth: 2 }, "server1", { power: "nothing", down: 1000 }),
+        crashAt({ host: "server3", fact: "established", nth: 2 }, "server3", { down: Infinity }),
       ],
     }),
     shows: ["epoch changed"],
@@ -111,12 +97,12 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 250 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        { when: { at: 300 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } },
-        {
-          when: { host: "server1", disk: "append", name: "currentEpoch", nth: 3 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 100 },
-        },
+        crashAt(250, "server1", { down: 500 }),
+        crashAt(300, "server3", { down: 100 }),
+        crashAt({ host: "server1", disk: "append", name: "currentEpoch", nth: 3 }, "server1", {
+          power: "nothing",
+          down: 100,
+        }),
       ],
     }),
     shows: ["synchronisation broken off", "epoch changed"],
@@ -137,10 +123,11 @@ export const STORAGE: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { host: "server1", disk: "append", name: "/log.", nth: 2 },
-          fault: { kind: "crash", host: "server1", power: "prefix", seed: 1, down: 300 },
-        },
+        crashAt({ host: "server1", disk: "append", name: "/log.", nth: 2 }, "server1", {
+          power: "prefix",
+          seed: 1,
+          down: 300,
+        }),
       ],
     }),
     shows: ["torn tail recovered"],
@@ -162,7 +149,7 @@ export const STORAGE: readonly NamedScenario[] = [
           { at: 1600, op: "getChildren", path: "/" },
         ]),
       ],
-      faults: [{ when: { at: 600 }, fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 300 } }],
+      faults: [crashAt(600, "server1", { power: "nothing", down: 300 })],
     }),
     shows: [],
     told: ["client1 getChildren /: a, b, c, zookeeper"],
@@ -179,7 +166,7 @@ export const STORAGE: readonly NamedScenario[] = [
           Array.from({ length: 30 }, (_, i) => ({ at: 300 + i, op: "create", path: `/n${i}` })),
         ),
       ],
-      faults: [{ when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } }],
+      faults: [crashAt(600, "server1", { down: 50 })],
     }),
     shows: [],
     historic: "ZOOKEEPER-3127",
@@ -204,7 +191,7 @@ export const STORAGE: readonly NamedScenario[] = [
           { at: 1100, op: "exists", path: "/a" },
         ]),
       ],
-      faults: [{ when: { at: 400 }, fault: { kind: "crash", host: "server1", seed: 0, down: 200 } }],
+      faults: [crashAt(400, "server1", { down: 200 })],
     }),
     shows: ["multi refused"],
     told: ["client1 exists /a: NONODE"],

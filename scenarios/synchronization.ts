@@ -4,6 +4,7 @@ import { scenario } from "../sim/scenario/scenario.ts";
 import type { Step } from "../sim/workload/steps.ts";
 import { clientAt } from "./client-at.ts";
 import type { NamedScenario } from "./named-scenario.ts";
+import { crashAt, faultAt, partitionAt, reset } from "../sim/faults/records.ts";
 
 export const SYNCHRONIZATION: readonly NamedScenario[] = [
   {
@@ -19,20 +20,7 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
           { at: 2400, op: "exists", path: "/alone" },
         ]),
       ],
-      faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["client1", "server3"],
-              ["server1", "server2", "client2"],
-            ],
-            oneWay: false,
-            lasts: 1600,
-          },
-        },
-      ],
+      faults: [partitionAt(400, ["client1", "server3"], ["server1", "server2", "client2"], { lasts: 1600 })],
     }),
     shows: ["leader without a quorum", "epoch changed", "TRUNC", "write without an answer"],
     told: ["client2 exists /together: OK", "client2 exists /alone: NONODE"],
@@ -57,19 +45,8 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { at: 400 },
-          fault: {
-            kind: "partition",
-            groups: [
-              ["client1", "server3"],
-              ["server1", "server2", "client2"],
-            ],
-            oneWay: false,
-            lasts: 1400,
-          },
-        },
-        { when: { at: 2300 }, fault: { kind: "crash", host: "server3", power: "nothing", seed: 1, down: 50 } },
+        partitionAt(400, ["client1", "server3"], ["server1", "server2", "client2"], { lasts: 1400 }),
+        crashAt(2300, "server3", { power: "nothing", seed: 1, down: 50 }),
       ],
     }),
     shows: ["TRUNC"],
@@ -93,9 +70,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 1200 } },
+        crashAt(0, "server1", { down: 1200 }),
         // The restart empties its in-memory log of commits.
-        { when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
+        crashAt(700, "server3", { down: 50 }),
       ],
     }),
     shows: ["SNAP"],
@@ -119,10 +96,7 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
           { at: 1600, op: "getChildren", path: "/" },
         ]),
       ],
-      faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 700 } },
-        { when: { at: 900 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-      ],
+      faults: [crashAt(500, "server1", { down: 700 }), crashAt(900, "server3", { down: 50 })],
     }),
     shows: ["history from the log on disk"],
     told: ["client1 getChildren /: first, known, second, third, zookeeper"],
@@ -141,12 +115,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        {
-          when: { at: 500 },
-          fault: { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 100, lasts: 600 },
-        },
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 200 } },
-        { when: { at: 900 }, fault: { kind: "cut", from: "server3", to: "server1", how: "reset" } },
+        faultAt(500, { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 100, lasts: 600 }),
+        crashAt(500, "server1", { down: 200 }),
+        faultAt(900, reset("server3", "server1")),
       ],
     }),
     shows: ["SNAP", "synchronisation broken off"],
@@ -165,12 +136,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        {
-          when: { host: "server1", disk: "append", name: "snapshot.1", nth: 1 },
-          fault: { kind: "cut", from: "server3", to: "server1", how: "reset" },
-        },
-        { when: { at: 2000 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } },
+        crashAt(0, "server1", { down: 500 }),
+        faultAt({ host: "server1", disk: "append", name: "snapshot.1", nth: 1 }, reset("server3", "server1")),
+        crashAt(2000, "server1", { down: 50 }),
       ],
     }),
     shows: ["SNAP", "synchronisation broken off"],
@@ -194,11 +162,8 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        {
-          when: { host: "server1", disk: "append", name: "snapshot.100000005", nth: 1 },
-          fault: { kind: "crash", host: "server3", seed: 0, down: 3000 },
-        },
+        crashAt(600, "server1", { down: 500 }),
+        crashAt({ host: "server1", disk: "append", name: "snapshot.100000005", nth: 1 }, "server3", { down: 3000 }),
       ],
     }),
     shows: ["SNAP", "synchronisation broken off"],
@@ -219,15 +184,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 0 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        {
-          when: { at: 400 },
-          fault: { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 100, lasts: 600 },
-        },
-        {
-          when: { host: "server1", fact: "acknowledged", nth: 1 },
-          fault: { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 100 },
-        },
+        crashAt(0, "server1", { down: 500 }),
+        faultAt(400, { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 100, lasts: 600 }),
+        crashAt({ host: "server1", fact: "acknowledged", nth: 1 }, "server1", { power: "nothing", down: 100 }),
       ],
     }),
     shows: ["SNAP"],
@@ -243,10 +202,7 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
           { at: 610, op: "create", path: "/b" },
         ]),
       ],
-      faults: [
-        { when: { at: 300 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        { when: { at: 400 }, fault: { kind: "crash", host: "server3", seed: 0, down: 50 } },
-      ],
+      faults: [crashAt(300, "server1", { down: 500 }), crashAt(400, "server3", { down: 50 })],
     }),
     shows: ["epoch changed"],
     told: ["client1 create /b: OK"],
@@ -265,12 +221,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
         ]),
       ],
       faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 500 } },
-        { when: { at: 800 }, fault: { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 1, lasts: 500 } },
-        {
-          when: { host: "server1", fact: "synced", nth: 2 },
-          fault: { kind: "cut", from: "server3", to: "server1", how: "reset" },
-        },
+        crashAt(500, "server1", { down: 500 }),
+        faultAt(800, { kind: "narrow", from: "server3", to: "server1", bytesPerMilli: 1, lasts: 500 }),
+        faultAt({ host: "server1", fact: "synced", nth: 2 }, reset("server3", "server1")),
       ],
     }),
     shows: ["synchronisation broken off"],
@@ -284,11 +237,11 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
       about: "A pending write commits while a rejoining server is still synchronizing.",
       clients: [clientAt("server3", [{ at: 1000, op: "create", path: "/waiting" }])],
       faults: [
-        { when: { at: 500 }, fault: { kind: "crash", host: "server1", seed: 0, down: 510 } },
-        { when: { at: 990 }, fault: { kind: "slow", from: "server1", to: "server3", by: 50, lasts: Infinity } },
-        { when: { at: 990 }, fault: { kind: "block", from: "server2", to: "server3", lasts: Infinity } },
+        crashAt(500, "server1", { down: 510 }),
+        faultAt(990, { kind: "slow", from: "server1", to: "server3", by: 50, lasts: Infinity }),
+        faultAt(990, { kind: "block", from: "server2", to: "server3", lasts: Infinity }),
         // The leader has sent NEWLEADER. Its ACK is delayed, so server2's ACK of the write arrives first.
-        { when: { host: "server1", fact: "synced", nth: 2 }, fault: { kind: "heal" } },
+        faultAt({ host: "server1", fact: "synced", nth: 2 }, { kind: "heal" }),
       ],
     }),
     shows: ["commit between NEWLEADER and UPTODATE"],
@@ -305,9 +258,9 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
       sizes: { bytes: 2000, nodes: 3, txns: 1 },
       clients: [clientAt("server3", steadyWrites(40, 50, 1), { pipeline: 8 })],
       faults: [
-        { when: { at: 60 }, fault: { kind: "crash", host: "server1", seed: 0, down: 90 } },
-        { when: { at: 150 }, fault: { kind: "slow", from: "server3", to: "server1", by: 1, lasts: 50 } },
-        { when: { at: 150 }, fault: { kind: "slow", from: "server2", to: "server3", by: 1, lasts: 50 } },
+        crashAt(60, "server1", { down: 90 }),
+        faultAt(150, { kind: "slow", from: "server3", to: "server1", by: 1, lasts: 50 }),
+        faultAt(150, { kind: "slow", from: "server2", to: "server3", by: 1, lasts: 50 }),
       ],
       calmAt: 400,
       phases: [],
@@ -324,15 +277,12 @@ export const SYNCHRONIZATION: readonly NamedScenario[] = [
       sizes: { bytes: 128, nodes: 3, txns: 1 },
       clients: [clientAt("server3", steadyWrites(30, 75, 2), { pipeline: 8 })],
       faults: [
-        { when: { at: 60 }, fault: { kind: "crash", host: "server1", seed: 0, down: 90 } },
+        crashAt(60, "server1", { down: 90 }),
         // The next epoch is established only when server2 returns, in the middle of the SNAP.
-        { when: { at: 140 }, fault: { kind: "crash", host: "server2", seed: 0, down: 70 } },
-        { when: { at: 140 }, fault: { kind: "crash", host: "server3", seed: 0, down: 10 } },
-        { when: { at: 150 }, fault: { kind: "slow", from: "server3", to: "server1", by: 4, lasts: 150 } },
-        {
-          when: { host: "server1", disk: "sync", name: "/log.2", nth: 1 },
-          fault: { kind: "crash", host: "server1", seed: 0, down: 5 },
-        },
+        crashAt(140, "server2", { down: 70 }),
+        crashAt(140, "server3", { down: 10 }),
+        faultAt(150, { kind: "slow", from: "server3", to: "server1", by: 4, lasts: 150 }),
+        crashAt({ host: "server1", disk: "sync", name: "/log.2", nth: 1 }, "server1", { down: 5 }),
       ],
       calmAt: 1000,
       phases: [],

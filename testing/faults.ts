@@ -9,6 +9,7 @@ import { FAULT_KINDS } from "../sim/faults/table.ts";
 import type { When } from "../sim/faults/when.ts";
 import { DEFAULT_SESSION } from "./coverage.ts";
 import { ENTERS } from "../sim/faults/when.ts";
+import { isolate } from "../sim/faults/records.ts";
 
 /** The faults that an ensemble tolerates, so that any violation is the client's. */
 export const CLIENT_FAULTS: readonly Fault["kind"][] = [
@@ -45,10 +46,6 @@ export function scaledFault(
 ): ScheduledFault {
   if ("lasts" in fault) return { when, fault: { ...fault, lasts: scaled(fault.lasts, plan) } };
   return { when, fault: "down" in fault ? { ...fault, down: scaled(fault.down, plan) } : fault };
-}
-
-export function isolate(host: string, from: readonly string[], lasts: Millis, oneWay = false): Fault {
-  return { kind: "partition", groups: [[host], [...from]], oneWay, lasts };
 }
 
 /** Faults between a listening process and its possible callers. */

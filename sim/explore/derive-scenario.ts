@@ -11,6 +11,7 @@ import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import type { ServerPoint } from "../search/server-points.ts";
 import { isRequest } from "../workload/steps.ts";
 import { withPhases } from "./draw-phases.ts";
+import { crashAt } from "../faults/records.ts";
 
 /** The parent's `calmAt` is kept if it makes the run longer by no more than this. */
 const KEPT_TICKS = 10;
@@ -30,10 +31,7 @@ export function deriveScenario(
   // Long enough for the other servers to notice an unresponsive one.
   const least = point.at + (syncLimit + 3 + more) * tickTime;
   const calmAt = parent.calmAt < least + KEPT_TICKS * tickTime ? Math.max(least, parent.calmAt) : least;
-  const restart: ScheduledFault = {
-    when: { at: calmAt - 1 },
-    fault: { kind: "crash", host: "servers", power: "nothing", seed: 0, down: 1 },
-  };
+  const restart: ScheduledFault = crashAt(calmAt - 1, "servers", { power: "nothing", down: 1 });
   // Some bugs show only if no later write hides them.
   const bursts = Array.from(
     { length: prng.chance(1, 3) ? prng.below(2) : 2 + more },

@@ -6,6 +6,7 @@ import type { ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
+import { crashAt, faultAt } from "../faults/records.ts";
 
 const [LEARNER, OTHER, LEADER] = ["server1", "server2", "server3"];
 const LEAVES_AT: Millis = 60;
@@ -18,14 +19,10 @@ export function drawBusy(seed: number): Scenario {
   const nodes = isSnap ? 25 + prng.below(30) : 38 + prng.below(5);
   const [writes, every] = isSnap ? [75, 2] : [50, 1];
   const lasts = writes * every;
-  const away = (host: string, at: Millis, until: Millis = BUSY_FROM): ScheduledFault => ({
-    when: { at },
-    fault: { kind: "crash", host, seed: 0, down: until - at },
-  });
-  const slow = (from: string, to: string, by: Millis): ScheduledFault => ({
-    when: { at: BUSY_FROM },
-    fault: { kind: "slow", from, to, by, lasts },
-  });
+  const away = (host: string, at: Millis, until: Millis = BUSY_FROM): ScheduledFault =>
+    crashAt(at, host, { down: until - at });
+  const slow = (from: string, to: string, by: Millis): ScheduledFault =>
+    faultAt(BUSY_FROM, { kind: "slow", from, to, by, lasts });
   const faults = [away(LEARNER, LEAVES_AT), slow(LEADER, LEARNER, 1 + prng.below(isSnap ? 10 : 2))];
   // The other follower's return establishes the next epoch in the middle of the SNAP.
   if (isSnap && prng.chance(1, 2))
@@ -34,7 +31,7 @@ export function drawBusy(seed: number): Scenario {
   else faults.push(slow(OTHER, LEADER, 1 + prng.below(3)));
   if (isSnap || prng.chance(1, 3)) {
     const when = { host: LEARNER, disk: "sync", name: "/log.", nth: 2 + prng.below(4) } as const;
-    faults.push({ when, fault: { kind: "crash", host: LEARNER, seed: 0, down: 1 + prng.below(20) } });
+    faults.push(crashAt(when, LEARNER, { down: 1 + prng.below(20) }));
   }
   const steps: Step[] = [{ at: 0, op: "reconnect", to: LEADER }];
   for (let i = 0; i < nodes; i++) steps.push({ at: LEAVES_AT + i, op: "create", path: `/n${i}`, data: 100 });

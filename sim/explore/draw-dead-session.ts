@@ -16,6 +16,7 @@ import { withLibraryClients } from "./draw-library-clients.ts";
 import { withPhases } from "./draw-phases.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawConfig, drawDisk, drawEnsembleConfig, drawNetwork } from "./draw-scenario.ts";
+import { faultAt } from "../faults/records.ts";
 
 const FAULT_AT: Millis = 600;
 /** A member without a leader becomes read-only after this time. */
@@ -122,13 +123,13 @@ function withCause(
   const others = serversOf(base).filter((name) => name !== server);
   const client = `client${base.clients.length + 1}`;
   const lasts = readOnly ? READ_ONLY_AFTER + 30 * tick : 36 * tick;
-  const faults = cause.faults({ client, server, others, lasts }).map((fault) => ({ when: { at: FAULT_AT }, fault }));
+  const faults = cause.faults({ client, server, others, lasts }).map((fault) => faultAt(FAULT_AT, fault));
   // A client that found another server would keep its session.
   if (readOnly) {
-    faults.push({ when: { at: FAULT_AT }, fault: { kind: "partition", groups: [[client], others], lasts } });
+    faults.push(faultAt(FAULT_AT, { kind: "partition", groups: [[client], others], lasts }));
   }
   if (backlog === "events") {
-    faults.push({ when: { at: FAULT_AT - 100 }, fault: { kind: "slowReader", host: client, bytesPerMilli: 1, lasts } });
+    faults.push(faultAt(FAULT_AT - 100, { kind: "slowReader", host: client, bytesPerMilli: 1, lasts }));
   }
   if (faults.some(({ fault }) => only?.includes(fault.kind) === false)) return undefined;
 

@@ -24,6 +24,7 @@ import { RECIPE_NAMES } from "../workload/recipes.ts";
 import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import type { Settings } from "./settings.ts";
 import { withFeatures } from "./draw-features.ts";
+import { partitionAt } from "../faults/records.ts";
 
 /** Options of {@link drawScenario}. */
 export interface DrawOptions extends Settings {
@@ -67,7 +68,7 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
     const at = 1000 + staleReads.below(calmAt - 1000);
     const lasts = (8 + staleReads.below(20)) * tick;
     clients.push(...drawStaleReaders(staleReads, tick, calmAt, { late, at }, others));
-    faults.push({ when: { at }, fault: { kind: "partition", groups: [[late], others], oneWay: false, lasts } });
+    faults.push(partitionAt(at, [late], others, { lasts }));
   }
   if (config.readOnlyModeEnabled === true) {
     const readers = prng.fork("readers");

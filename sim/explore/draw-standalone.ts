@@ -12,6 +12,7 @@ import { drawClock, drawDisk, drawNetwork } from "./draw-scenario.ts";
 import type { RequestMix } from "./draw-steps.ts";
 import { drawSteps, drawRequestMix } from "./draw-steps.ts";
 import { withFeatures } from "./draw-features.ts";
+import { faultAt, reset } from "../faults/records.ts";
 
 const SERVER = "server1";
 const WRITES: RequestMix["acts"] = [
@@ -123,11 +124,11 @@ function drawFaults(prng: Prng): ScheduledFault[] {
     } else if (roll === 4) {
       const fault = { kind: "diskError", host: SERVER, verb: "append", name: "/log.", error: "io", times: 1 } as const;
       faults.push({ when, fault });
-    } else if (roll === 0) faults.push({ when, fault: { kind: "pause", host: SERVER, lasts: 1 + prng.below(100) } });
+    } else if (roll === 0) faults.push(faultAt(when, { kind: "pause", host: SERVER, lasts: 1 + prng.below(100) }));
     else if (roll === 1)
-      faults.push({ when, fault: { kind: "stepWall", host: SERVER, by: prng.below(20_000) - 10_000 } });
-    else if (roll === 2) faults.push({ when, fault: { kind: "cut", from: "client1", to: SERVER, how: "reset" } });
-    else faults.push({ when, fault: { kind: "cut", from: SERVER, to: "client1", how: "half" } });
+      faults.push(faultAt(when, { kind: "stepWall", host: SERVER, by: prng.below(20_000) - 10_000 }));
+    else if (roll === 2) faults.push(faultAt(when, reset("client1", SERVER)));
+    else faults.push(faultAt(when, { kind: "cut", from: SERVER, to: "client1", how: "half" }));
   }
   return faults;
 }

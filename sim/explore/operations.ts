@@ -7,6 +7,7 @@ import type { Fault, ScheduledFault } from "../faults/table.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import type { RequestMix } from "./draw-steps.ts";
+import { faultAt, isolate } from "../faults/records.ts";
 
 export interface Setup {
   readonly prng: Prng;
@@ -55,7 +56,7 @@ export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> =
   succession,
   failover: ({ prng, leader, at }) => {
     const down = 1 + prng.below(200);
-    const stop: ScheduledFault = { when: { at }, fault: { kind: "stop", host: leader } };
+    const stop: ScheduledFault = faultAt(at, { kind: "stop", host: leader });
     return {
       faults: [prng.chance(1, 4) ? stop : crash(leader, at, down, prng)],
       moments: [at, at + 40, at + down],
@@ -132,7 +133,7 @@ export const OPERATIONS: Readonly<Record<string, (setup: Setup) => Operation>> =
     const lasts = timeout + 2200;
     return {
       config: { readOnlyModeEnabled: true },
-      faults: [isolate(learner, servers, at, lasts)],
+      faults: [faultAt(at, isolate(learner, servers, lasts))],
       moments: [at + lasts - 100, at + lasts],
     };
   },
@@ -199,7 +200,7 @@ function isolateLeader({ prng, servers, leader, at, timeout }: Setup): Operation
     sizes: { txns: 500 },
     deposes: true,
     faults: [
-      isolate(leader, servers, at, back - at),
+      faultAt(at, isolate(leader, servers, back - at)),
       // After a restart, the uncommitted txns are in its tree.
       ...(prng.chance(1, 2) ? [crash(leader, at + 30, 1 + prng.below(100))] : []),
     ],
@@ -211,9 +212,4 @@ function isolateLeader({ prng, servers, leader, at, timeout }: Setup): Operation
 function crash(host: string, at: Millis, down: Millis, prng?: Prng): ScheduledFault {
   const power = prng?.chance(1, 2) === true && { power: pick(prng, ["nothing", "mixed"] as const) };
   return { when: { at }, fault: { kind: "crash", host, seed: prng?.next() ?? 0, down, ...power } };
-}
-
-function isolate(host: string, servers: readonly string[], at: Millis, lasts: Millis): ScheduledFault {
-  const groups = [[host], servers.filter((name) => name !== host)];
-  return { when: { at }, fault: { kind: "partition", groups, oneWay: false, lasts } };
 }

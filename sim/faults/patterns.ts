@@ -9,6 +9,7 @@ import { pickClient, pickOther } from "./fault-kind.ts";
 import { drawPoint } from "./draw-point.ts";
 import type { Fault, ScheduledFault } from "./table.ts";
 import type { When } from "./when.ts";
+import { crashAt, faultAt, reset } from "./records.ts";
 
 export type Source = (prng: Prng, stage: Stage) => readonly ScheduledFault[];
 
@@ -44,7 +45,7 @@ export const PATTERNS: readonly Pattern[] = [
 function isolateProposingLeader(prng: Prng, { servers }: Stage): ScheduledFault[] {
   const host = pick(prng, servers);
   const when = { host, fact: "proposed", nth: 1 + prng.below(60) } as const;
-  const fault = isolate(prng, host, servers);
+  const fault = drawIsolation(prng, host, servers);
   // A truncation takes several disk operations, and a crash interrupts them.
   if (prng.chance(1, 4)) {
     const truncating: When = { host, disk: "rename", name: REWRITE_NOTE, nth: 1 };
@@ -68,8 +69,8 @@ function failTruncation(prng: Prng, { servers }: Stage): ScheduledFault[] {
   const [verb, name] = pick(prng, TRUNCATION_STEPS);
   const error = prng.chance(1, 2) ? "io" : "full";
   return [
-    { when, fault: isolate(prng, host, servers) },
-    { when, fault: { kind: "diskError", host, verb, name, error, times: 1 } },
+    { when, fault: drawIsolation(prng, host, servers) },
+    faultAt(when, { kind: "diskError", host, verb, name, error, times: 1 }),
   ];
 }
 const TRUNCATION_STEPS: readonly (readonly [DiskVerb, string])[] = [
@@ -93,12 +94,7 @@ function restartAll(prng: Prng, stage: Stage): ScheduledFault[] {
 /** A server is down from the start, and has to catch up. */
 function joinLate(prng: Prng, stage: Stage): ScheduledFault[] {
   const down = stage.moment(prng);
-  return [
-    {
-      when: { at: prng.below(60) },
-      fault: { kind: "crash", host: pick(prng, stage.servers), seed: prng.next(), down },
-    },
-  ];
+  return [crashAt(prng.below(60), pick(prng, stage.servers), { seed: prng.next(), down })];
 }
 
 /** Each voter crashes as an election ends, or soon after it starts to lead. */
@@ -121,8 +117,8 @@ function crashAfterNewEpoch(prng: Prng, stage: Stage): ScheduledFault[] {
   return [
     killed(prng, away, at, 300 + prng.below(600)),
     killed(prng, host, at + prng.below(100), 1 + prng.below(60)),
-    { when: promised(epoch), fault: { kind: "crash", host, seed: prng.next(), down: 1 + prng.below(60) } },
-    { when: promised(epoch + 1), fault: { kind: "crash", host, seed: prng.next(), down: 500 + prng.below(2000) } },
+    crashAt(promised(epoch), host, { seed: prng.next(), down: 1 + prng.below(60) }),
+    crashAt(promised(epoch + 1), host, { seed: prng.next(), down: 500 + prng.below(2000) }),
   ];
 }
 
@@ -135,16 +131,16 @@ function clientAtLaggingServer(prng: Prng, stage: Stage): ScheduledFault[] {
   const since = { at: Math.max(0, at - prng.below(by)) };
   const from = pickClient(prng, stage);
   return others.flatMap((name): ScheduledFault[] => [
-    { when: since, fault: { kind: "slow", from: name, to: host, by, lasts: 3 * by } },
-    { when: { at }, fault: { kind: "refuse", host: name, port: "client", how: "refused", lasts: by } },
-    { when: { at }, fault: { kind: "cut", from, to: name, how: "reset" } },
+    faultAt(since, { kind: "slow", from: name, to: host, by, lasts: 3 * by }),
+    faultAt(at, { kind: "refuse", host: name, port: "client", how: "refused", lasts: by }),
+    faultAt(at, reset(from, name)),
   ]);
 }
 
 /** Each server is stopped in turn, not always after the previous one is back. */
 function rollingRestart(prng: Prng, stage: Stage): ScheduledFault[] {
   const instants = stage.servers.map(() => stage.moment(prng)).sort((a, b) => a - b);
-  return stage.servers.map((host, i) => ({ when: { at: instants[i]! }, fault: { kind: "stop", host } }));
+  return stage.servers.map((host, i) => faultAt(instants[i]!, { kind: "stop", host }));
 }
 
 /**
@@ -177,13 +173,10 @@ function leadAfterCatchUp(prng: Prng, stage: Stage): ScheduledFault[] {
     // Its first proposal reaches no follower, and it is back before the next leader has proposed anything.
     for (const to of others) {
       const when: When = { says: "PROPOSAL", from: successor, to, nth: 1 };
-      faults.push({ when, fault: { kind: "cut", from: successor, to, how: "reset" } });
+      faults.push(faultAt(when, reset(successor, to)));
     }
     const logged: When = { host: successor, disk: "sync", name: "/log.", nth: 1 };
-    faults.push({
-      when: logged,
-      fault: { kind: "crash", host: successor, seed: prng.next(), down: 1 + prng.below(100) },
-    });
+    faults.push(crashAt(logged, successor, { seed: prng.next(), down: 1 + prng.below(100) }));
   }
   return faults;
 }
@@ -196,9 +189,7 @@ function interruptSync(prng: Prng, stage: Stage): ScheduledFault[] {
   const when: When = prng.chance(1, 2)
     ? { host, disk: pick(prng, ["append", "sync", "rename"] as const), name: "snapshot.", nth: 1 }
     : { host, fact: "synced", nth: 1 };
-  const cuts = servers.flatMap((to): ScheduledFault[] =>
-    to === host ? [] : [{ when, fault: { kind: "cut", from: host, to, how: "reset" } }],
-  );
+  const cuts = servers.flatMap((to): ScheduledFault[] => (to === host ? [] : [faultAt(when, reset(host, to))]));
   return [
     killed(prng, host, prng.below(20), down),
     ...cuts,
@@ -212,8 +203,8 @@ function unreadableSnapshot(prng: Prng, stage: Stage): ScheduledFault[] {
   const when: When = { says: "UPTODATE", to: host, nth: 1 };
   return [
     killed(prng, host, prng.below(5), stage.moment(prng)),
-    { when, fault: { kind: "crash", host, seed: prng.next(), down: 1 + prng.below(200) } },
-    { when, fault: { kind: "diskError", host, verb: "readAt", name: "snapshot.", error: "io", times: 1 } },
+    crashAt(when, host, { seed: prng.next(), down: 1 + prng.below(200) }),
+    faultAt(when, { kind: "diskError", host, verb: "readAt", name: "snapshot.", error: "io", times: 1 }),
   ];
 }
 
@@ -238,7 +229,7 @@ function rejoinBeforeLeaderSyncs(prng: Prng, stage: Stage): ScheduledFault[] {
     ...voters.flatMap((other) =>
       other === host ? [] : [{ when: began, fault: slow(other, other === leader ? by : 5 * by) }],
     ),
-    { when: acknowledged, fault: { kind: "cut", from: host, to: leader, how: "reset" } },
+    faultAt(acknowledged, reset(host, leader)),
     // Its truncation takes many disk operations, so each gets only a part of the delay.
     { when: acknowledged, fault: slow(host, Math.ceil(by / (5 + prng.below(30)))) },
   ];
@@ -261,7 +252,7 @@ export function corruptAndRestart(prng: Prng, stage: Stage, host: string): Sched
     { says: "NEWLEADER", to: host, nth: 2 },
   ]);
   return [
-    { when: { at }, fault: { kind: "rot", host, name, offset: prng.below(1 << 20), mask: 1 << prng.below(8) } },
+    faultAt(at, { kind: "rot", host, name, offset: prng.below(1 << 20), mask: 1 << prng.below(8) }),
     { when: { at: at + 1 + prng.below(500) }, fault: drawCrash(prng, host) },
     ...(prng.chance(1, 2)
       ? [{ when: during, fault: drawCrash(prng, prng.chance(2, 3) ? host : pick(prng, stage.servers)) }]
@@ -280,16 +271,16 @@ function staleMembership(prng: Prng, stage: Stage): ScheduledFault[] {
   const [since, when] = [nth, nth + 1].map((time): When => ({ host: current, fact: "activated", nth: time }));
   const by = 50 + prng.below(400);
   return others.flatMap((name): ScheduledFault[] => [
-    { when: since!, fault: { kind: "slow", from: name, to: stale, by, lasts: 10_000 } },
-    { when: when!, fault: { kind: "cut", from: current, to: name, how: "reset" } },
+    faultAt(since!, { kind: "slow", from: name, to: stale, by, lasts: 10_000 }),
+    faultAt(when!, reset(current, name)),
   ]);
 }
 
 function killed(prng: Prng, host: string, at: number, down: number): ScheduledFault {
-  return { when: { at }, fault: { kind: "crash", host, seed: prng.next(), down } };
+  return crashAt(at, host, { seed: prng.next(), down });
 }
 
-function isolate(prng: Prng, host: string, servers: readonly string[]): Fault {
+function drawIsolation(prng: Prng, host: string, servers: readonly string[]): Fault {
   const others = servers.filter((name) => name !== host);
   const groups = prng.chance(3, 4) ? [others, [host]] : [[host], others];
   return { kind: "partition", groups, oneWay: prng.chance(1, 3), lasts: 300 + prng.below(3000) };

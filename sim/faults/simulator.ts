@@ -7,7 +7,7 @@ import { kindOf } from "./table.ts";
 import type { ResolveName } from "./roles.ts";
 import { resolveRoles, SERVER_ROLES } from "./roles.ts";
 import { Triggers } from "./triggers.ts";
-import { SimHost } from "../world/host/host.ts";
+import type { SimHost } from "../world/host/host.ts";
 import type { Traced } from "../world/kernel/trace.ts";
 import type { HostListener } from "../world/host/facts.ts";
 import { World } from "../world/world.ts";

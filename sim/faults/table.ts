@@ -70,17 +70,18 @@ export interface ScheduledFault {
 }
 
 /** In the order of docs/faults.md. Random schedules depend on the order, so append new kinds. */
+// prettier-ignore
 const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K }>> } = {
-  ...{ crash, stop, pause, slowProcess, moveAddress, twin },
-  ...{ partition, block, cut, refuse, slow, narrow, slowReader, garble },
-  ...{ slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk },
-  ...{ stepWall, drift, heal },
+  crash, stop, pause, slowProcess, moveAddress, twin,
+  partition, block, cut, refuse, slow, narrow, slowReader, garble,
+  slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
+  stepWall, drift, heal,
 };
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */
 export interface ListedFaultKind extends FaultKind<FaultRecord> {
   /** @deprecated Use `inject`. */
-  strike(world: FaultWorld, fault: FaultRecord): void;
+  strike(this: void, world: FaultWorld, fault: FaultRecord): void;
   /** @deprecated Use `format`. */
   tell(fault: FaultRecord): string;
   /** @deprecated Use `waives`. */

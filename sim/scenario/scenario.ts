@@ -1,7 +1,6 @@
 import type { Millis } from "../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import type { ClockProfile } from "../world/host/clock.ts";
-import { STEADY_CLOCK } from "../world/host/clock.ts";
 import type { DiskProfile } from "../world/disk/disk.ts";
 import { FAST_DISK } from "../world/disk/disk.ts";
 import { nameOf } from "../base/names.ts";

@@ -9,6 +9,7 @@ import { serversOf } from "../scenario/scenario.ts";
 import type { Step } from "../workload/steps.ts";
 import { rounderThan } from "./defaults.ts";
 import type { Failure } from "./search.ts";
+import { isolate } from "../faults/records.ts";
 
 export function* simplerFaults({ scenario, struck }: Failure): Iterable<Scenario> {
   const { faults } = scenario;
@@ -44,12 +45,11 @@ export function* commonFaults({ scenario, struck }: Failure): Iterable<Scenario>
     if (at !== undefined && !("at" in when)) moments.push({ at: Math.floor(at / MICROS_PER_MILLI) });
     for (const host of kindOf(fault).hostsOf(fault)) {
       if (!servers.includes(host)) continue;
-      const groups = [[host], servers.filter((other) => other !== host)];
       for (const moment of moments) {
         for (const lasts of SPANS) {
           const plain: readonly Fault[] = [
             { kind: "crash", host, seed: 0, down: lasts },
-            { kind: "partition", groups, oneWay: false, lasts },
+            isolate(host, servers, lasts),
           ];
           for (const one of plain) yield { ...scenario, faults: faults.with(i, { when: moment, fault: one }) };
         }

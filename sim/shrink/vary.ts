@@ -14,6 +14,7 @@ import { clientsOf, DEFAULT_SCENARIO, serversOf } from "../scenario/scenario.ts"
 import type { Step } from "../workload/steps.ts";
 import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
+import { isolate } from "../faults/records.ts";
 
 /** The points at which a fault can interrupt a write. */
 const POINTS: readonly FactName[] = ["proposed", "logged", "durable", "acknowledged", "committed", "synced", "adopted"];
@@ -132,6 +133,5 @@ function drawCommonFault(prng: Prng, servers: readonly string[]): Fault {
   const host = pick(prng, servers);
   const lasts: Millis = pick(prng, [50, 100, 500, 1000, 2000]);
   if (prng.chance(1, 2)) return { kind: "crash", host, power: "nothing", seed: 0, down: lasts };
-  const groups = [[host], servers.filter((other) => other !== host)];
-  return { kind: "partition", groups, oneWay: false, lasts };
+  return isolate(host, servers, lasts);
 }

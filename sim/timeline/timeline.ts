@@ -8,7 +8,7 @@ import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { abridge } from "./abridge.ts";
 import type { RunEvent } from "./event-log.ts";
-import { EventLog } from "./event-log.ts";
+import type { EventLog } from "./event-log.ts";
 import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";

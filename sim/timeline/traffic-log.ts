@@ -1,7 +1,7 @@
 /** Decodes the ZooKeeper traffic of simulated processes for the timeline, so that it works with any client library. */
 import type { ConnId } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
-import { Reader } from "../../core/jute/reader.ts";
+import type { Reader } from "../../core/jute/reader.ts";
 import type { MultiOp } from "../../core/protocol/multi.ts";
 import { readMultiRequest } from "../../core/protocol/multi.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";

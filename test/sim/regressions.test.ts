@@ -4,6 +4,7 @@ import { clientAt } from "../../scenarios/client-at.ts";
 import type { Scenario } from "../../sim/index.ts";
 import { PacketLog, runScenario, scenario } from "../../sim/index.ts";
 import type { Step } from "../../sim/workload/steps.ts";
+import { crashAt } from "../../sim/faults/records.ts";
 
 const violations = (given: Scenario, length: number) =>
   Array.from({ length }, (_, seed) => runScenario({ ...given, seed }, { brief: true }).violation?.what ?? []).flat();
@@ -14,7 +15,7 @@ test("two servers with synchronized election timers do not swap votes forever", 
     faults: [
       { when: { at: 400 }, fault: { kind: "narrow", from: "server2", to: "server1", bytesPerMilli: 3, lasts: 106 } },
       { when: { at: 400 }, fault: { kind: "rot", host: "server3", name: "/snapshot.", offset: 10, mask: 8 } },
-      { when: { at: 500 }, fault: { kind: "crash", host: "server3", seed: 0, down: 8 } },
+      crashAt(500, "server3", { down: 8 }),
     ],
   });
   expect(violations(given, 4)).toEqual([]);
@@ -33,7 +34,7 @@ test("F3 waits for a snapshot that is under way when a short run ends", () => {
     sizes: { bytes: 2175, nodes: 2, txns: 3 },
     probes: ["resume", "malformed", "acls", "logins"],
     clients: [{ steps }],
-    faults: [{ when: { at: 100 }, fault: { kind: "crash", host: "server2", seed: 0, down: 60 } }],
+    faults: [crashAt(100, "server2", { down: 60 })],
   });
   expect(runScenario(given).violation).toBeUndefined();
 });
@@ -56,7 +57,7 @@ test("a server whose snapshot is ahead of its log reports no digest mismatch whi
     ensemble: { observerLogs: false },
     sizes: { bytes: 1000, nodes: 1, txns: 100 },
     clients: [clientAt("server3", steps)],
-    faults: [290, 600].map((at) => ({ when: { at }, fault: { kind: "crash", host: "server4", seed: 0, down: 20 } })),
+    faults: [290, 600].map((at) => crashAt(at, "server4", { down: 20 })),
   });
   expect(violations(given, 4)).toEqual([]);
 });

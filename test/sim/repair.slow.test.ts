@@ -4,10 +4,11 @@ import { REPAIR_WAITING } from "../../core/server/repair.ts";
 import { findScenario } from "../../scenarios/catalogue.ts";
 import type { FactListener, Scenario, ScheduledFault, Simulator } from "../../sim/index.ts";
 import { FAST_DISK, runScenario, scenario } from "../../sim/index.ts";
+import { crashAt } from "../../sim/faults/records.ts";
 
 const corrupt = (host: string, name = "/log."): ScheduledFault[] => [
   { when: { at: 500 }, fault: { kind: "rot", host, name, offset: 40, mask: 1 } },
-  { when: { at: 500 }, fault: { kind: "crash", host, seed: 0, down: 100 } },
+  crashAt(500, host, { down: 100 }),
 ];
 
 function run(plan: Partial<Scenario>) {
@@ -92,7 +93,7 @@ test("a whole ensemble that loses power in the middle of writes needs no operato
   let cuts = 0;
   for (let seed = 1; seed <= 40; seed++) {
     const faults = ["server1", "server2", "server3"].flatMap((host, i): ScheduledFault[] => [
-      { when: { at: 410 + seed }, fault: { kind: "crash", host, power: "sectors", seed: 3 * seed + i, down: 50 } },
+      crashAt(410 + seed, host, { power: "sectors", seed: 3 * seed + i, down: 50 }),
     ]);
     const { violation, marks, premises } = run({
       seed,

@@ -4,6 +4,7 @@ import { clientAt } from "../../scenarios/client-at.ts";
 import type { Fault, Report, Scenario, Step } from "../../sim/index.ts";
 import { runScenario, scenario } from "../../sim/index.ts";
 import { atEveryEvent, CRASHES } from "../support/every-point.ts";
+import { faultAt } from "../../sim/faults/records.ts";
 
 const SERVERS = ["server1", "server2", "server3"];
 const budget = { givesUp: [] };
@@ -123,10 +124,9 @@ test("a restore works when the transfer takes several times initLimit", () => {
     ensemble: { initLimit: 4 },
     sizes: { bytes: 1000, nodes: 5, txns: 10 },
     clients: [clientAt("server1", [...fill, { at: 900, op: "backup" }, { at: 1000, op: "restore" }])],
-    faults: ["server2", "server3"].map((host) => ({
-      when: { at: 990 },
-      fault: { kind: "slowReader", host, bytesPerMilli: 60, lasts: 4000 },
-    })),
+    faults: ["server2", "server3"].map((host) =>
+      faultAt(990, { kind: "slowReader", host, bytesPerMilli: 60, lasts: 4000 }),
+    ),
     calmAt: 5000,
   });
   const established: number[] = [];

@@ -1,5 +1,5 @@
 /** The faults that can be placed at a point of a process. */
-import { isolate } from "../faults.ts";
+import { isolate } from "../../sim/faults/records.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { PointType } from "../runtime/points.ts";

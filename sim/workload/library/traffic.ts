@@ -4,7 +4,7 @@
  */
 import type { ConnId } from "../../../core/actor.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
-import { Reader } from "../../../core/jute/reader.ts";
+import type { Reader } from "../../../core/jute/reader.ts";
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";

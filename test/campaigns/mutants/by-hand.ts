@@ -8,6 +8,7 @@ import type { Scenario, ScheduledFault, When } from "../../../sim/index.ts";
 import { scenario } from "../../../sim/index.ts";
 import { memberLine } from "../../../sim/ensemble/ensemble.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
+import { crashAt, faultAt, partitionAt, reset } from "../../../sim/faults/records.ts";
 
 type Parts = Parameters<typeof scenario>[0];
 
@@ -15,11 +16,11 @@ function creates(from: number, count: number, every = 20): Step[] {
   return Array.from({ length: count }, (_, i) => ({ at: from + i * every, op: "create", path: `/n${from + i}` }));
 }
 function crash(host: string, when: number | When, down: number): ScheduledFault {
-  return { when: typeof when === "number" ? { at: when } : when, fault: { kind: "crash", host, seed: 1, down } };
+  return crashAt(typeof when === "number" ? { at: when } : when, host, { seed: 1, down });
 }
 function isolate(host: string, at: number, lasts: number): ScheduledFault {
   const others = ["server1", "server2", "server3"].filter((other) => other !== host);
-  return { when: { at }, fault: { kind: "partition", groups: [[host], others], oneWay: false, lasts } };
+  return partitionAt(at, [host], others, { lasts });
 }
 function slowDisk(host: string, at: number, by: number): ScheduledFault {
   return { when: { at }, fault: { kind: "slowDisk", host, by, lasts: 2000 } };
@@ -51,7 +52,7 @@ const PARTS: Partial<Record<MutantName, Parts>> = {
     seed: 4,
     ...alone(),
     faults: [
-      { when: { at: 500 }, fault: { kind: "cut", from: "server1", to: "server3", how: "reset" } },
+      faultAt(500, reset("server1", "server3")),
       { when: { at: 604 }, fault: { kind: "twin", host: "server2", id: 3, lasts: 500 } },
     ],
   },
@@ -78,7 +79,7 @@ const PARTS: Partial<Record<MutantName, Parts>> = {
     clients: [{ steps: [{ at: 400, op: "reconfig", joining: memberLine(1, false) }] }],
     faults: [
       { when: { at: 300 }, fault: { kind: "slow", from: "server5", to: "server4", by: 300, lasts: 1000 } },
-      { when: { at: 500 }, fault: { kind: "cut", from: "server2", to: "server5", how: "reset" } },
+      faultAt(500, reset("server2", "server5")),
     ],
   },
   "old-quorum-suffices": {

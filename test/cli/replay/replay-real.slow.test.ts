@@ -10,6 +10,7 @@ import { scenario } from "../../../sim/scenario/scenario.ts";
 import { writeScenario } from "../../../sim/scenario/file.ts";
 import { until } from "../../support/until.ts";
 import { COMMAND } from "../../support/project.ts";
+import { crashAt, partitionAt } from "../../../sim/faults/records.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-replay-real-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -22,15 +23,9 @@ const KILLED_PAUSED_PARTED = scenario({
   })),
   faults: [
     { when: { at: 200 }, fault: { kind: "pause", host: "server1", lasts: 300 } },
-    {
-      when: { host: "server3", fact: "proposed", nth: 30 },
-      fault: { kind: "crash", host: "server3", power: "nothing", seed: 1, down: 200 },
-    },
+    crashAt({ host: "server3", fact: "proposed", nth: 30 }, "server3", { power: "nothing", seed: 1, down: 200 }),
     { when: { host: "server2", disk: "sync", nth: 5 }, fault: { kind: "stop", host: "server2" } },
-    {
-      when: { says: "create /1-30", nth: 1 },
-      fault: { kind: "partition", groups: [["server2"], ["server1", "server3"]], oneWay: false, lasts: 400 },
-    },
+    partitionAt({ says: "create /1-30", nth: 1 }, ["server2"], ["server1", "server3"], { lasts: 400 }),
     { when: { at: 1900 }, fault: { kind: "stepWall", host: "server1", by: 5000 } },
   ],
   calmAt: 2500,

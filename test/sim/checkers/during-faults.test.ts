@@ -6,6 +6,7 @@ import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -47,7 +48,7 @@ test("a wrong ACL after a restart violates D6, although the digest omits ACLs an
         { at: 1000, op: "delete", path: "/a" },
       ]),
     ],
-    faults: [{ when: { at: 600 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } }],
+    faults: [crashAt(600, "server1", { down: 50 })],
   });
   const violation = violationOf(plan, () => {
     // Disables the fast path, so that every node of a snapshot goes through insertRaw.

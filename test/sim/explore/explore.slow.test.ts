@@ -10,6 +10,7 @@ import {
   scenario,
   formatFault,
 } from "../../../sim/index.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 const SEEDS = 25;
 
@@ -50,10 +51,7 @@ test("an initial zxid counter above zero raises no false alarm", () => {
     initialCounter: 1_000_000_000,
   };
   const clients = [{ steps: [{ at: 300, op: "getChildren2", path: "/" } as const] }];
-  const crash = (at: number, host: string, down: number): ScheduledFault => ({
-    when: { at },
-    fault: { kind: "crash", host, seed: 0, down },
-  });
+  const crash = (at: number, host: string, down: number): ScheduledFault => crashAt(at, host, { down });
   for (const faults of [[], [crash(0, "server3", 2000), crash(100, "server1", 100)]]) {
     expect(runScenario(scenario({ name: "first-epoch", ensemble, clients, faults })).violation).toBeUndefined();
   }

@@ -9,6 +9,7 @@ import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 import { idle } from "../../support/idle-actor.ts";
 import { after, bytes, pair } from "../../support/pair.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 const FILE = "data/version-2/a" as FileName;
 
@@ -49,7 +50,7 @@ test("crash: a host that is already down restarts at the later of the two restar
     const host = world.addHost({ name: "one", boot: () => idle });
     host.start();
     downs.forEach((down, i) => {
-      world.arm({ when: { at: 10 * (i + 1) }, fault: { kind: "crash", host: "one", power: "nothing", seed: 1, down } });
+      world.arm(crashAt(10 * (i + 1), "one", { power: "nothing", seed: 1, down }));
     });
     world.run({ until: 1000, when: () => host.runs === 2 });
     return Math.floor(world.now / 1000);
@@ -110,7 +111,7 @@ test("slowProcess: no event stays queued after a pause or a crash during the fau
   const { world, log } = pair([
     { when: { at: 20 }, fault: slow },
     { when: { at: 40 }, fault: { kind: "pause", host: "server", lasts: 60 } },
-    { when: { at: 150 }, fault: { kind: "crash", host: "server", seed: 1, down: 10 } },
+    crashAt(150, "server", { seed: 1, down: 10 }),
   ]);
   world.run({ until: 400 });
   const got = log.filter((line) => line.includes("client got")).map((line) => Number(line.split(" ")[0]));

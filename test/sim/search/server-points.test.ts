@@ -5,6 +5,7 @@ import { readScenario, runScenario, scenario, writeScenario } from "../../../sim
 import { faultNames } from "../../../sim/search/server-faults.ts";
 import type { ServerPoint } from "../../../sim/search/server-points.ts";
 import { ServerPoints } from "../../../sim/search/server-points.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 const SNAP = scenario({
   ensemble: { forceSnapshotSync: true },
@@ -14,7 +15,7 @@ const SNAP = scenario({
       [110, 130, 151].map((at) => ({ at, op: "create", path: `/n${at}` })),
     ),
   ],
-  faults: [{ when: { at: 100 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } }],
+  faults: [crashAt(100, "server1", { down: 50 })],
   calmAt: 200,
   phases: [],
 });

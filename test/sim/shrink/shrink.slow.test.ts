@@ -19,6 +19,7 @@ import type { Step } from "../../../sim/workload/steps.ts";
 import { BY_HAND } from "../../campaigns/mutants/by-hand.ts";
 import { importsOf } from "../../support/tidy.ts";
 import { ROOT } from "../../support/project.ts";
+import { partitionAt } from "../../../sim/faults/records.ts";
 
 /** A partition that matters among things that do not. */
 const CROWDED: Scenario = scenario({
@@ -40,18 +41,7 @@ const CROWDED: Scenario = scenario({
   ],
   faults: [
     { when: { at: 120 }, fault: { kind: "stepWall", host: "server2", by: -1234 } },
-    {
-      when: { at: 607 },
-      fault: {
-        kind: "partition",
-        groups: [
-          ["server5", "client1"],
-          ["server1", "server2", "server3", "server4"],
-        ],
-        oneWay: false,
-        lasts: 1937,
-      },
-    },
+    partitionAt(607, ["server5", "client1"], ["server1", "server2", "server3", "server4"], { lasts: 1937 }),
     { when: { at: 1500 }, fault: { kind: "pause", host: "client2", lasts: 33 } },
   ],
   calmAt: 4000,

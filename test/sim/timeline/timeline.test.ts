@@ -7,6 +7,7 @@ import { Transcript } from "../../../sim/timeline/transcript.ts";
 import { formatTimeline } from "../../../sim/timeline/timeline.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import { list, plural, seconds, sentence, wrap } from "../../../sim/base/text.ts";
+import { crashAt, faultAt, partitionAt } from "../../../sim/faults/records.ts";
 
 const ALONE: Scenario = scenario({
   name: "alone",
@@ -20,19 +21,8 @@ const ALONE: Scenario = scenario({
     },
   ],
   faults: [
-    {
-      when: { at: 400 },
-      fault: {
-        kind: "partition",
-        groups: [
-          ["server3", "client1"],
-          ["server1", "server2"],
-        ],
-        oneWay: false,
-        lasts: 1600,
-      },
-    },
-    { when: { at: 2500 }, fault: { kind: "crash", host: "server1", power: "nothing", seed: 1, down: 100 } },
+    partitionAt(400, ["server3", "client1"], ["server1", "server2"], { lasts: 1600 }),
+    crashAt(2500, "server1", { power: "nothing", seed: 1, down: 100 }),
   ],
 });
 
@@ -102,10 +92,9 @@ test("identical failed requests are collapsed into one line, except in a full ti
 });
 
 test("a long timeline keeps its end, and shows the servers' states where it omits events", () => {
-  const faults = Array.from({ length: 60 }, (_, i) => ({
-    when: { at: 1000 + i * 20 },
-    fault: { kind: "pause", host: "client1", lasts: 1 + i } as const,
-  }));
+  const faults = Array.from({ length: 60 }, (_, i) =>
+    faultAt(1000 + i * 20, { kind: "pause", host: "client1", lasts: 1 + i } as const),
+  );
   const busy = { ...drawScenario(3), faults };
   const full = timelineOf(busy, { full: true });
   const short = timelineOf(busy);

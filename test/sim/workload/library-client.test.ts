@@ -15,6 +15,7 @@ import { runScenario, scenario } from "../../../sim/index.ts";
 import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -127,7 +128,7 @@ test("library clients pass every phase, with steps or a recipe", () => {
       ...one,
       library: true,
     })),
-    faults: [{ when: { at: 150 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } }],
+    faults: [crashAt(150, "server3", { down: 100 })],
     calmAt: 500,
   });
   const { violation, premises } = runScenario(given, { brief: true });

@@ -3,11 +3,12 @@ import { expect, test } from "vitest";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import { RECIPE_NAMES } from "../../../sim/workload/recipes.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 test.each(RECIPE_NAMES)("recipe %s: every client completes its rounds despite a leader crash", (recipe) => {
   const plan = scenario({
     clients: [1, 2, 3].map(() => ({ pipeline: 1, plays: { recipe, times: 4, holds: 50, from: 400 } })),
-    faults: [{ when: { at: 700 }, fault: { kind: "crash", host: "server3", seed: 1, down: 500 } }],
+    faults: [crashAt(700, "server3", { seed: 1, down: 500 })],
   });
   let history!: ClientHistory;
   const report = runScenario(plan, { attach: (_, clients) => (history = clients) });
