@@ -51,13 +51,20 @@ export interface PeerOptions {
 
 export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly config: ServerConfig;
+  /** @deprecated Internal. */
   readonly ensemble: EnsembleConfig;
   readonly myId: number;
+  /** @deprecated Internal. */
   readonly replies: Replies;
+  /** @deprecated Internal. */
   readonly epochs: Epochs;
+  /** @deprecated Internal. */
   readonly lineage: Lineage = new Lineage();
+  /** @deprecated Internal. */
   readonly disk: DiskRunner;
+  /** @deprecated Internal. */
   readonly repair: Repair;
+  /** @deprecated Internal. */
   readonly restore: Restore;
   readonly #bugs: Bugs;
   readonly #parts: ServerParts;
@@ -83,10 +90,11 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     this.#life = new PeerLifecycle(this, this.#parts, this.#membership, prng);
   }
 
-  /** For tests and checkers. */
+  /** @deprecated Internal. For tests and checkers. */
   get database(): Database | undefined {
     return this.#life.database;
   }
+  /** @deprecated Internal. */
   get role(): Role | undefined {
     return this.#life.active?.role;
   }
@@ -246,82 +254,104 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   // RoleHost
 
+  /** @deprecated Internal. */
   get view(): QuorumView {
     return this.#membership.view;
   }
+  /** @deprecated Internal. */
   get state(): ServerState {
     invariant(this.#life.state !== undefined, "there is a role");
     return this.#life.state;
   }
+  /** @deprecated Internal. */
   get log(): TxnLog {
     return this.#life.recovered.log;
   }
+  /** @deprecated Internal. */
   get committedLog(): CommittedLog {
     return this.#life.recovered.committedLog;
   }
+  /** @deprecated Internal. */
   get isTreeFuzzy(): boolean {
     return this.#life.recovered.isFuzzy;
   }
+  /** @deprecated Internal. */
   get prng(): Prng {
     return this.#life.rolePrng;
   }
 
+  /** @deprecated Internal. */
   apply(cx: Context, { request, payload }: Proposal): void {
     const { kind, roleState } = this.#life.inRole;
     roleState.apply.apply(cx, request);
     if (kind === "serving" || !this.#bugs.syncedTxnsNotRemembered) this.committedLog.add(request.zxid, payload);
     this.#parts.onApplied(cx, request);
   }
+  /** @deprecated Internal. */
   answerSync(cx: Context, request: Request): void {
     this.#life.inRole.roleState.apply.answerSync(cx, request);
     this.#port.onAnswered(cx, request);
   }
+  /** @deprecated Internal. */
   released(cx: Context): void {
     this.#port.resumeHeld(cx);
   }
-  /** Does nothing during synchronisation, which may replace the database at any moment. */
+  /** @deprecated Internal. Does nothing during synchronisation, which may replace the database at any moment. */
   takeSnapshot(cx: Context): void {
     const { active } = this.#life;
     if (active?.kind === "serving") active.roleState.snapshots.take(cx, this.committedLog.max);
   }
+  /** @deprecated Internal. */
   replaceDatabase(cx: Context, recovered: Recovered): void {
     this.#life.replaceDatabase(cx, recovered);
   }
+  /** @deprecated Internal. */
   serve(cx: Context): void {
     this.#life.serve(cx);
   }
+  /** @deprecated Internal. */
   leave(cx: Context, reason: string): void {
     this.#life.endRole(cx, reason, { kind: "look" });
   }
+  /** @deprecated Internal. */
   leaveForConfig(cx: Context, designated: number | undefined): void {
     this.#life.endRole(cx, "the configuration changed", { kind: "reconfig", designated });
   }
+  /** @deprecated Internal. */
   handOver(cx: Context, designated: number): void {
     this.#life.endRole(cx, `server ${designated} leads next, for a restore`, { kind: "handover", designated });
   }
+  /** @deprecated Internal. */
   setVoteEpoch(epoch: number): void {
     this.#life.election.setVoteEpoch(epoch);
   }
+  /** @deprecated Internal. */
   lacksExtensions(id: number): boolean {
     return this.#life.rejoin.joined.lacksReport(id);
   }
+  /** @deprecated Internal. */
   onJoined(cx: Context, id: number): void {
     this.#life.rejoin.joined.add(cx, [id]);
   }
+  /** @deprecated Internal. */
   onOtherHistory(cx: Context, evidence: string): void {
     this.#life.rejoin.onOtherHistory(cx, evidence);
   }
+  /** @deprecated Internal. */
   isOwnConfig(version: Zxid): boolean {
     return this.#membership.isOwn(version);
   }
+  /** @deprecated Internal. */
   proposeConfig(cx: Context, config: QuorumConfig): void {
     this.#membership.propose(cx, config);
     this.#life.election.viewChanged(cx);
   }
+  /** @deprecated Internal. */
   withdrawConfig(cx: Context): void {
     this.#membership.withdraw(cx);
     this.#life.election.viewChanged(cx);
   }
+  /** @deprecated Internal. */
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean {
     const leader = this.role?.describe().leader ?? this.myId;
     const changes = this.#membership.activate(
@@ -345,17 +375,21 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
 
   // ElectionHost
 
+  /** @deprecated Internal. */
   lastZxid(): Zxid {
     if (this.#bugs.voteIgnoresHistory) return 0 as Zxid;
     const { rejoin, recovered } = this.#life;
     return this.repair.reportedZxid ?? (rejoin.awaitsVoters ? ZXID_NONE : recovered.tree.lastProcessedZxid);
   }
+  /** @deprecated Internal. */
   currentEpoch(): number {
     return this.#bugs.voteIgnoresHistory ? 0 : this.epochs.current;
   }
+  /** @deprecated Internal. */
   proxyVote(): Omit<Vote, "round"> | undefined {
     return this.repair.proxyVote;
   }
+  /** @deprecated Internal. */
   report(): MemberReport {
     const { epochs, lineage, repair } = this;
     const { rejoin, loss, recovered, active } = this.#life;
@@ -373,32 +407,39 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
     return { acceptedEpoch: epochs.accepted, currentEpoch, joined: rejoin.joined.ids, standing };
   }
+  /** @deprecated Internal. */
   screen(cx: Context, from: number, n: Notification): Screened {
     return this.#life.rejoin.screen(cx, from, n);
   }
+  /** @deprecated Internal. */
   onNewerConfig(cx: Context, config: QuorumConfig): boolean {
     if (!this.#membership.adopt(cx, config, this.#life.recovered.tree)) return false;
     this.#life.election.viewChanged(cx);
     return true;
   }
+  /** @deprecated Internal. */
   onElected(cx: Context, vote: Vote): void {
     if (this.#life.electingSince === Infinity) return;
     this.#parts.stats.observe("election_time", cx.now - this.#life.electingSince);
     this.#life.takeRole(cx, vote);
   }
+  /** @deprecated Internal. */
   onVoterLooks(cx: Context): void {
     if (this.role instanceof Leader) this.role.onVoterLooks(cx);
   }
-  /** Once the leader has named an epoch, its connection shows whether it still leads. */
+  /** @deprecated Internal. Once the leader has named an epoch, its connection shows whether it still leads. */
   onLeaderLooks(cx: Context): void {
     if (this.role?.epoch === 0) this.role.abort(cx, "the leader has begun another election");
   }
+  /** @deprecated Internal. */
   failedAttempts(leader: number): number {
     return this.#life.backoff.failedAttempts(leader);
   }
+  /** @deprecated Internal. */
   isElectionOverdue(cx: Context): boolean {
     return cx.now >= this.#life.electingSince + this.#life.backoff.attemptTime;
   }
+  /** @deprecated Internal. */
   onVoteNeeded(cx: Context): void {
     if (this.#life.phase.kind === "abstaining") this.#life.lookForLeader(cx);
   }
@@ -413,21 +454,27 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   get serving(): boolean {
     return this.#life.active?.kind === "serving" || this.#life.phase.kind === "read-only";
   }
+  /** @deprecated Internal. */
   get refusingWrites(): boolean {
     return false;
   }
+  /** @deprecated Internal. */
   submitWrite(cx: Context, request: Request, body: Reader): void {
     this.#life.inRole.role.submitWrite(cx, request, body);
   }
+  /** @deprecated Internal. */
   submitCreateSession(cx: Context, request: Request, timeout: Millis): void {
     this.#life.inRole.role.submitCreateSession(cx, request, timeout);
   }
+  /** @deprecated Internal. */
   submitSync(cx: Context, request: Request): void {
     this.#life.inRole.role.submitSync(cx, request);
   }
+  /** @deprecated Internal. */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void {
     this.#life.inRole.role.revalidate(cx, session, timeout, answer);
   }
+  /** @deprecated Internal. */
   confirmedAt(now: Millis): Millis {
     return this.role?.confirmedAt(now) ?? now;
   }
@@ -435,6 +482,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   get monitor(): Monitor {
     return this.#parts.monitor;
   }
+  /** @deprecated Internal. */
   answerWord(cx: Context, link: ClientLink, word: Word, rest: Uint8Array): WordAnswer {
     return this.monitor.answer(cx, link, word, rest);
   }
