@@ -29,7 +29,8 @@ export function register(command: Command): void {
     .action(async (file: string | undefined, options: ServeOptions) => {
       const beside = (["port", "data"] as const).find((name) => command.getOptionValueSource(name) === "cli");
       if (file !== undefined && beside !== undefined) {
-        command.error(`error: --${beside} is for a server without a zoo.cfg; write it into ${file} instead`);
+        const flag = beside === "data" ? "--data (or --data-dir)" : "--port";
+        command.error(`error: ${flag} is for a server without a zoo.cfg; write it into ${file} instead`);
       }
       const { logLevel, supervised = false } = options;
       process.exitCode = await serve(

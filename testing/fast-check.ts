@@ -23,6 +23,7 @@ import type { SimulateOptions, ValueSource } from "./simulate.ts";
 import { runTest } from "./simulate.ts";
 import type { World } from "./world.ts";
 import { isSameFailure, simplerThan } from "./report/shrink.ts";
+import { KINDS_BY_NAME } from "./search/point-faults.ts";
 
 export type { StepsOptions };
 export { steps };
@@ -33,9 +34,9 @@ export interface FaultsOptions {
   readonly clients: readonly string[];
   /** Voters. Default 3. */
   readonly servers?: number;
-  /** Kinds to draw from. Default: `CLIENT_FAULTS`. */
+  /** The faults to draw from, named as in the `faults` option of `simulate`. Default: `CLIENT_FAULTS`. */
   readonly only?: readonly string[];
-  /** The last of them strikes before so many milliseconds. Default 3000. */
+  /** Faults are injected before this time, in milliseconds. Default 3000. */
   readonly within?: Millis;
   /** The maximum number of faults. Default 8. */
   readonly maxLength?: number;
@@ -118,7 +119,8 @@ class FaultArbitrary extends fc.Arbitrary<ScheduledFault> {
     this.#options = options;
   }
   override generate(random: fc.Random): fc.Value<ScheduledFault> {
-    const { clients, servers = 3, only, within = 3000 } = this.#options;
+    const { clients, servers = 3, within = 3000 } = this.#options;
+    const only = this.#options.only?.flatMap((name) => KINDS_BY_NAME.get(name) ?? name);
     const names = Array.from({ length: servers }, (_, i) => `server${i + 1}`);
     for (;;) {
       const prng = new Prng(random.nextInt());

@@ -380,6 +380,14 @@ export class World implements ProcessControl {
   get healedAt(): Millis {
     return this.#healedAt;
   }
+  /** @deprecated Internal. */
+  get calmSince(): Millis {
+    return this.healedAt;
+  }
+  /** @deprecated Internal. */
+  get promises(): FinalCheck[] {
+    return this.finalChecks;
+  }
   /** Describes each unfinished process and what it waits for. */
   get busy(): readonly string[] {
     return this.unfinished.map((name) => describeHang(this, this.#processes.get(name)!.process));

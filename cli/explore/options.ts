@@ -45,7 +45,7 @@ const FROM_MAX = 2 ** 52;
 /** Others strike only in scenarios that are written by hand. */
 const DRAWN = FAULT_KINDS.filter((row) => row.draw !== undefined).map(({ kind }) => kind);
 
-/** What many would write, and commander would take for a misspelled --seeds: so many of them, and another run. */
+/** Refuses `--seed` with a hint. commander would suggest `--seeds`, which is a count. */
 function seedIsNoOption(): Option {
   return new Option("--seed <seed>").hideHelp().argParser((seed) => {
     throw new InvalidArgumentError(`To run one seed: vivarium replay ${/^\d+$/.test(seed) ? seed : "--seed TEXT"}`);

@@ -16,7 +16,7 @@ const SAME_FLAGS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   serve: [DATA_DIRECTORY],
   shrink: [FAULT_KINDS, ["--seconds", "--shrink-seconds"]],
   spread: [SEED_COUNT, FIRST_SEED],
-  torture: [SEED_COUNT],
+  torture: [SEED_COUNT, FIRST_SEED],
 };
 
 /** Adds the other flag of each pair. It sets the same option, so validation and conflicts apply to both. */
@@ -27,5 +27,11 @@ export function addAliases(command: Command): void {
     const alias = new Option(`${flag} ${defined.flags.split(" ").at(-1)}`, `same as ${defined.long}`);
     alias.attributeName = () => defined.attributeName();
     command.addOption(defined.parseArg === undefined ? alias : alias.argParser(defined.parseArg));
+    const given = new Set<Option>();
+    for (const option of [defined, alias]) {
+      command.on(`option:${option.name()}`, () => {
+        if (given.add(option).size > 1) command.error(`error: ${flag} is the same as ${defined.long}; give only one`);
+      });
+    }
   }
 }

@@ -63,15 +63,23 @@ export interface FaultRecord {
  */
 export type Waivable = "uptime" | "memory" | "agreement" | "truth";
 
+type Slowed = "process" | "latency" | "bandwidth" | "connectivity";
+/** The checkers read how long a fault slows something from its field `lasts`, and an added latency from `by`. */
+type SlowedBy<F> = FaultRecord extends F
+  ? Slowed
+  : F extends { readonly lasts: Millis }
+    ? Exclude<Slowed, F extends { readonly by: Millis } ? never : "latency">
+    : never;
+
 /** What checkers and real runs must know of a kind. They read these fields instead of listing kinds. */
-export interface FaultTraits {
+export interface FaultTraits<F = FaultRecord> {
   /** What it acts on: only `servers`, the `processes` of servers and clients, or the `links` between any hosts. */
   readonly targets: "servers" | "processes" | "links";
   /**
    * What it slows while it lasts; time limits of the checkers grow accordingly. `process`: the host's events or timers.
    * `latency`: each message or disk operation. `bandwidth`: a link's throughput. `connectivity`: bytes do not pass.
    */
-  readonly slows: "nothing" | "process" | "latency" | "bandwidth" | "connectivity";
+  readonly slows: "nothing" | SlowedBy<F>;
   /** The server's recovery may find corrupt or missing files. */
   readonly damagesDisk: boolean;
   /** It ends the process, which then starts again. */
@@ -93,7 +101,7 @@ export interface FaultKind<F extends FaultRecord> {
   readonly schema: Schema<F>;
   /** The manual shows it, and the tests inject it. */
   readonly example: F;
-  readonly traits: FaultTraits;
+  readonly traits: FaultTraits<F>;
   /** The waivers that the fault needs within `schedule`. Undefined if Zab tolerates this kind. */
   readonly waives: ((fault: F, schedule: readonly ScheduledFault[]) => readonly Waivable[]) | undefined;
   /** How it is done to real processes; see {@link RealFaultKind}. */

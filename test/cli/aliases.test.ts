@@ -17,7 +17,7 @@ async function optionsOf(line: string) {
 
 test.each([
   ["explore --runs 7 --faults crash", "explore --seeds 7 --only crash"],
-  ["torture --runs 7", "torture --seeds 7"],
+  ["torture --runs 7 --seed 3", "torture --seeds 7 --from 3"],
   ["chaos --seeds 7 --from 3 --only pause true", "chaos --runs 7 --seed 3 --faults pause true"],
   ["spread --seeds 7 --from 3 true", "spread --runs 7 --seed 3 true"],
   ["replay 5 --faults crash", "replay 5 --only crash"],
@@ -31,4 +31,8 @@ test.each([
 test("flag aliases: an alias is validated, and conflicts as its flag does", async () => {
   await expect(optionsOf("explore --runs 0")).rejects.toThrow("--runs");
   await expect(optionsOf("explore --runs 5 --minutes 1")).rejects.toThrow("cannot be used with");
+});
+
+test("flag aliases: giving both spellings of a flag is refused", async () => {
+  await expect(optionsOf("explore --only crash --faults pause")).rejects.toThrow("--faults is the same as --only");
 });
