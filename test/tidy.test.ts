@@ -117,7 +117,7 @@ test("the folders of sim import only lower layers, types included", () => {
   expect(wrong).toEqual([]);
 });
 
-test("the testing kit and torture load no probe", () => {
+test("importing the testing kit or torture loads no module of sim/probes", () => {
   const loaded = new Set(["testing/index.ts", "testing/fast-check.ts", "testing/register.ts", "torture/index.ts"]);
   for (const file of loaded) for (const target of eagerImports(file)) loaded.add(target);
   expect(loaded).toContain("sim/run/execute.ts");
@@ -153,7 +153,7 @@ test("core, recipes, sim and check import nothing of Node, and only pure package
   expect(wrong).toEqual([]);
 });
 
-test("core, sim and check use no real clock, unseeded randomness, locale or promise", () => {
+test("core, sim and check use no real clock, unseeded randomness, locale or Promise", () => {
   const wrong: string[] = [];
   for (const file of SOURCES.filter((name) => /^(core|sim|check|scenarios)\//.test(name))) {
     // The tripwires name what they guard against.
@@ -230,7 +230,7 @@ test("links in the docs resolve, and those of packed pages stay inside the packa
   expect(wrong).toEqual([]);
 });
 
-test("the lock file records no download addresses", () => {
+test("package-lock.json records no download URLs", () => {
   expect(read("package-lock.json")).not.toContain('"resolved"');
 });
 

@@ -83,7 +83,7 @@ const WRONG = {
     ann 2-3 cas   2 3`),
 };
 
-test.each(Object.entries(RIGHT))("linearizable: %s", (_, operations) => {
+test.each(Object.entries(RIGHT))("the checker accepts a linearizable history: %s", (_, operations) => {
   const verdict = findOrder({ operations }, register);
   expect(verdict.kind).toBe("linearizable");
   // verifyOrder accepts the order that was found.
@@ -92,7 +92,7 @@ test.each(Object.entries(RIGHT))("linearizable: %s", (_, operations) => {
   expect(verifyOrder({ operations: claimed }, register).kind).toBe("linearizable");
 });
 
-test.each(Object.entries(WRONG))("not linearizable: %s", (_, operations) => {
+test.each(Object.entries(WRONG))("the checker rejects a non-linearizable history: %s", (_, operations) => {
   expect(findOrder({ operations }, register).kind).toBe("violation");
 });
 
@@ -147,7 +147,7 @@ when it holds 1.`.trim(),
   );
 });
 
-test("verifyOrder: a read may have the same position as the write that it saw, in either call order", () => {
+test("verifyOrder accepts a read at the same position as the write that it saw, in either call order", () => {
   const operations = drawn(`
     bob 0-9 read  1
     ann 1-2 write 1`).map((one) => ({ ...one, order: 5 }));
@@ -233,7 +233,7 @@ test("the queue model dequeues each value once, in order", () => {
   expect(judge({ ...at(0, 1), ...take(null) }, { ...at(2, 3), ...put(1) })).toBe("linearizable");
 });
 
-test("class instances are compared by their fields, and opaque objects by identity", () => {
+test("the checker compares class instances by their fields, and opaque objects by identity", () => {
   class Money {
     readonly #cents: number;
     constructor(cents: number) {

@@ -10,7 +10,7 @@ import { WORKLOADS } from "../campaigns/agreement/workloads.ts";
 
 const HISTORIES = 3000;
 
-test("findOrder and verifyOrder agree on random histories, valid and invalid", () => {
+test("the search for a linearization and the check of a given order agree on random histories", () => {
   const outcomes = Array.from({ length: HISTORIES }, (_, seed) => ({ seed, ...compareCheckers(seed) }));
   expect(outcomes.filter(({ disagreement }) => disagreement !== undefined)).toEqual([]);
   // A system without a bug passes, and each bug is detected.
@@ -20,7 +20,7 @@ test("findOrder and verifyOrder agree on random histories, valid and invalid", (
   }
 });
 
-test("findOrder agrees with a brute-force search", () => {
+test("the search for a linearization agrees with a brute-force search", () => {
   for (let seed = 0; seed < 500; seed++) {
     for (const [name, workload] of Object.entries(WORKLOADS)) {
       const prng = new Prng(seed);
@@ -32,7 +32,7 @@ test("findOrder agrees with a brute-force search", () => {
   }
 });
 
-test("checks 10,000 operations on 100 keys by 20 clients, with and without one wrong result", () => {
+test("10,000 operations on 100 keys by 20 clients get the right verdict, with or without one wrong result", () => {
   const operations = busyRegisters(1, { operations: 10_000, keys: 100, clients: 20 });
   expect(findOrder({ operations }, register).kind).toBe("linearizable");
   expect(verifyOrder({ operations }, register).kind).toBe("linearizable");
@@ -53,7 +53,7 @@ test("a very long history does not overflow the stack", () => {
   expect(findOrder({ operations }, register).kind).toBe("linearizable");
 });
 
-test("the search is undecided when it reaches its step limit", () => {
+test("the linearizability search is undecided when it reaches its step limit", () => {
   // No write explains the read, so every order of the writes has to be tried.
   const writes = Array.from({ length: 24 }, (_, value) => write(value, 0, 100));
   const operations = [
@@ -65,7 +65,7 @@ test("the search is undecided when it reaches its step limit", () => {
   expect(verdict.kind === "undecided" && verdict.steps).toBeLessThan(60_000);
 });
 
-test("a violation is found although another partition exceeds the step limit", () => {
+test("a violation in one independent part of a history is found although another exceeds the step limit", () => {
   const hard = Array.from({ length: 24 }, (_, value) => write(value, 0, 100, "hard"));
   const unexplained = {
     process: "bob",
@@ -104,7 +104,7 @@ function write(
   };
 }
 
-test("checks 1,000 ZooKeeper operations, an eighth of them unanswered", () => {
+test("a history of 1,000 ZooKeeper operations, an eighth of them unanswered, is found linearizable", () => {
   const shape = { operations: 1000, clients: 10, faulty: 1, silent: 8 };
   const operations = run(WORKLOADS["zookeeper"]!, new Prng(5), "none", shape);
   expect(findOrder({ operations }, WORKLOADS["zookeeper"]!.model, { steps: 1_000_000 }).kind).toBe("linearizable");

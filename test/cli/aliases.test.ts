@@ -28,7 +28,7 @@ test.each([
   expect(await optionsOf(alias)).toEqual(await optionsOf(defined));
 });
 
-test("flag aliases: an alias is validated, and conflicts as its flag does", async () => {
+test("flag aliases: an alias is validated like its flag, and conflicts with the same other flags", async () => {
   await expect(optionsOf("explore --runs 0")).rejects.toThrow("--runs");
   await expect(optionsOf("explore --runs 5 --minutes 1")).rejects.toThrow("cannot be used with");
 });

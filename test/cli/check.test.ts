@@ -75,7 +75,7 @@ test("check: exits with 3 if undecided within the step limit", () => {
   ]);
 });
 
-test("--claimed verifies the order that the system claims", () => {
+test("check --claimed: verifies the linearization order recorded in the history", () => {
   expect(check(RIGHT, "--claimed")).toEqual([0, "linearizable (2 operations, model register)"]);
   expect(check(RIGHT.replace(`"order": 1}\n{`, `"order": 2}\n{`), "--claimed")[1]).toMatch(
     /The claimed order has no place for\n {2}process bob: read → 7/,
@@ -85,7 +85,7 @@ test("--claimed verifies the order that the system claims", () => {
   );
 });
 
-test("--to prints the history in the other format, which can be checked again", () => {
+test("check --to: converts a history between JSON and EDN, and the output can be checked again", () => {
   const [, edn] = check(RIGHT, "--to", "edn");
   expect(edn.split("\n")[0]).toBe("{:process 0, :type :invoke, :f :write, :value 7, :index 0, :time 1}");
   expect(check(edn)[0]).toBe(0);

@@ -81,7 +81,7 @@ afterEach(async () => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-test("three servers elect a leader, another when it is killed, and keep their data for the next time", async () => {
+test("vivarium ensemble: three servers elect a leader, replace a killed one, and keep data across runs", async () => {
   const dataDir = fresh();
   const run = start("--base-port", "0", "--data-dir", dataDir);
   const hosts = await until("a greeting", () => run.hosts);
@@ -126,7 +126,7 @@ test("three servers elect a leader, another when it is killed, and keep their da
   );
 });
 
-test("with --restart a server that dies comes back", async () => {
+test("vivarium ensemble --restart restarts a server that dies", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh(), "--restart");
   await until("a greeting", () => run.hosts);
   const leader = run.leader()!;
@@ -168,7 +168,7 @@ test("the ensemble keeps running when its output is no longer read", async () =>
   expect([await run.ended, run.err]).toEqual([0, ""]);
 });
 
-test("no server outlives the command, however it ends", async () => {
+test("no server process outlives vivarium ensemble, however that command ends", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
   await until("a greeting", () => run.hosts);
   const pids = [...run.pids.values()];
@@ -177,7 +177,7 @@ test("no server outlives the command, however it ends", async () => {
   await until("its servers are gone", () => !pids.some(isAlive));
 });
 
-test("an invalid request prints one line, and leaves no process running", async () => {
+test("vivarium ensemble with invalid options prints one line, and leaves no process running", async () => {
   const wrong = start("--base-port", "0", "--data-dir", fresh(), "--set", "snapCount=many");
   expect(await wrong.ended).toBe(2);
   expect(wrong.err).toMatch(/^vivarium: server \d: zoo\.cfg:16: snapCount: "many" is not a whole number .*\n$/);
@@ -189,7 +189,7 @@ test("an invalid request prints one line, and leaves no process running", async 
   expect(few.err).toMatch(/Write a whole number from 1 to 9\./);
 });
 
-test("a base port in use is named, with one that is free", async () => {
+test("vivarium ensemble reports a base port that is in use, and suggests a free one", async () => {
   const base = await freePort();
   const blocker = net.createServer();
   await new Promise<void>((resolve) => blocker.listen(base, "127.0.0.1", resolve));
@@ -204,7 +204,7 @@ test("a base port in use is named, with one that is free", async () => {
   );
 });
 
-test("without a base port, free ports are chosen", async () => {
+test("vivarium ensemble chooses free ports if no base port is given", async () => {
   const servers = await layOut({ servers: 3, observers: 1, basePort: undefined, dataDir: fresh(), lines: ["a=b"] });
   const [first, , , observer] = servers;
   expect([first!.quorumPort - first!.clientPort, first!.electionPort - first!.clientPort]).toEqual([707, 1707]);

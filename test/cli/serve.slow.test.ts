@@ -37,7 +37,7 @@ test("a server that still waits for its port can be stopped", { timeout: 30_000 
   fs.rmSync(directory, { recursive: true });
 });
 
-test("SIGQUIT logs a line, and the server keeps running", { timeout: 30_000 }, async () => {
+test("on SIGQUIT the server logs a line and keeps running", { timeout: 30_000 }, async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const server = spawn(process.execPath, [COMMAND, "serve", "--port", "0", "--data", directory], { stdio: "pipe" });
   const ended = new Promise((resolve) => server.on("close", (code, signal) => resolve(code ?? signal)));
@@ -49,7 +49,7 @@ test("SIGQUIT logs a line, and the server keeps running", { timeout: 30_000 }, a
   fs.rmSync(directory, { recursive: true });
 });
 
-test("leaked connections leave descriptors for logs, snapshots and probes", { timeout: 30_000 }, async () => {
+test("leaked connections leave file descriptors for logs, snapshots, health checks", { timeout: 30_000 }, async () => {
   // Only on Linux can a server read its descriptor limit.
   if (!fs.existsSync("/proc/self/limits")) return;
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));

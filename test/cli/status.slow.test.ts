@@ -36,7 +36,7 @@ function status(directory: string, env: NodeJS.ProcessEnv = {}): Promise<{ code:
   );
 }
 
-test("status: prints Apache's lines, and exits with 0 only while the server serves", async () => {
+test("status: prints the same lines as zkServer.sh, and exits with 0 only while the server serves", async () => {
   const port = await freePort();
   const directory = configure(`clientPort=${port}`, "clientPortAddress=127.0.0.1", "4lw.commands.whitelist=ruok");
   const server = await serve(directory);
@@ -64,7 +64,7 @@ test("status: finds the port in the dynamic file, and fails for a member without
   });
 });
 
-test("status: uses the secure port if there is no other, with the stores in CLIENT_JVMFLAGS", async () => {
+test("status: uses the secure port if there is no other, with the key stores in CLIENT_JVMFLAGS", async () => {
   const port = await freePort();
   const stores = (key: string): string[] => [
     `ssl.keyStore.location=${CERTIFICATES}/${key}`,

@@ -49,23 +49,23 @@ async function repairsOf(site: Site): Promise<number> {
   return Number(/^zk_repairs_finished\t(\d+)$/m.exec(await site.word("mntr"))?.[1]);
 }
 
-describe("ecc76f8: a standalone server's data directory", () => {
-  test("opens with every node", async () => {
+describe("a standalone server's data directory written by release ecc76f8", () => {
+  test("still opens, with all its znodes", async () => {
     await expectTree(await fill(new Site(...SETTINGS), "standalone").start(), "standalone.json");
   });
 
-  test("has history marks that detect the loss of its newest log", async () => {
+  test("refuses to start if its newest txn log has been deleted", async () => {
     const site = fill(new Site(...SETTINGS), "standalone");
     fs.rmSync(site.path("log/version-2/log.8"));
     await expect(site.start()).rejects.toThrow("log.8");
   });
 });
 
-describe("ecc76f8: the data directories of an ensemble", () => {
+describe("an ensemble's data directories written by release ecc76f8", () => {
   test.each([
     ["two that logged every write", ["member-1", "member-2"]],
     ["one of them just after a SNAP", ["member-1", undefined, "member-after-snap"]],
-  ])("form a quorum with every node: %s", async (_, names) => {
+  ])("still form a quorum that serves all znodes: %s", async (_, names) => {
     const sites = await members(...names);
     await startAll(sites);
     for (const site of sites) {
@@ -74,7 +74,7 @@ describe("ecc76f8: the data directories of an ensemble", () => {
     }
   });
 
-  test("list the members that joined, so an emptied one counts as having lost its data", async () => {
+  test("record which members have joined, so a wiped member is known to have lost its data", async () => {
     const sites = await threeSites(SETTINGS);
     await startAll([fill(sites[0]!, "member-1"), fill(sites[1]!, "member-2")]);
     await leaderFirst([sites[0]!, sites[1]!, await sites[2]!.start()]);
@@ -83,7 +83,7 @@ describe("ecc76f8: the data directories of an ensemble", () => {
     expect(sites[2]!.log).toContain("knows this server as a member");
   });
 
-  test("finish an interrupted repair, and keep the files that it set aside", async () => {
+  test("finish an interrupted repair, and keep the damaged files that it had moved away", async () => {
     const sites = await members("member-1", "member-2", "member-in-repair");
     await startAll(sites);
     await expectTree(sites[2]!, "members.json");
@@ -118,7 +118,7 @@ describe("ecc76f8: the data directories of an ensemble", () => {
 });
 
 test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])(
-  "ecc76f8: data verify passes %s",
+  "data verify accepts the data directory %s written by release ecc76f8",
   (name) => {
     const { status, stdout } = vivarium("data", "verify", fixture(`${name}/data`), "--log-dir", fixture(`${name}/log`));
     expect(stdout).toContain("Recovery succeeds");
@@ -126,7 +126,7 @@ test.each(["standalone", "member-1", "member-after-snap", "reconfigured-1"])(
   },
 );
 
-test("ecc76f8: a backup can be restored", async () => {
+test("a backup taken by release ecc76f8 can still be restored", async () => {
   const site = await new Site(...ADMIN, ...SETTINGS).start();
   const body = fs.readFileSync(fixture("backup"));
   const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
@@ -137,7 +137,7 @@ test("ecc76f8: a backup can be restored", async () => {
 test.each([
   ["saved-run.json", "../0.1.0/lock.mjs", { property: "one at a time: the lock", at: expect.closeTo(1132, -1) }],
   ["saved-values.json", "jobs.mjs", { property: "no duplicates", what: '4 nodes for {"name":"a","jobs":3}' }],
-])("ecc76f8: the saved run %s replays with the same failure", (file, program, violation) => {
+])("the run %s saved by release ecc76f8 still fails the same way", (file, program, violation) => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { ...process.env, VIVARIUM_REPLAY: fixture(file), VIVARIUM_SEED: "500" };
   const { stdout } = spawnSync(process.execPath, [fixture(program)], { cwd: new Site().root, env, encoding: "utf8" });
@@ -147,7 +147,7 @@ test.each([
 test.each([
   ["failed-campaign/commit-without-quorum-seed-1.json", "Q1"],
   ["ack-before-sync-standalone-seed-1.shrunk.json", "D2"],
-])("%s keeps every field, and still violates %s", (file, invariant) => {
+])("the old failure file %s is read with every field, and still violates invariant %s", (file, invariant) => {
   const { version: _version, failure: stored, ...fields } = JSON.parse(read(file));
   const { scenario, failure } = readFailure(read(file));
   expect(failure).toEqual(stored);
@@ -157,14 +157,14 @@ test.each([
   expect(status).toBe(1);
 });
 
-test("ecc76f8: a campaign report keeps every field through a merge", () => {
+test("a simulation campaign's report from release ecc76f8 keeps every field when merged", () => {
   const out = new Site().path("merged");
   expect(vivarium("explore", "merge", fixture("failed-campaign"), "--out", out).status).toBe(1);
   const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
   expect(merged).toMatchObject(JSON.parse(read("failed-campaign/report.json")));
 });
 
-test("ecc76f8: a chaos schedule keeps every field", () => {
+test("a chaos fault schedule from release ecc76f8 is read with every field", () => {
   const schedule = readSchedule(fixture("chaos-schedule.json"), {});
   expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
 });

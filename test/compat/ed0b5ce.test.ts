@@ -31,7 +31,7 @@ async function threeMembers() {
   return sites;
 }
 
-test("ed0b5ce: a saved run replays with the same failure", () => {
+test("a failing run saved by release ed0b5ce replays with the same failure", () => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { ...process.env, VIVARIUM_REPLAY: fixture("saved-run.json"), VIVARIUM_SEED: "500" };
   const cwd = fs.mkdtempSync(path.join(tmpdir(), "vivarium-compat-"));
@@ -41,14 +41,14 @@ test("ed0b5ce: a saved run replays with the same failure", () => {
   expect(JSON.parse(stdout)).toMatchObject({ seed: 1, violation });
 });
 
-test("two members' directories form an ensemble with every node", async () => {
+test("two data directories written by release ed0b5ce form an ensemble that serves all znodes", async () => {
   const sites = (await threeMembers()).slice(1);
   await leaderFirst(await Promise.all(sites.map((site) => site.start())));
   for (const site of sites) expect(await nodesOf(site)).toEqual(ALL);
 });
 
 test.each(["repair-requested", "repair-receiving"])(
-  "ed0b5ce: the repair note %s leads to a finished repair",
+  "a member with release ed0b5ce's repair marker file %s finishes its repair from the leader",
   async (note) => {
     const sites = await threeMembers();
     sites[2]!.write("data/version-2/rewriting", read(note));
@@ -58,7 +58,7 @@ test.each(["repair-requested", "repair-receiving"])(
   },
 );
 
-test("a backup can be restored", async () => {
+test("a backup taken by release ed0b5ce can still be restored", async () => {
   const site = await new Site(...ADMIN).start();
   const body = fs.readFileSync(fixture("backup"));
   const response = await site.http("restore", { method: "POST", body, headers: { authorization: "digest a:b" } });
@@ -66,7 +66,7 @@ test("a backup can be restored", async () => {
   expect(await nodesOf(site)).toEqual(BEFORE);
 });
 
-test("a failure file keeps every field, and still violates its invariant", () => {
+test("a failure file from release ed0b5ce keeps every field, and still violates its invariant", () => {
   const file = "failed-campaign/commit-without-quorum-seed-1.json";
   const { version: _version, failure: stored, ...fields } = JSON.parse(read(file));
   const { scenario, failure } = readFailure(read(file));
@@ -77,19 +77,19 @@ test("a failure file keeps every field, and still violates its invariant", () =>
   expect(status).toBe(1);
 });
 
-test("a campaign report keeps every field through a merge", () => {
+test("a simulation campaign's report from release ed0b5ce keeps every field when merged", () => {
   const out = new Site().path("merged");
   expect(vivarium("explore", "merge", fixture("failed-campaign"), "--out", out).status).toBe(1);
   const merged = JSON.parse(fs.readFileSync(path.join(out, "report.json"), "utf8"));
   expect(merged).toMatchObject(JSON.parse(read("failed-campaign/report.json")));
 });
 
-test("a chaos schedule keeps every field", () => {
+test("a chaos fault schedule from release ed0b5ce is read with every field", () => {
   const schedule = readSchedule(fixture("chaos-schedule.json"), {});
   expect(JSON.parse(formatSchedule(schedule))).toMatchObject(JSON.parse(read("chaos-schedule.json")));
 });
 
-describe("ed0b5ce: a restore that was interrupted", () => {
+describe("a restore from backup that was interrupted under release ed0b5ce", () => {
   const [LEFTOVER, MOVED] = ["data/restore.6500000001", "before-restore.6500000001"];
   function move(site: Site, from: string, to: string) {
     site.write(to, fs.readFileSync(site.path(from)));
@@ -107,7 +107,7 @@ describe("ed0b5ce: a restore that was interrupted", () => {
     for (const step of STEPS.slice(0, steps)) step(site);
   }
 
-  test.each([0, 1, 2, 3, 4])("after %i steps undoes none of the other members' writes", async (steps) => {
+  test.each([0, 1, 2, 3, 4])("after %i steps undoes no write of the other members", async (steps) => {
     const sites = await threeMembers();
     interrupt(sites[2]!, steps);
     // The highest id, and first to start: it wins any election that it may take part in.
@@ -119,7 +119,7 @@ describe("ed0b5ce: a restore that was interrupted", () => {
     expect(fs.existsSync(sites[2]!.path(LEFTOVER))).toBe(false);
   });
 
-  test.each([0, 1, 2, 3, 4])("after %i steps is finished by a single server", async (steps) => {
+  test.each([0, 1, 2, 3, 4])("after %i steps is finished by a standalone server", async (steps) => {
     const site = new Site("dataLogDir=./log");
     interrupt(site, steps);
     // Left by a later release before a downgrade.

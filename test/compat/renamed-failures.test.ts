@@ -7,7 +7,7 @@ import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 import { MODES, timelineOfSeed, torture, VIVARIUM } from "../../torture/index.ts";
 
-test("liveness: a saved run that names the released property reproduces, and the report has both names", async () => {
+test("a saved run with the liveness property's old name reproduces, and the report has both names", async () => {
   const directory = fs.mkdtempSync(path.join(tmpdir(), "vivarium-compat-"));
   onTestFinished(() => fs.rmSync(directory, { recursive: true }));
   const [file, property] = [path.join(directory, "run.json"), "everybody gets done"];
@@ -24,7 +24,7 @@ test("liveness: a saved run that names the released property reproduces, and the
   });
 });
 
-test("torture: a failure has the released property, and its timeline has the new wording", async () => {
+test("a torture failure keeps the property's old name for programs, and its timeline has the new name", async () => {
   const [mode, property] = [MODES[11]!, "ann is told within two session timeouts that hers is over"];
   const naive = mode.naive(VIVARIUM);
   const failure = await torture(mode, naive, { first: 1, count: 1 });
@@ -32,7 +32,7 @@ test("torture: a failure has the released property, and its timeline has the new
   expect(await timelineOfSeed(mode, naive, 1)).toContain("session expiry is reported within two timeouts");
 });
 
-test("simulate: the fault names of chaos give the same runs as the kinds that they stand for", async () => {
+test("simulate() accepts the chaos command's fault names as aliases, and gives the same runs", async () => {
   const body = (world: World): unknown =>
     world.process("ann", ({ connect }) => connect(), { daemon: true, restartAfter: 100 });
   const hashWith = async (...faults: string[]): Promise<number> => (await simulate({ runs: 3, faults }, body)).hash;

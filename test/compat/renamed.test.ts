@@ -9,7 +9,7 @@ import { EARLIER_TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
 
-test("the deprecated option troubleFor acts as faultPeriod", async () => {
+test("the deprecated option troubleFor still works as an alias of faultPeriod", async () => {
   const body = (world: World): unknown => world.process("ann", ({ connect }) => connect(), { daemon: true });
   const hashWith = async (options: object): Promise<number> =>
     (await simulate({ runs: 1, faults: [], ...options }, body)).hash;
@@ -18,7 +18,7 @@ test("the deprecated option troubleFor acts as faultPeriod", async () => {
   expect(old).not.toBe(await hashWith({}));
 });
 
-test("a scenario's former name finds it, in the catalogue and on the command line", async () => {
+test("a renamed scenario is still found by its old name, in the catalogue and on the command line", async () => {
   for (const [former, name] of FORMER_NAMES) {
     const entry = SCENARIOS.find(({ scenario }) => scenario.name === name);
     expect(entry, former).toBeDefined();
@@ -29,12 +29,12 @@ test("a scenario's former name finds it, in the catalogue and on the command lin
   }
 });
 
-test("world.blame reports a violation", async () => {
+test("the deprecated method world.blame() still reports a violation", async () => {
   const run = simulate({ runs: 1, faults: [] }, ({ blame }) => blame("mine", "it broke"));
   await expect(run).rejects.toMatchObject({ violation: { property: "mine", what: "it broke" } });
 });
 
-test.each(Object.entries(EARLIER_TROUBLE_NAMES))("the earlier trouble name %s runs as %s", (earlier, name) => {
+test.each(Object.entries(EARLIER_TROUBLE_NAMES))("the old fault profile name %s runs as %s", (earlier, name) => {
   const [one, other] = [earlier, name].map((trouble) =>
     readScenario(JSON.stringify({ calmAt: 100, phases: ["service"], trouble })),
   );
@@ -42,7 +42,7 @@ test.each(Object.entries(EARLIER_TROUBLE_NAMES))("the earlier trouble name %s ru
   expect(runScenario(one!).hash).toBe(runScenario(other!).hash);
 });
 
-test("the rows of FAULT_KINDS keep tell, strike and costs", () => {
+test("the entries of FAULT_KINDS still have the deprecated members tell(), strike() and costs()", () => {
   const row = FAULT_KINDS.find(({ kind }) => kind === "diskFull")!;
   expect(row.tell(row.example)).toBe("server1's disk has room for 2000 more bytes for 500 ms");
   expect(row.costs!(row.example, [])).toEqual(["uptime"]);

@@ -18,7 +18,7 @@ const read = (file: string) => readFileSync(path.join(copy, file), "utf8");
 const node = (args: string[], env = {}) =>
   spawnSync(process.execPath, args, { cwd: copy, encoding: "utf8", env: { ...process.env, ...env } });
 
-test("a data directory has every node with its data, stat and ACL", async () => {
+test("a data directory from an earlier release opens with every znode's data, stat and ACL", async () => {
   const dataDir = path.join(copy, "data");
   const server = await startServer({
     clientPort: 0,
@@ -40,18 +40,18 @@ test("a data directory has every node with its data, stat and ACL", async () => 
   expect(JSON.parse(json)).toEqual(JSON.parse(read("tree.json")));
 });
 
-test.each(["scenario.json", "drawn-scenario.json"])("%s keeps every field and replays", (file) => {
+test.each(["scenario.json", "drawn-scenario.json"])("the old file %s keeps every field and replays", (file) => {
   expect(JSON.parse(writeScenario(readScenario(read(file))))).toMatchObject(JSON.parse(read(file)));
   expect(node([VIVARIUM, "replay", file]).status).toBe(0);
 });
 
-test("a scenario still exposes the bug that it was written for", () => {
+test("a scenario file from an earlier release still exposes the bug that it was written for", () => {
   const { status, stdout } = node([VIVARIUM, "replay", "scenario.json", "--mutant", "diff-when-absent"]);
   expect(stdout).toContain("I6");
   expect(status).toBe(1);
 });
 
-test("0.1.0: a saved run replays with the same failure", () => {
+test("a failing run saved by release 0.1.0 replays with the same failure", () => {
   // Another first seed, so that a search that ignored the file would not find the same run.
   const env = { VIVARIUM_REPLAY: "saved-run.json", VIVARIUM_SEED: "500" };
   const { stdout } = node([path.join(FIXTURES, "lock.mjs")], env);
@@ -63,7 +63,7 @@ test("0.1.0: a saved run replays with the same failure", () => {
 test.each([
   ["campaign", 0],
   ["failed-campaign", 1],
-])("the report in %s keeps every field through a merge", (name, code) => {
+])("the old report in %s keeps every field through a merge", (name, code) => {
   const { status, stderr } = node([VIVARIUM, "explore", "merge", name, "--out", `${name}-merged`]);
   expect({ status, stderr }).toEqual({ status: code, stderr: "" });
   expect(JSON.parse(read(`${name}-merged/report.json`))).toMatchObject(JSON.parse(read(`${name}/report.json`)));

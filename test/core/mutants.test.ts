@@ -11,26 +11,26 @@ const LINES = readdirSync(CORE, { recursive: true, encoding: "utf8" })
   .map((line) => line.trim())
   .filter((line) => !/^(\/\/|\/?\*|import |export .* from )/.test(line));
 
-test("planted bugs: the list does not grow, since a new bug is a patch in bench/search/bugs.json", () => {
+test("the number of planted-bug flags stays fixed; new planted bugs go in bench/search/bugs.json", () => {
   expect(MUTANT_NAMES).toHaveLength(90);
 });
 
-test("planted bugs: a name sets its own flag and no other", () => {
+test("enabling a planted bug by name sets its own flag and no other", () => {
   expect(Object.values(bugsOf())).not.toContain(true);
   expect(bugsOf(new Set(["commit-without-quorum"]))).toEqual({ ...NO_BUGS, commitWithoutQuorum: true });
 });
 
-test("planted bugs: core tests for each one as bugs.name", () => {
+test("every planted-bug flag is read somewhere in core, and core reads no undefined flag", () => {
   const used = new Set(LINES.flatMap((line) => line.match(/(?<=\bbugs\.)\w+/g) ?? []));
   expect([...used].toSorted()).toEqual(Object.keys(NO_BUGS).toSorted());
 });
 
-test("planted bugs: core reads the set of names only to make the flags", () => {
+test("core uses the set of enabled planted bugs only to compute their flags", () => {
   const allowed = /^readonly mutants\?: Mutants;$|bugsOf\(options\.mutants\)/;
   expect(LINES.filter((line) => /mutant/i.test(line) && !allowed.test(line))).toEqual([]);
 });
 
-test("planted bugs: core gives no flag another name", () => {
+test("core's source never copies a planted-bug flag into a variable of another name", () => {
   const inField = /^this\.[\w#.]+ = .*\bbugs\.\w/;
   const inVariableOrArgument = /[=,] !?[\w#.]*\bbugs\.\w+[;,)]/;
   const destructured = /\} = [\w#.]*\bbugs;|\bbugs\[/;

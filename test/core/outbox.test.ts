@@ -40,7 +40,7 @@ function event(outbox: Outbox, handler: (cx: Outbox) => void): string[] {
 }
 const create = (queued = 0): Outbox => new Outbox(NO_FACTS, () => queued);
 
-test("outbox: effects are emitted in order after the handler, and ids are never reused", () => {
+test("outbox: an event handler's I/O is emitted in order after it returns, and ids are never reused", () => {
   const outbox = create();
   const first = event(outbox, (cx) => {
     const conn = cx.connect("a:1" as Address);
@@ -98,7 +98,7 @@ test("outbox: sent bytes are copied, and adjacent sends are merged into one effe
   expect(lines).toEqual(["send 1 abcxxx", "append log/a xx", "send 2 x", "send 1 x"]);
 });
 
-test("outbox: queued() counts the host's backlog plus the bytes sent in this event", () => {
+test("outbox: queued() counts a connection's unsent bytes, including those of the current event", () => {
   const outbox = create(10);
   const [a, b] = [1 as ConnId, 2 as ConnId];
   const lines = event(outbox, (cx) => {
@@ -113,7 +113,7 @@ test("outbox: queued() counts the host's backlog plus the bytes sent in this eve
   event(outbox, (cx) => expect(cx.queued(a)).toBe(10));
 });
 
-test("outbox: a requested halt keeps the event's earlier effects, and any other halt drops them", () => {
+test("outbox: a deliberate halt still emits the event's earlier I/O, and a crash drops it", () => {
   const outbox = create();
   const handler = (code: number) => (cx: Outbox) => {
     cx.send(1 as ConnId, bytes("bye"));
@@ -126,7 +126,7 @@ test("outbox: a requested halt keeps the event's earlier effects, and any other 
   expect(event(create(), handler(3))).toEqual(["halt 3 over"]);
 });
 
-test("outbox: a discarded event emits no effects", () => {
+test("outbox: none of the buffered I/O of a discarded event is emitted", () => {
   const outbox = create();
   outbox.begin(1, 1);
   outbox.send(1 as ConnId, bytes("never"));

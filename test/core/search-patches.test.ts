@@ -9,7 +9,7 @@ interface Patch {
 const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const PATCHES: Patch[] = JSON.parse(read("bench/search/bugs.json"));
 
-test.each(PATCHES)("bench/search/bugs.json: $name applies to the built core", ({ edits }) => {
+test.each(PATCHES)("the planted-bug patch $name still applies to the built core", ({ edits }) => {
   const patched = new Map<string, string>();
   for (const { file, find, replace } of edits) {
     const parts = (patched.get(file) ?? read(`dist/${file}`)).split(find);

@@ -58,7 +58,7 @@ for (const page of PAGES) {
       };
     });
     for (const block of runnable) {
-      test(`line ${block.line}: ${block.language}`, () => check(block, blocks[blocks.indexOf(block) + 1]));
+      test(`line ${block.line}: ${block.language} works`, () => check(block, blocks[blocks.indexOf(block) + 1]));
     }
   });
 }

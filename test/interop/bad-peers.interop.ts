@@ -134,7 +134,7 @@ async function startStranger(id: number, lines: readonly string[]): Promise<Proc
 test.each([
   { what: "a second server with the id of one that runs", id: 1 },
   { what: "a server that is not in the others' configuration", id: 9 },
-])("$what does no harm", { timeout: 120_000 }, async ({ id }) => {
+])("$what does not disturb the ensemble", { timeout: 120_000 }, async ({ id }) => {
   const { members } = await start();
   const lines = members
     .filter((member) => member.id !== id)
@@ -183,7 +183,7 @@ const EPOCHS = [
   { what: "acceptedEpoch is from the future", file: "acceptedEpoch", content: "999", serves: true },
 ] as const;
 
-test.each(EPOCHS)("a member whose $what", { timeout: 120_000 }, async ({ file, content, serves }) => {
+test.each(EPOCHS)("a member rejoins or exits if its $what", { timeout: 120_000 }, async ({ file, content, serves }) => {
   const { members } = await start();
   const member = members[0]!;
   await member.kill();

@@ -8,7 +8,7 @@ const PARTS = ["nodes", "pipelining", "multi", "watches", "access", "resume", "c
 
 const server = new ServerFixture();
 
-test("the C client works", async () => {
+test("Apache's C client works against Vivarium's server", async () => {
   const program = join(temporaryDirectory("c"), "client");
   const source = repositoryPath("test/interop/clients/client.c");
   const built = await run("gcc", [

@@ -58,7 +58,7 @@ test.concurrent.each([
   { name: "Curator queue", command: java("QueueExample"), ...QUEUE },
   { name: "Curator lock", command: java("LockExample"), ...LOCK },
 ])(
-  "$name: the naive one fails reproducibly, the correct one passes",
+  "chaos on $name: a naive program fails reproducibly, and a correct one passes",
   { timeout },
   async ({ name, command, clients, fault, symptom, cause }) => {
     const out = path.join(directory, name);
@@ -107,7 +107,7 @@ test.concurrent.each([
   },
 );
 
-test.concurrent("an outage gives Curator's LeaderLatch two leaders (CURATOR-696)", { timeout }, async () => {
+test.concurrent("chaos finds two Curator LeaderLatch leaders after an outage (CURATOR-696)", { timeout }, async () => {
   const options = ["--servers", "1", "--clients", "2", "--faults", "outage", "--shrink-seconds", "0", "--repeat", "0"];
   const words = [COMMAND, "chaos", ...options, "--", ...java("LatchExample")];
   const { code, output } = await run(process.execPath, words, { env, cwd: directory, timeout });
@@ -116,7 +116,7 @@ test.concurrent("an outage gives Curator's LeaderLatch two leaders (CURATOR-696)
 });
 
 test.concurrent.each(["QueueExample", "LockExample"])(
-  "%s survives losing a protected create and its retry",
+  "%s passes chaos that drops a protected create and its retry",
   async (name) => {
     const fault = { kind: "cut", from: "client1", to: "servers", how: "reset" };
     const says = `create2 ${name === "LockExample" ? "/report" : "/jobs-client1"}/`;

@@ -148,7 +148,7 @@ test("our LeaderLatch and Curator's never lead at once", { timeout: TIMEOUT }, a
   await sessions.close();
 });
 
-test("our queue and Curator's share their elements", { timeout: TIMEOUT }, async () => {
+test("our queue and Curator's can take each other's elements", { timeout: TIMEOUT }, async () => {
   const queue = new Queue(zk, "/queue");
   const offered: string[] = [];
   const taken: string[] = [];
@@ -199,7 +199,7 @@ test("our counter and Curator's add to the same value", { timeout: TIMEOUT }, as
   expect(await counter.get()).toBe(2 * ROUNDS);
 });
 
-test("our group members and shared value see Curator's", { timeout: TIMEOUT }, async () => {
+test("our group and shared value recipes see the members and values of Curator's", { timeout: TIMEOUT }, async () => {
   const sessions = new Sessions((carried) => connect(ensemble.connectString, { sessionTimeout: 10_000, ...carried }));
   const number = new SharedValue(sessions, "/number", new Uint8Array(4));
   await rounds(async (count) => {

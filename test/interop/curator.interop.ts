@@ -20,7 +20,7 @@ const PARTS = [
 
 const server = new ServerFixture();
 
-test("Curator's recipes work", async () => {
+test("Curator's recipes work against Vivarium's server", async () => {
   const classPath = await compileJava("CuratorRecipes", CURATOR_JARS);
   const { code, output } = await runJava(classPath, "CuratorRecipes", [server.address]);
   expect(output.match(/^ok .*/gm), output).toEqual(PARTS.map((part) => `ok ${part}`));

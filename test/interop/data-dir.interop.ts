@@ -185,7 +185,7 @@ describe.each(COMPRESSIONS)("with snapshot compression %s", (compression) => {
     { writer: "apache", reader: OURS },
     { writer: OURS, reader: "apache" },
   ] as const)(
-    "$reader opens what $writer wrote, goes on with it, and $writer opens it again",
+    "$reader opens and extends $writer's data directory, and $writer opens it again",
     async ({ writer, reader }) => {
       const first = await start(writer, temporaryDirectory("data"), compression);
       const sessions = await populate(first.port);
@@ -220,7 +220,7 @@ function zxidOf(name: string): number {
   return Number.parseInt(name.split(".")[1]!, 16);
 }
 
-test.each(COMPRESSIONS)("Apache's tools print what we wrote, with snapshot compression %s", async (compression) => {
+test.each(COMPRESSIONS)("Apache's tools read our data files, with snapshot compression %s", async (compression) => {
   const server = await start(OURS, temporaryDirectory("data"), compression);
   await populate(server.port);
   await server.stop();

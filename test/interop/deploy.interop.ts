@@ -69,7 +69,7 @@ async function applyManifests() {
   return Object.fromEntries(items.map((item: { kind: string }) => [item.kind, item]));
 }
 
-test("the manifests are valid, the pods' commands form an ensemble, and the probes follow its quorum", async () => {
+test("the Kubernetes manifests are valid, their pods form an ensemble, and probes reflect its quorum", async () => {
   const { StatefulSet, Job, NetworkPolicy } = await applyManifests();
   const members = { matchLabels: StatefulSet.spec.template.metadata.labels };
   const tcp = (...ports: number[]) => ports.map((port) => ({ port, protocol: "TCP" }));
@@ -127,7 +127,7 @@ test("the manifests are valid, the pods' commands form an ensemble, and the prob
   expect(shard.output).toMatch(/^2 seeds/m);
 });
 
-test("the entry point takes the official image's variables, keeps existing files and passes on SIGTERM", async () => {
+test("the Docker entry point takes the official image's variables, keeps files and forwards SIGTERM", async () => {
   const [root, port] = [temporaryDirectory("image"), await freePort()];
   for (const tick of ["1500", "999"]) {
     const server = start([repositoryPath("deploy/entrypoint.sh"), "zkServer.sh", "start-foreground"], {
@@ -146,13 +146,13 @@ test("the entry point takes the official image's variables, keeps existing files
   expect(readFileSync(`${root}/my data/myid`, "utf8")).toBe("7\n");
 });
 
-test("systemd accepts the unit", async () => {
+test("systemd accepts the service's unit file as valid", async () => {
   expect(
     await run("systemd-analyze", ["verify", "--recursive-errors=no", repositoryPath("deploy/vivarium.service")]),
   ).toEqual({ code: 0, output: "" });
 });
 
-test("the unit hides the data from other users, and does not restart a server that cannot start", async () => {
+test("the systemd unit hides the data from other users, and does not restart a server that cannot start", async () => {
   const unit = readFileSync(repositoryPath("deploy/vivarium.service"), "utf8");
   const setting = (key: string) => new RegExp(`^${key}=(.*)$`, "m").exec(unit)![1]!;
   const [root, port] = [temporaryDirectory("unit"), await freePort()];

@@ -13,7 +13,7 @@ const FAULTS = [
   "kill all",
 ];
 
-test.each([3, 5])("kazoo, Java's client and Curator on %i servers", { timeout: 300_000 }, async (servers) => {
+test.each([3, 5])("kazoo, Java's client and Curator work against %i servers", { timeout: 300_000 }, async (servers) => {
   const kinds = Array.from({ length: servers }, () => serverUnderTest());
   const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds });
   const lines: string[] = [];

@@ -9,7 +9,7 @@ const SEED = Number(process.env["CHAOS_SEED"] ?? "1");
 test.each([
   { servers: 3, rounds: 3 },
   { servers: 5, rounds: 2 },
-])("$servers servers lose nothing in $rounds rounds of faults", { timeout: 300_000 }, async ({ servers, rounds }) => {
+])("$servers servers lose no write in $rounds rounds of faults", { timeout: 300_000 }, async ({ servers, rounds }) => {
   const kinds = Array.from({ length: servers }, () => serverUnderTest());
   const ensemble = await Ensemble.start({ ...CHAOS_ENSEMBLE, kinds });
   try {

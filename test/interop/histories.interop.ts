@@ -118,12 +118,12 @@ async function expectOfApache(site: Deployment, { apacheServes, standalone }: Me
   expect(stored(old)).toEqual({ "version-2": standalone ? { old: 40 } : (apacheServes ?? { old: 40 }) });
 }
 
-test("the log message about data that was set aside names a section of docs/procedures.md", () => {
+test("the log message about archiving a diverged member's data names a section of docs/procedures.md", () => {
   expect(PAGE).toContain(`\n## ${/"(.*)"/.exec(HISTORY_SET_ASIDE)![1]}\n`);
 });
 
 describe.each(LEADERS)("under a leader of %s", (leader) => {
-  test.each(MEETINGS)("an old member meets a new ensemble %s", async (_, meeting) => {
+  test.each(MEETINGS)("a member with old data keeps it apart from a new ensemble's: %s", async (_, meeting) => {
     const site = await meet(leader, meeting);
     const [old] = site.members;
     if (!IS_OURS) return expectOfApache(site, meeting);
@@ -141,7 +141,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     await expectSetAside(site, old, { old: 40 });
   });
 
-  test("a SNAP sync within the same history sets no data aside", async () => {
+  test("a SNAP sync within the same history archives none of the member's files", async () => {
     const site = await Deployment.prepare([KIND, leader, leader], { forceSnapshotSync: true, snapCount: 20 });
     const [member, two, three] = site.members;
     await site.serve(two, three);
@@ -157,7 +157,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
     expect(stored(member)).toEqual({ "version-2": { kept: 40, later: 5 } });
   });
 
-  test("a TRUNC sync within the same history sets no data aside", async () => {
+  test("a TRUNC sync within the same history archives none of the member's files", async () => {
     const site = await Deployment.prepare([leader, leader, KIND], { syncLimit: 100 });
     const [one, two, member] = site.members;
     await site.start(member);
@@ -189,7 +189,7 @@ describe.each(LEADERS)("under a leader of %s", (leader) => {
   });
 });
 
-test("data that was set aside opens in Apache's server, and seeds the ensemble again", async () => {
+test("a diverged member's archived data opens in Apache's server, and can restore the ensemble", async () => {
   const site = await Deployment.prepare(["vivarium", "vivarium", "vivarium"], { snapCount: 20 });
   const [old, two, three] = site.members;
   await site.serve(old, two);

@@ -54,7 +54,7 @@ async function idOf(port: number, principal: string): Promise<string> {
   return ids;
 }
 
-test("members that wait for a silent KDC answer, obey SIGTERM, and elect a leader when it returns", async () => {
+test("members waiting for a silent KDC stay responsive, obey SIGTERM, and elect a leader once it is back", async () => {
   const resume = silenceKdc();
   const lines = [...JAAS, ...QUORUM_SASL, "quorum.auth.kerberos.servicePrincipal=zookeeper/_HOST", "tickTime=400"];
   const members = await Promise.all((await threeSites(lines)).map((site) => serve(site)));
@@ -78,7 +78,7 @@ test("a client that waits for a silent KDC times out, and delays no login with a
   expect(await waiting).toMatchObject({ code: "CONNECTIONLOSS", message: expect.stringContaining("KDC") });
 });
 
-test("a helper process that was killed is replaced", async () => {
+test("the Kerberos helper process is restarted if it is killed", async () => {
   const { server, port } = await serve(new Site(...JAAS));
   expect(await idOf(port, "bob")).toContain("bob@");
   const helper = helperOf(server);
@@ -91,7 +91,7 @@ test.each([
   ["default_realm = EXAMPLE.TEST", '"bob"'],
   ["default_realm = OTHER.TEST", '"bob@EXAMPLE.TEST"'],
   ["", '"bob@EXAMPLE.TEST"'],
-])("DEFAULT means the default realm, not the server's: %j", async (line, id) => {
+])("auth_to_local DEFAULT strips only the default realm, not the server's: %j", async (line, id) => {
   const site = new Site(...JAAS, "kerberos.removeRealmFromPrincipal=true");
   const config = readFileSync(kdc.krb5Config, "utf8").replace("default_realm = EXAMPLE.TEST", line);
   const { port } = await serve(site, { KRB5_CONFIG: site.write("krb5.conf", config) });

@@ -133,7 +133,7 @@ function merge(into: Acknowledged, from: Acknowledged): void {
   into.count += from.count;
 }
 
-test(`nothing acknowledged is lost in ${ROUNDS} kills`, { timeout: 600_000 }, async () => {
+test(`no acknowledged write is lost in ${ROUNDS} rounds of kill -9`, { timeout: 600_000 }, async () => {
   const prng = new Prng(SEED);
   const all = new Acknowledged();
   const dataDir = temporaryDirectory("kill9");

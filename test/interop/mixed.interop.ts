@@ -75,7 +75,7 @@ test.each([
   { kinds: [A, A, V] as const, leads: V },
   { kinds: [A, V, V] as const, leads: V },
   { kinds: [V, V, A] as const, leads: A },
-])("$kinds: $leads leads; leaders are killed both ways under load", { timeout: 180_000 }, async ({ kinds, leads }) => {
+])("$kinds under $leads lose no write when leaders are killed", { timeout: 180_000 }, async ({ kinds, leads }) => {
   const { members } = await start(kinds, { first: 3 });
   expect((await ensemble!.awaitLeader(TIMEOUT)).kind).toBe(leads);
   load = await Load.start(ensemble!, { seed: 1 });
@@ -175,7 +175,7 @@ test.each([
 test.each([
   { kinds: [A, A, V] as const, leads: V },
   { kinds: [V, V, A] as const, leads: A },
-])("followers restart repeatedly under load while $leads leads", { timeout: 180_000 }, async ({ kinds }) => {
+])("no write is lost when followers restart under load while $leads leads", { timeout: 180_000 }, async ({ kinds }) => {
   const { members } = await start(kinds, { first: 3 });
   load = await Load.start(ensemble!, { seed: 2 });
   const leader = await ensemble!.awaitLeader(TIMEOUT);
@@ -221,7 +221,7 @@ test.each([
   { kinds: [V, A, A] as const, from: 2, to: 1 },
   { kinds: [A, V, V] as const, from: 1, to: 3 },
   { kinds: [A, V, V] as const, from: 3, to: 1 },
-])("a session moves in $kinds from $from to $to with its node", { timeout: 60_000 }, async ({ kinds, from, to }) => {
+])("a session and its node move in $kinds from $from to $to", { timeout: 60_000 }, async ({ kinds, from, to }) => {
   const { members } = await start(kinds);
   const [old, next] = [members[from - 1]!, members[to - 1]!];
   const before = await RawClient.connect(old.clientPort, 20_000);

@@ -60,7 +60,7 @@ function shape(value: unknown, path = ""): string[] {
   return Object.entries(value).flatMap(([key, item]) => shape(item, `${path}.${key.replace(/^-?\d+$/, "N")}`));
 }
 
-test("Apache starts on our backup, and our commands have all the fields of its AdminServer", async () => {
+test("Apache's server starts from our backup, and our AdminServer commands have all of Apache's fields", async () => {
   const [ours, theirs] = [new Site(...ADMIN), new Site(...ADMIN)];
   for (const site of [ours, theirs])
     site

@@ -95,7 +95,7 @@ test.each<[ProbeName, number[]]>([
   ["words", [1]],
   // This seed draws an enforced hard quota. Apache has no metric for the other kinds.
   ["quotas", [2]],
-])("Apache passes the probe %s", async (name, seeds) => {
+])("Apache's server passes the conformance check %s", async (name, seeds) => {
   for (const seed of seeds) {
     thread.postMessage({ name, seed });
     expect(await once(thread, "message"), `seed ${seed}`).toEqual(["passed"]);

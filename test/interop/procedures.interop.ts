@@ -121,13 +121,13 @@ test("these tests run every command block of docs/procedures.md", () => {
   expect(blocksOf(PAGE).map(({ text }) => text)).toEqual(STEPS.map(scriptOf));
 });
 
-describe("seed", () => {
+describe("starting an ensemble from a backup", () => {
   test.each([
     ["snapshot", 1],
     ["snapshot", 3],
     ["directory", 1],
     ["directory", 3],
-  ] as const)("a %s on %i of 3 members is served, and the replaced files are kept", async (from, seeded) => {
+  ] as const)("a %s on %i of 3 members is served; the replaced files are kept", async (from, seeded) => {
     const site = await running({ snapCount: 10 });
     const { members } = site;
     const backup = await BACKUPS[from](site, members[1]);
@@ -157,7 +157,7 @@ describe("seed", () => {
     await site.expectServed(site.members, { kept: 20 });
   });
 
-  test("a backup older than the last reconfig is served by the current members, and takes a reconfig", async () => {
+  test("a backup older than the last reconfig is served by the current members, and reconfig still works", async () => {
     const site = await prepare(3, RECONFIG);
     const [one, two, three] = site.members;
     for (const member of [one, two]) site.configure(member, [one, two]);
@@ -175,7 +175,7 @@ describe("seed", () => {
     await site.expectServed([one, three], { kept: 20 });
   });
 
-  test("the copy step refuses a member that is not empty", async () => {
+  test("the step that copies the backup refuses a member whose data directory is not empty", async () => {
     const site = await prepare(1);
     const [only] = site.members;
     await site.serve(only);
@@ -187,7 +187,7 @@ describe("seed", () => {
     await site.expectServed([only], { later: 5 });
   });
 
-  test("a backup's files on one member of a running ensemble restore nothing", async () => {
+  test("copying a backup to one member of a running ensemble does not change the ensemble's data", async () => {
     const site = await running();
     const [one, two] = site.members;
     const backup = await BACKUPS.directory(site, one);
@@ -198,7 +198,7 @@ describe("seed", () => {
     await site.expectServed(site.members, { kept: 20, later: 5 });
   });
 
-  test("a full data directory on one member, with the others empty, counts as a lost quorum", async () => {
+  test("a data directory copied to just one member of an empty ensemble is served only after accept-loss", async () => {
     const site = await running();
     const [one, two, three] = site.members;
     const backup = await BACKUPS.directory(site, one);
@@ -216,9 +216,9 @@ describe("seed", () => {
   });
 });
 
-describe("clone", () => {
+describe("cloning an ensemble", () => {
   test.each(["snapshot", "directory"] as const)(
-    "a clone from a %s serves, and never contacts its source",
+    "an ensemble cloned from a %s serves, and never contacts the original",
     async (from) => {
       const source = await running({ ...RECONFIG, snapCount: 10 });
       const backup = await BACKUPS[from](source, source.members[0]);
@@ -260,8 +260,8 @@ describe("clone", () => {
   );
 });
 
-describe("replace", () => {
-  test("every member in turn gets empty volumes", async () => {
+describe("replacing members' disks", () => {
+  test("wiping each member's volumes in turn loses no data", async () => {
     const site = await running();
     for (const member of site.members) {
       await site.replaceVolumes(member);
@@ -271,7 +271,7 @@ describe("replace", () => {
     expectNothingSetAside(site.members);
   });
 
-  test("an emptied member waits for a voter that is down, and serves when that returns", async () => {
+  test("a wiped member waits for a voter that is down, and serves when that voter returns", async () => {
     const site = await prepare(5, { initLimit: 200 });
     const [one, two, , , five] = site.members;
     await site.serve(...site.members);
@@ -285,7 +285,7 @@ describe("replace", () => {
     await site.expectServed(site.members, { kept: 20 });
   });
 
-  test("every member in turn gets empty volumes and a zoo.cfg older than the last reconfig", async () => {
+  test("wiping each member in turn loses no data, even with a zoo.cfg older than the last reconfig", async () => {
     const site = await prepare(4, RECONFIG);
     const [one, two, three, four] = site.members;
     for (const member of [one, two, three]) site.configure(member, [one, two, three]);
@@ -316,7 +316,7 @@ describe("replace", () => {
   });
 });
 
-describe("grow and shrink", () => {
+describe("resizing an ensemble", () => {
   /** The last step brings back a member that was removed. */
   const SIZES = [2, 3, 4, 5, 4, 3, 2, 1, 2];
 
@@ -341,7 +341,7 @@ describe("grow and shrink", () => {
     expectNothingSetAside(members);
   }
 
-  test("1, 3, 5, 3 and 1 members by static files keep every write", { timeout: 480_000 }, async () => {
+  test("resizing to 1, 3, 5, 3 and 1 members by editing zoo.cfg loses no write", { timeout: 480_000 }, async () => {
     const site = await prepare(5);
     site.configure(site.members[0], []);
     await resize(site, async (step, member, after) => {
@@ -362,14 +362,14 @@ describe("grow and shrink", () => {
     });
   });
 
-  test("1, 3, 5, 3 and 1 members by reconfig keep every write", { timeout: 480_000 }, async () => {
+  test("resizing to 1, 3, 5, 3 and 1 members by reconfig loses no write", { timeout: 480_000 }, async () => {
     const site = await prepare(5, RECONFIG);
     site.configure(site.members[0], [site.members[0]]);
     await resize(site, (step, member, after) => reconfig(site, step, member, after));
   });
 });
 
-describe("lost quorum", () => {
+describe("recovering after a quorum lost its data", () => {
   /** Member 1 has the only copy, and runs. */
   async function withOneSurvivor(settings?: Settings): Promise<Deployment> {
     const site = await running(settings);
@@ -380,7 +380,7 @@ describe("lost quorum", () => {
     return site;
   }
 
-  test("the survivor's data is served once the loss is accepted", async () => {
+  test("the surviving member's data is served once the operator runs accept-loss", async () => {
     const site = await withOneSurvivor();
     const [one, two, three] = site.members;
     if (IS_OURS) {
@@ -404,7 +404,7 @@ describe("lost quorum", () => {
     await site.expectServed(site.members, { kept: 20 });
   });
 
-  test("the survivor seeds an ensemble with new members at other addresses", async () => {
+  test("the surviving member's data can start an ensemble with new members at other addresses", async () => {
     const site = await prepare(5, RECONFIG);
     const [one, two, three, four, five] = site.members;
     for (const member of [one, two, three]) site.configure(member, [one, two, three]);
@@ -426,7 +426,7 @@ describe("lost quorum", () => {
     await site.expectServed([one], { kept: 20 });
   });
 
-  test("members that were all emptied while they waited serve an empty tree once the loss is accepted", async () => {
+  test("members that were all wiped while they waited serve an empty tree after accept-loss", async () => {
     const site = await withOneSurvivor();
     const [one, two, three] = site.members;
     for (const member of [two, three, one]) {

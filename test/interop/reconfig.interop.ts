@@ -56,7 +56,7 @@ test.each([
   { kinds: [V, V, A, A] as const, leads: V, what: "Java's joins ours" },
   { kinds: [V, V, V, V] as const, leads: V, what: "ours joins ours" },
 ])(
-  "$what, survives a leader crash, becomes an observer, and leaves",
+  "reconfig of a server in a running ensemble: $what, survives a leader crash, becomes an observer, and leaves",
   { timeout: 180_000 },
   async ({ kinds, leads }) => {
     const config = { ...QUICK, reconfigEnabled: true, standaloneEnabled: false };

@@ -40,7 +40,7 @@ const ROUNDS = Number(process.env["REPAIR_ROUNDS"] ?? 6);
 test.each([
   { leader: "vivarium", rounds: Math.ceil(ROUNDS / 2) },
   { leader: "apache", rounds: Math.floor(ROUNDS / 2) },
-] as const)("$rounds rounds of damage under a leader of $leader", { timeout: 480_000 }, async ({ leader, rounds }) => {
+] as const)("$rounds corruptions are repaired from $leader", { timeout: 480_000 }, async ({ leader, rounds }) => {
   // Two members of Apache's, so that one of them leads whenever ours is down.
   const ensemble = await Ensemble.start({ kinds: ["vivarium", leader, leader], first: 3, config: QUICK });
   onTestFinished(() => ensemble.close());

@@ -104,7 +104,7 @@ test(`a restore of ${NODES} nodes under kills takes effect once or not at all`, 
   expect(ensemble.alarms()).toEqual([]);
 });
 
-test("a restore that the others adopt while its server is paused is stored and reported once", async () => {
+test("a restore that the other members adopt while its receiving server is paused takes effect once", async () => {
   const { ensemble, backup, restore } = await start({ kinds: OURS, config: { ...QUICK, initLimit: 6 } });
   const [first, ...others] = ensemble.members as [Member, Member, Member];
   const image = await backup(first);
@@ -126,7 +126,7 @@ test("a restore that the others adopt while its server is paused is stored and r
 test.each([
   ["leads", ["vivarium", "apache", "apache"], [2, 3]],
   ["follows", ["vivarium", "vivarium", "apache"], [1, 2]],
-] as const)("a restore is refused while Apache %s, also after that voter has stopped", async (_, kinds, first) => {
+] as const)("a restore is refused if an Apache voter %s, even after it stops", async (_, kinds, first) => {
   const { ensemble, backup, restore } = await start({ kinds }, first);
   const [ours, , apache] = ensemble.members as [Member, Member, Member];
   const image = await backup(ours);

@@ -56,7 +56,7 @@ async function enter(label: string, value: string, within = page.locator("body")
   await page.keyboard.press("Tab");
 }
 
-test("ZOOKEEPER-4643 opens on its violation, its causes and the servers' differences", async () => {
+test("the HTML page of a ZOOKEEPER-4643 run opens at the violation, with causes and server differences", async () => {
   await open("4643.html");
   await text("h1").toMatch(/D2 .*server1 adopted epoch 2 before 1:4 was durable/);
   await text("li").toMatch(/killed.*OK \(1:4\).*DIFF.*1:4: not durable.*writes currentEpoch 2/);
@@ -73,7 +73,7 @@ test("ZOOKEEPER-4643 opens on its violation, its causes and the servers' differe
   await text("tbody").toContain("client1's session");
 });
 
-test("each control redraws the diagram, and a reload restores it", async () => {
+test("run viewer: each control redraws the diagram, and a reload restores the view", async () => {
   await open("4643.html");
   const { mouse, keyboard } = page;
   await mouse.move(400, 200);
@@ -108,14 +108,14 @@ test("each control redraws the diagram, and a reload restores it", async () => {
   expect(await page.locator("html").getAttribute("class")).toBe("dark");
 });
 
-test("search lists its matches, and Enter moves the cursor to one", async () => {
+test("run viewer: search lists its matches, and Enter moves the cursor to one", async () => {
   await open("4643.html");
   await page.keyboard.type("/newleader epoch 2\n");
   await text("li").toMatch(/^\S+ s server2 → server1: NEWLEADER epoch 2$/);
   await text("thead").toContain(await page.locator("li time").innerText());
 });
 
-test("the what-if panel edits bugs and faults, keeps them in the URL, and downloads them for replay", async () => {
+test("run viewer: planted bugs and faults can be edited, are kept in the URL, and download for replay", async () => {
   await open("4643.html", { tab: "what if" });
   await page.getByLabel("Planted bug").selectOption("");
   await text("h1").toContain("All invariants held");
@@ -150,7 +150,7 @@ test("the what-if panel edits bugs and faults, keeps them in the URL, and downlo
   await text("h1").toContain("E1");
 });
 
-test("the trace hash in the browser equals Node's for 15 seeds", async () => {
+test("a simulation gives the same trace hash in the browser as in Node, for 15 seeds", async () => {
   await open("4643.html", { tab: "what if", scenario: "{}" });
   await text("header").toContain("unnamed");
   for (let seed = 1; seed <= 15; seed++) {
@@ -159,7 +159,7 @@ test("the trace hash in the browser equals Node's for 15 seeds", async () => {
   }
 });
 
-test("a lock held twice is explained from the recording of a user's test", async () => {
+test("run viewer: shows why a lock was held twice, from the recording of a user's test", async () => {
   node([path.join(ROOT, "test/compat/fixtures/0.1.0/lock.mjs")]);
   const [file] = readdirSync(path.join(cwd, ".vivarium")).filter((name) => /^my-lock.*html$/.test(name));
   await open(`.vivarium/${file}`);
@@ -169,12 +169,12 @@ test("a lock held twice is explained from the recording of a user's test", async
   await text("[role=tab]").not.toMatch(/what if/i);
 });
 
-test("a torture failure shows the change that a one-shot watch never saw", async () => {
+test("run viewer: the page of a torture failure shows the change that a one-shot watch missed", async () => {
   await open(/Run page: (.*)/.exec(vivarium("torture --only 10 --seeds 1 --story").stdout)![1]!);
   await text("li").toMatch(/never saw NodeDataChanged .*one-shot/);
 });
 
-test("a replay with real processes is drawn", async () => {
+test("run viewer: draws a scenario that was replayed with real processes", async () => {
   vivarium("replay uncommitted-write-truncated --real --html real.html");
   await open("real.html", { tab: "events" });
   await text("li").toMatch(/leader, epoch \d.*partition/);
@@ -192,7 +192,7 @@ test("check --html draws the operation that cannot be linearized", async () => {
   await text("li").toMatch(/write 1 \(#1.*read → 1 \(#2.*process c read → null \(fits no order/);
 });
 
-test("--open hands the page to the user's browser", async () => {
+test("--open opens the run's HTML page in the user's browser", async () => {
   write("browser", `#!/bin/sh\necho "$1" > "${cwd}/opened"\n`);
   vivarium("replay 1 --html opened.html --open", {
     BROWSER: path.join(cwd, "browser"),
@@ -216,7 +216,7 @@ test("the page of a run beyond the size limit says which part it shows", async (
   await text("[role=note]").toMatch(/250000 events.*0\.010001 s to 0\.210000 s, around the violation/);
 });
 
-test("markup in names, data, logs and the address stays text", async () => {
+test("run viewer: HTML in names, data, logs and the URL is shown as text, not interpreted", async () => {
   const markup = `</script><!--<script>console.log(1)</script><img src=x onerror="console.log(2)">$&`;
   const steps = [{ at: 100, op: "create", path: "/<img src=x onerror=console.log(3)>", data: "<img src=x>" }];
   const scenario = JSON.stringify({ name: markup, about: markup, clients: [{ steps }] });

@@ -92,7 +92,7 @@ test.each([
   },
 );
 
-test("our client logs in with a ticket cache, and a ticket for another service or a password is refused", async () => {
+test("our client logs in with a Kerberos ticket cache; another service's ticket or a password is refused", async () => {
   const site = await new Site(
     ...properties(kerberos("bob")),
     SASL_PROVIDER,

@@ -7,7 +7,7 @@ import { apacheRelease } from "./support/servers.ts";
 
 vi.stubEnv("VIVARIUM_APACHE", apacheRelease());
 
-test("a test with a lost reply and crashes passes on Apache's servers", () =>
+test("a user's test that injects a lost reply and crashes also passes on Apache's servers", () =>
   simulate({ real: "apache", faults: [] }, lostReplyAndCrashes));
 
 test("our Mutex keeps mutual exclusion on Apache's servers under generated faults", async () => {

@@ -85,7 +85,7 @@ async function admitted(settings: TlsSettings, accepts = (_socket: tls.TLSSocket
   return names;
 }
 
-test("every trust store admits the clients that it admits in Apache", async () => {
+test("with each kind of trust store, Vivarium admits the same TLS clients as Apache", async () => {
   const jars = classPathWith("/usr/share/java/jetty9-util.jar");
   const java = run("java", [
     "-cp",

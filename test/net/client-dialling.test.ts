@@ -69,7 +69,7 @@ async function silentServer(host: string, at = 0): Promise<number> {
   return (silent.address() as net.AddressInfo).port;
 }
 
-test("a name is resolved anew at every attempt, so that a server that has moved is found", async () => {
+test("the client resolves a host name at every attempt, and so finds a server that has moved", async () => {
   let address = "127.0.0.9";
   const asked: string[] = [];
   const lookup: LookupFunction = (name, _options, done) => {
@@ -82,7 +82,7 @@ test("a name is resolved anew at every attempt, so that a server that has moved 
   expect(zk.server).toBe(`zk.example:${port}`);
 });
 
-test("all addresses of a name are tried, also when one accepts connections and stays silent", async () => {
+test("the client tries all addresses of a name, also if one accepts connections and stays silent", async () => {
   // Nothing listens on the first.
   await client(`zk.example:${port}`, names("127.0.0.9", "127.0.0.1"));
   await silentServer("127.0.0.8", port);
@@ -150,7 +150,7 @@ test("the client tries the servers and ports of an SRV record in turn", async ()
   expect(await zk.exists("/")).not.toBe(null);
 });
 
-test("IPv6 addresses are written in brackets", async () => {
+test("the client connects to an IPv6 address that is written in brackets", async () => {
   const probe = await startServer({ clientPort: 0, clientPortAddress: "::1", dataDir: path.join(directory, "six") });
   cleanups.push(() => probe.stop());
   await client(`[::1]:${probe.clientPort}`);

@@ -37,7 +37,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test("await using closes the client at the end of its block, which deletes its ephemeral nodes", async () => {
+test("`await using` closes the client at the end of the block, which deletes its ephemeral nodes", async () => {
   const other = await client();
   {
     await using zk = await connect(`127.0.0.1:${port}`);
@@ -47,7 +47,7 @@ test("await using closes the client at the end of its block, which deletes its e
   expect(await other.exists("/used")).toBe(null);
 });
 
-test("a signal that has aborted rejects every call with its reason, and nothing is sent", async () => {
+test("an already aborted AbortSignal rejects every call with its reason, and nothing is sent", async () => {
   const zk = await client();
   const reason = new Error("changed my mind");
   const signal = AbortSignal.abort(reason);
@@ -114,7 +114,7 @@ test("a watch whose call was aborted gets no event", async () => {
   expect(heard).toEqual(["kept"]);
 });
 
-test("data is followed through creation, change, deletion and being created anew", async () => {
+test("watchData() yields a node's state as it is created, changed, deleted and created again", async () => {
   const [zk, other] = [await client(), await client()];
   const states = zk.watchData("/followed");
   expect((await states.next()).value).toBe(null);
@@ -131,7 +131,7 @@ test("data is followed through creation, change, deletion and being created anew
   await states.return!();
 });
 
-test("a slow iterator gets only the newest state, and never the same one twice in a row", async () => {
+test("a slowly consumed watch iterator yields only the newest state, and never the same one twice", async () => {
   const [zk, other] = [await client(), await client()];
   await other.create("/slow", "0");
   const seen: (string | null | undefined)[] = [];
@@ -145,7 +145,7 @@ test("a slow iterator gets only the newest state, and never the same one twice i
   await other.delete("/slow");
 });
 
-test("iterators follow a node's children and its existence", async () => {
+test("watch iterators yield each change of a node's children and of its existence", async () => {
   const [zk, other] = [await client(), await client()];
   const children = zk.watchChildren("/family");
   const stats = zk.watch("/family");
@@ -163,7 +163,7 @@ test("iterators follow a node's children and its existence", async () => {
   await Promise.all([children.return!(), stats.return!()]);
 });
 
-test("an iteration goes on over a restart of the server, and shows what changed meanwhile", async () => {
+test("a watch iterator survives a server restart, and yields what changed meanwhile", async () => {
   const zk = await client();
   await zk.create("/over", "before");
   const states = zk.watchData("/over");
@@ -178,7 +178,7 @@ test("an iteration goes on over a restart of the server, and shows what changed 
   await other.delete("/over");
 });
 
-test("an iteration ends with its client, with its signal, or by return() while it waits", async () => {
+test("a watch iterator ends when its client closes, its signal aborts, or return() is called", async () => {
   const zk = await client();
   const controller = new AbortController();
   const [aborted, returned, closed] = [zk.watch("/", controller), zk.watchChildren("/"), zk.watchData("/")];
@@ -194,7 +194,7 @@ test("an iteration ends with its client, with its signal, or by return() while i
   expect(await zk.watch("/").next()).toEqual({ done: true, value: undefined });
 });
 
-test("an iteration throws when the session expires or a read fails", async () => {
+test("a watch iterator throws when the session expires or a read fails", async () => {
   const zk = await client();
   await expect(zk.watch("no-slash").next()).rejects.toMatchObject({ code: "BADARGUMENTS" });
   await zk.create("/closed", "", { acl: [{ perms: 4, scheme: "digest", id: "a:b" }], mode: "ephemeral" });
@@ -208,19 +208,19 @@ test("an iteration throws when the session expires or a read fails", async () =>
   expect(zk.state).toBe("expired");
 });
 
-test("an iteration that ended leaves no watch behind", async () => {
+test("a watch iterator that has ended leaves no watch behind", async () => {
   const zk = await client();
   for await (const _ of zk.watch("/")) break;
   await zk.sync("/");
   await expect(zk.removeAllWatches("/")).rejects.toMatchObject({ code: "NOWATCHER" });
 });
 
-test("without a server an iteration ends when the client gives up", async () => {
+test("with no server reachable, a watch iterator ends when the client stops reconnecting", async () => {
   const zk = open("127.0.0.1:1", { connectTimeout: 50, reconnectDelayMax: 5 });
   await expect(zk.watch("/").next()).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
-test("without a server return() ends an iteration, also if its client retries forever", async () => {
+test("with no server reachable, return() ends a watch iterator, even if its client retries forever", async () => {
   const zk = open("127.0.0.1:1", { connectTimeout: Infinity, retry: true });
   clients.push(zk);
   const states = zk.watchData("/");

@@ -36,7 +36,7 @@ async function client(options: ConnectOptions = {}, port = server.clientPort): P
   return zk;
 }
 
-test("a request that a server would close the connection for is refused locally", async () => {
+test("the client itself refuses a request that would make the server close the connection", async () => {
   const zk = await client();
   const other = zk.getData("/");
   await expect(zk.create("/large", new Uint8Array(1024 * 1024))).rejects.toMatchObject({
@@ -79,7 +79,7 @@ test("options that would be ignored are refused, and so is a connect string that
   }
 });
 
-test("a refused call removes its listener from the signal", async () => {
+test("a call that the client refuses leaves no listener on its AbortSignal", async () => {
   const zk = await client();
   const { signal } = new AbortController();
   await expect(zk.getData("a/", { signal })).rejects.toMatchObject({ code: "BADARGUMENTS" });
@@ -108,13 +108,13 @@ test("a state listener that another one has removed is not called again", async 
   expect(heard).toEqual([]);
 });
 
-test("the error for a create without a parent does not call the node itself missing", async () => {
+test("the error message for a create without a parent does not say that the node itself is missing", async () => {
   const zk = await client();
   await expect(zk.create("/none/x")).rejects.toThrow("NONODE for /none/x: its parent does not exist");
   await expect(zk.getData("/none/x")).rejects.toThrow("NONODE for /none/x: the node does not exist");
 });
 
-test("listeners that throw harm neither the client nor one another, and what they throw is an unhandled rejection", async () => {
+test("a listener's exception becomes an unhandled rejection, and harms neither client nor listeners", async () => {
   const unhandled: unknown[] = [];
   const keep = process.rawListeners("unhandledRejection") as NodeJS.UnhandledRejectionListener[];
   process.removeAllListeners("unhandledRejection").on("unhandledRejection", (reason) => unhandled.push(reason));
@@ -138,7 +138,7 @@ test("listeners that throw harm neither the client nor one another, and what the
   expect(unhandled.map((error) => (error as Error).message)).toEqual(["state", "watch", "state"]);
 });
 
-test("a client can be closed twice, and at the same time; calls after that say so", async () => {
+test("close() may be called twice, even concurrently, and later calls fail as closed", async () => {
   const zk = await client();
   const before = zk.getData("/");
   const closing = [zk.close(), zk.close()];
@@ -162,7 +162,7 @@ test("a retry loop on a closed client does not starve the event loop", async () 
   expect(isOver).toBe(true);
 });
 
-test("a hundred thousand calls that wait for a server when it is lost are settled in bounded time", async () => {
+test("100,000 calls that are pending when the server is lost all settle in bounded time", async () => {
   const link = await LossyProxy.to(server.clientPort!);
   cleanups.push(() => link.close());
   const zk = await client({ sessionTimeout: 60_000 }, link.port);

@@ -57,7 +57,7 @@ test("a write that did not arrive is retried with its original data", async () =
   expect(link.cuts).toBe(3);
 });
 
-test("a write that took effect is not retried, and the caller gets an unknown outcome", async () => {
+test("a write that took effect but lost its reply is not retried, and fails with an unknown outcome", async () => {
   const unknown = { code: "CONNECTIONLOSS", outcomeUnknown: true };
   link.loseAnswerTo("/jobs/b");
   await expect(zk.create("/jobs/b-", "", { mode: "ephemeral_sequential" })).rejects.toMatchObject(unknown);
@@ -69,7 +69,7 @@ test("a write that took effect is not retried, and the caller gets an unknown ou
   await expect(zk.setData("/jobs", "2")).rejects.toMatchObject(unknown);
 });
 
-test("multi and setACL are not retried", async () => {
+test("multi and setACL are not retried after a connection loss", async () => {
   link.loseRequest("/jobs/c");
   const transaction = zk.transaction().create("/jobs/c").commit();
   await expect(transaction).rejects.toMatchObject({ code: "CONNECTIONLOSS", outcomeUnknown: true });

@@ -58,7 +58,7 @@ test("a node is created, read, changed and deleted", async () => {
   });
 });
 
-test("every mode of create makes its kind of node", async () => {
+test("each create mode makes the matching kind of node", async () => {
   const zk = await client();
   await zk.create("/modes", null);
   expect((await zk.getData("/modes")).data).toBe(null);
@@ -229,7 +229,7 @@ test("a session survives its server's restart: watches are set again and report 
   expect(states).toEqual(["connected", "connecting", "connected"]);
 });
 
-test("a session can be taken over by another client, and closed for good", async () => {
+test("another client can take over a session, and close it permanently", async () => {
   const zk = await client();
   await zk.create("/mine", "", { mode: "ephemeral" });
   const heir = await client({ session: zk.session, lastZxidSeen: zk.lastZxidSeen });
@@ -240,7 +240,7 @@ test("a session can be taken over by another client, and closed for good", async
   expect(await (await client()).exists("/mine")).toBe(null);
 });
 
-test("credentials that the server refuses end the client", async () => {
+test("the client shuts down if the server refuses its credentials", async () => {
   const zk = await client();
   await expect(zk.addAuth("nonsense", "x")).rejects.toMatchObject({ code: "AUTHFAILED" });
   expect(zk.state).toBe("authFailed");

@@ -44,7 +44,7 @@ function claimOf(directory: string, pid: number, began: number): string {
   return path.join(directory, `.vivarium.${pid}.${began}.${dev}-${ino}.lock`);
 }
 
-test("missing directories are made, with version-2 in each", () => {
+test("missing data directories are created, each with its version-2", () => {
   const [dataDir, dataLogDir] = [path.join(fresh(), "deep"), fresh()];
   open({ dataDir, dataLogDir });
   expect(fs.statSync(path.join(dataDir, "version-2")).isDirectory()).toBe(true);
@@ -113,7 +113,7 @@ test("a copy of a directory is not locked by the original's running server", () 
   expect(complaint({ dataDir }).message).toMatch(/is in use by this process/);
 });
 
-test("myid is read when it is there", () => {
+test("the server id is read from the myid file if there is one", () => {
   const dataDir = fresh();
   expect(open({ dataDir }).serverId).toBeUndefined();
   opened.pop()!.release();
@@ -127,7 +127,7 @@ test("myid is read when it is there", () => {
 test.each<[string, Settings]>([
   ["a single server", {}],
   ["a member", { "server.255": "localhost:1:2", standaloneEnabled: false, initLimit: 5, syncLimit: 5 }],
-])("%s whose id collides with the marker of TTL nodes does not start if those may exist", (_who, settings) => {
+])("%s does not start with TTL nodes if its id makes session ids look like TTLs", (_who, settings) => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   fs.writeFileSync(path.join(dataDir, "myid"), "255\n");
@@ -137,7 +137,7 @@ test.each<[string, Settings]>([
   expect(open({ dataDir, ...settings }).serverId).toBe(255);
 });
 
-test("logs among the snapshots, or the other way round, are noticed", async () => {
+test("txn logs in the snapshot directory, or snapshots in the log directory, are detected", async () => {
   const [dataDir, dataLogDir] = [fresh(), fresh()];
   const start = () => startServer({ clientPort: 0, clientPortAddress: "127.0.0.1", dataDir, dataLogDir });
   await (await start()).stop();
@@ -148,7 +148,7 @@ test("logs among the snapshots, or the other way round, are noticed", async () =
   await expect(start()).rejects.toThrow(/^dataLogDir: holds snapshot\.0/);
 });
 
-test("a dataLogDir that is a link to dataDir is one directory", async () => {
+test("a dataLogDir that is a symlink to dataDir is treated as the same directory", async () => {
   const [dataDir, dataLogDir] = [fresh(), fresh()];
   fs.mkdirSync(dataDir, { recursive: true });
   fs.symlinkSync(dataDir, dataLogDir);
@@ -158,7 +158,7 @@ test("a dataLogDir that is a link to dataDir is one directory", async () => {
   }
 });
 
-test.runIf(process.platform === "linux")("a zombie process does not hold a directory", async () => {
+test.runIf(process.platform === "linux")("a zombie process does not keep a data directory locked", async () => {
   const dataDir = fresh();
   fs.mkdirSync(dataDir, { recursive: true });
   // The shell execs `sleep`, which never reaps the shell's child, so that child becomes a zombie.

@@ -93,7 +93,7 @@ async function takeLock({ clientPort }: RunningServer): Promise<void> {
   await until("the lock is free", () => rival.create("/lock", "rival", { mode: "ephemeral" }).catch(() => false));
 }
 
-test("a server that loses its role disconnects a client that is behind with its events", async () => {
+test("a server that leaves the quorum disconnects a client that has undelivered watch events", async () => {
   const members = await startMembers("syncLimit=25");
   const { id, own, others } = await splitOff(members);
   const { proxy } = members;

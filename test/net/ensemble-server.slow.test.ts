@@ -128,7 +128,7 @@ test.each([
   expect(lines.join("\n")).toMatch(/does not resolve; using its last known address zk\d\.test/);
 });
 
-test("servers talk with TLS, also while it is being introduced", async () => {
+test("servers form a quorum over TLS, also during a rolling switch from plaintext", async () => {
   // As in the middle of a rolling change: all take both, only one dials with TLS yet.
   const all = await places((id) => [...TLS, "portUnification=true", `sslQuorum=${id === 2}`]);
   for (const place of all) await start(place);

@@ -27,7 +27,7 @@ function stuck(): { out: LogOutputQueue; stream: Writable; taken: string[]; repo
   return { out, stream, taken, reports, resume };
 }
 
-test("the backlog is bounded, log lines go before audit lines, and every line is written or reported", async () => {
+test("slow log output: the backlog is bounded, log lines are dropped before audit lines, with a report", async () => {
   const { out, stream, taken, reports, resume } = stuck();
   for (let i = 0; i < 20_000; i++) out.write(line(i), i % 2 === 0 ? "log" : "audit");
   expect(stream.writableLength).toBeLessThan(LIMITS.audit + 70_000);
@@ -45,7 +45,7 @@ test("the backlog is bounded, log lines go before audit lines, and every line is
   expect(taken.at(-1)).toBe("again\n");
 });
 
-test("a short delay loses nothing, also behind a write from elsewhere", async () => {
+test("a short stall of the log stream loses no line, even if other code's write caused it", async () => {
   const { out, stream, taken, reports, resume } = stuck();
   stream.write("banner\n");
   for (const text of ["a\n", "b\n", "c\n"]) out.write(text);
@@ -54,7 +54,7 @@ test("a short delay loses nothing, also behind a write from elsewhere", async ()
   expect([taken.join(""), reports]).toEqual(["banner\na\nb\nc\n", []]);
 });
 
-test("lines for a closed stream are counted", async () => {
+test("log lines for a closed stream are counted as dropped", async () => {
   const out = new LogOutputQueue(new Writable({ write: (_bytes, _encoding, done) => done(new Error("EPIPE")) }));
   out.write("a\nb\n", "audit", 2);
   await nextTurn();

@@ -56,7 +56,7 @@ const LOSSES: [string, (site: Site) => unknown, string][] = [
   ],
 ];
 
-test.each(LOSSES)("a member that lost %s waits for the other copy of a write", async (_, lose, message) => {
+test.each(LOSSES)("a member that lost %s waits for the other member that has a write", async (_, lose, message) => {
   const { leader, victim, lagging } = await withLaggingMember();
   lose(victim);
   await Promise.all([victim.start(), lagging.start()]);
@@ -86,7 +86,7 @@ test.each(LOSSES)("the operator can let a member that lost %s vote", async (_, l
   for (const site of await leaderFirst([victim, lagging])) expect(await namesAt(site)).toContain("early");
 });
 
-test("a member that returns after an override loses its own writes, and none of the later ones", async () => {
+test("a member that returns after a data loss was accepted drops its unique writes, and gets later ones", async () => {
   const { leader, victim, lagging } = await withLaggingMember();
   // Two more epochs that the lagging member misses.
   for (const name of ["old1", "old2"]) {
@@ -127,7 +127,7 @@ async function formerMember() {
   return site.start();
 }
 
-test.each([plainServer, restoredServer, formerMember])("%o grows into an ensemble of three", async (start) => {
+test.each([plainServer, restoredServer, formerMember])("%o keeps its data as it grows to 3 members", async (start) => {
   const single = await start();
   await single.server.stop();
   const sites = await threeSites();

@@ -40,31 +40,32 @@ async function fuzz(valid: string | Uint8Array, accepts: (bytes: Buffer) => unkn
 
 const FILE = ["dataDir=/nowhere", "clientPort=0", ...ADMIN, ...PROMETHEUS].join("\n");
 
-test("zoo.cfg", () => fuzz(FILE, (bytes) => parseConfig(String(bytes), "f"), 1000));
-test("JVMFLAGS", () =>
+test("fuzzed zoo.cfg is parsed or cleanly refused", () => fuzz(FILE, (bytes) => parseConfig(String(bytes), "f"), 1000));
+test("fuzzed JVMFLAGS are parsed or cleanly refused", () =>
   fuzz(
     '-Djute.maxbuffer=0x10 -Dzookeeper.ssl.clientAuth="need"',
     (bytes) => parseConfig(FILE, "f", undefined, { env: { JVMFLAGS: String(bytes) } }),
     1000,
   ));
-test("JAAS", () => fuzz(JAAS, (bytes) => parseJaas(String(bytes), "f")));
-test("auth_to_local", () => fuzz("RULE:[2:$1@$0](.*@B)s/@.*//g DEFAULT", (bytes) => parseNameRules(String(bytes))));
-test("JKS", () =>
+test("fuzzed JAAS files are parsed or cleanly refused", () => fuzz(JAAS, (bytes) => parseJaas(String(bytes), "f")));
+test("fuzzed auth_to_local rules are parsed or cleanly refused", () =>
+  fuzz("RULE:[2:$1@$0](.*@B)s/@.*//g DEFAULT", (bytes) => parseNameRules(String(bytes))));
+test("fuzzed JKS key stores are parsed or cleanly refused", () =>
   fuzz(fs.readFileSync(certificate("server.jks")), (bytes) => {
     const entries = readJks(bytes, undefined);
     return typeof entries !== "string" && entries[0]?.key && decryptJksKey(entries[0].key, "secret");
   }));
-test("PKCS12", () =>
+test("fuzzed PKCS12 key stores are parsed or cleanly refused", () =>
   fuzz(
     fs.readFileSync(certificate("unmarked.p12")),
     (bytes) => readPkcs12Certificates(bytes, "secret").kind === "certificates",
     1000,
   ));
-test("uploaded snapshots", async () => {
+test("fuzzed snapshot uploads are parsed or cleanly refused", async () => {
   const valid = await buffer(encodeImage({ tree: emptyTree(CONFIG), sessions: new Map() }, CONFIG));
   await fuzz(valid, async (bytes) => typeof (await decodeImage(Readable.from([bytes]), CONFIG)) !== "string", 1000);
 });
-test("quorum packets with DIGEST-MD5 responses", () => {
+test("fuzzed quorum packets with DIGEST-MD5 responses are parsed or cleanly refused", () => {
   const tools = { ...DIGEST_TOOLS, nonce: () => "n" };
   const client = initiateDigest(DigestService.quorum, { username: "u", password: "p" }, tools);
   const tokens = [

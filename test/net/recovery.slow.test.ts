@@ -33,7 +33,7 @@ function editLog(site: Site, change: (bytes: Buffer) => unknown): void {
 const verify = (site: Site): number | null =>
   spawnSync(process.execPath, [COMMAND, "data", "verify", site.file]).status;
 
-test("a flipped bit beside zeros is damage after a power loss, to the server and to verify", async () => {
+test("server and data verify both report a flipped bit next to zeros as damage, even after a power loss", async () => {
   const site = await new Site("preAllocSize=64").start();
   await write(site, "bitmap", 1, Buffer.concat([Buffer.from("HEADER"), Buffer.alloc(1024)]));
   await write(site, "acked", 50);
@@ -44,7 +44,7 @@ test("a flipped bit beside zeros is damage after a power loss, to the server and
   await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("is damaged") });
 });
 
-test("a long hole is damage, to the server and to verify", async () => {
+test("server and data verify both report a long run of zeros in the txn log as damage", async () => {
   const site = await new Site().start();
   await write(site, "acked", 120, "x".repeat(100_000));
   await site.server.stop();
@@ -53,7 +53,7 @@ test("a long hole is damage, to the server and to verify", async () => {
   await expect(site.start()).rejects.toMatchObject({ exitCode: 3, message: expect.stringContaining("is damaged") });
 });
 
-test("a dated backup beside version-2 is a warning, and a link that cannot be followed is harmless", async () => {
+test("a dated backup directory next to version-2 only gets a warning, and a broken symlink is ignored", async () => {
   const site = await new Site().start();
   await write(site, "acked", 50);
   await site.server.stop();

@@ -34,7 +34,7 @@ function ask(port: number, word: string): Promise<string> {
   return new Promise((resolve, reject) => socket.on("end", () => resolve(text)).on("error", reject));
 }
 
-test("a server answers, stops gracefully with code 0, and its directory is free for the next", async () => {
+test("a server answers, stops gracefully with code 0, and releases its data directory", async () => {
   const dataDir = fresh();
   const first = await start({ dataDir, "4lw.commands.whitelist": "*" });
   expect(await ask(first.clientPort!, "ruok")).toBe("imok");
@@ -59,7 +59,7 @@ test("a server answers, stops gracefully with code 0, and its directory is free 
   expect((await ask(second.clientPort!, "srvr")).startsWith("Zookeeper version:")).toBe(true);
 });
 
-test("a snapshot is logged under the name that it has on the disk", async () => {
+test("the log message about a snapshot gives its actual file name", async () => {
   const dataDir = fresh();
   let log: Facts["log"];
   const said = new Promise((resolve) => {

@@ -20,7 +20,7 @@ test("every locked package has a version and a checksum", () => {
   expect(wanting.map(([name]) => name)).toEqual([]);
 });
 
-test("the lock holds what every platform needs, not only the one it was written on", () => {
+test("package-lock.json has the optional packages of every platform, not only the one that wrote it", () => {
   const absent: string[] = [];
   for (const [name, { dependencies, optionalDependencies }] of Object.entries(packages)) {
     for (const wanted of Object.keys({ ...dependencies, ...optionalDependencies })) {

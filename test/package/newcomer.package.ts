@@ -104,12 +104,12 @@ test("the package holds what is built and documented, and no tests", () => {
   expect(packed.size).toBeLessThan(2_300_000);
 });
 
-test("the installed command runs", () => {
+test("the vivarium command runs from the installed package", () => {
   expect(must(run(project, "npx", "vivarium", "--version")).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect(must(run(project, "npx", "vivarium", "--help")).stdout).toContain("serve");
 });
 
-test("the installed command draws a run, with the simulator inside the page", () => {
+test("the installed command writes a run's HTML page, with the simulator embedded", () => {
   must(run(project, "npx", "vivarium", "replay", "two-leaders", "--html", "run.html"));
   const page = readFileSync(path.join(project, "run.html"), "utf8");
   for (const part of ["leader, epoch 2", "Compress time", "ZOOKEEPER-4643"]) expect(page).toContain(part);
@@ -275,7 +275,7 @@ export async function use(): Promise<void> {
 export const code = (error: unknown): number => (error instanceof StartError ? error.exitCode : 0);
 `;
 
-test.each(["nodenext", "bundler"])("types are whole for a strict project with %s resolution", (resolution) => {
+test.each(["nodenext", "bundler"])("the types compile in a strict project with %s resolution", (resolution) => {
   writeFileSync(path.join(project, "portable.ts"), PORTABLE);
   writeFileSync(path.join(project, "glass.ts"), GLASS);
   writeFileSync(path.join(project, "node.ts"), ON_NODE);

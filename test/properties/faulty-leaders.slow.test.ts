@@ -26,7 +26,7 @@ function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean
 /** A server with faulty links to only some peers may lead without them. Campaigns check that case. */
 const NAMES = TROUBLE_NAMES.filter((name) => name !== "partial partition");
 
-test("L3: a healthy quorum elects a leader, whatever is wrong with each of the others", () => {
+test("a healthy quorum elects a leader, whatever is wrong with each of the other servers (L3)", () => {
   const failed: string[] = [];
   for (const one of NAMES) {
     for (const other of NAMES) {
@@ -37,7 +37,7 @@ test("L3: a healthy quorum elects a leader, whatever is wrong with each of the o
   expect(failed).toEqual([]);
 });
 
-test("L3: a candidate that only some voters can reach is not elected forever on their votes", () => {
+test("a candidate that only some voters can reach does not keep winning elections on their votes (L3)", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(10_000)).toBe(true);
@@ -48,7 +48,7 @@ test("L3: a candidate that only some voters can reach is not elected forever on 
 });
 
 test.each(["server1", "server2"])(
-  "L3: %s joins a leader whose election port is unreachable, on a follower's notification",
+  "%s joins a leader whose election port is unreachable, on a follower's word (L3)",
   (late) => {
     const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
     ensemble.start();
@@ -62,7 +62,7 @@ test.each(["server1", "server2"])(
   },
 );
 
-test("R4: a wiped member does not join on the notification of one follower that never listed it as joined", () => {
+test("a wiped member does not rejoin on the word of one follower that has no record of it (R4)", () => {
   let isLost = (_from, _to) => false;
   class LossyPeer extends Peer {
     screen(cx, from, n) {
@@ -85,7 +85,7 @@ test("R4: a wiped member does not join on the notification of one follower that 
   expect(ensemble.until(() => ensemble.host("server2").actor?.serving, 20_000)).toBe(false);
 });
 
-test("L3: a corrupt notification with the highest round does not stop later elections", () => {
+test("a corrupt notification with the highest round does not stop later elections (L3)", () => {
   let corrupts = true;
   class CorruptingPeer extends Peer {
     screen(cx, from, n) {
@@ -103,7 +103,7 @@ test("L3: a corrupt notification with the highest round does not stop later elec
   }
 });
 
-test("L3: two servers do not keep following a dead leader because of each other's notifications", () => {
+test("two servers do not keep following a dead leader because of each other's notifications (L3)", () => {
   const ensemble = new Ensemble({
     seed: 1,
     servers: 3,
@@ -123,7 +123,7 @@ test("L3: two servers do not keep following a dead leader because of each other'
   expect(ensemble.settle(1000, ["server1", "server2"])).toBe(true);
 });
 
-test("L3: two servers that are partitioned from each other both follow the leader that their votes elect", () => {
+test("two servers that are partitioned from each other both follow the leader that they elect (L3)", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(10_000)).toBe(true);
@@ -141,7 +141,7 @@ const restarting = (after: number): Pick<EnsembleOptions, "boot" | "onExit"> => 
 });
 
 test.each([600, 1200, 1800, 2400])(
-  "L3: two servers that a voter with a failing disk elects %i ms apart agree on one leader",
+  "two servers agree on one leader, although a voter with a failing disk votes for each, %i ms apart (L3)",
   (apart) => {
     for (const after of [35_000, 95_000, 110_000, 185_000]) {
       const ensemble = new Ensemble({ seed: 1, servers: 3, ...restarting(after) });
@@ -161,7 +161,7 @@ test.each([600, 1200, 1800, 2400])(
 /** `from>to`: traffic in that direction is blocked. */
 const BLOCKED_LINKS = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 
-test("L3: a quorum forms although each of two candidates can be followed by only one other server", () => {
+test("a quorum forms although each of two candidates can be followed by only one other server (L3)", () => {
   const lost: number[] = [];
   for (let seed = 1; seed <= 40; seed++) {
     const ensemble = new Ensemble({
@@ -212,7 +212,7 @@ function recovers(seed: number): boolean {
   return ensemble.settle(25_000, healthy) || faulty.includes(ensemble.leader() ?? "");
 }
 
-test.each([0, 100])("L3: healthy servers elect a leader after restarts at random times (from seed %i)", (first) => {
+test.each([0, 100])("healthy servers elect a leader after restarts at random times (L3, from seed %i)", (first) => {
   const lost = Array.from({ length: 100 }, (_, i) => first + i).filter((seed) => !recovers(seed));
   expect(lost).toEqual([]);
 });

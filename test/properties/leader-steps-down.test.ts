@@ -31,6 +31,6 @@ function millisWithoutLeader(servers: number, seed: number): number {
   return (ensemble.world.now - began) / 1000;
 }
 
-test.each([3, 5])("%i servers have a leader within 500 ms after the chosen one steps down", (servers) => {
+test.each([3, 5])("%i servers elect again within 500 ms if the winner steps down", (servers) => {
   for (let seed = 1; seed <= 8; seed++) expect(millisWithoutLeader(servers, seed), `seed ${seed}`).toBeLessThan(500);
 });

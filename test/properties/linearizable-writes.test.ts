@@ -26,7 +26,7 @@ function writesAreLinearizable(...bugs: MutantName[]): fc.IProperty<[Scenario]> 
   });
 }
 
-test("writes are linearizable", { timeout: 120_000 }, () => {
+test("writes are linearizable in randomly generated simulated runs", { timeout: 120_000 }, () => {
   fc.assert(writesAreLinearizable(), { seed: 1, numRuns: 25 });
 });
 

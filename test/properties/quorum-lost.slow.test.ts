@@ -4,7 +4,7 @@ import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 
 const HOUR = 3_600_000;
 
-test("L1: a quorum that returns after an hour elects a leader within seconds, and the wait takes few events", () => {
+test("a quorum that returns after an hour elects a leader in seconds, and does not spin meanwhile (L1)", () => {
   for (const servers of [3, 5]) {
     const boot = (config: ConstructorParameters<typeof Peer>[0], seed: number): Peer => new Peer(config, seed);
     const ensemble = new Ensemble({ seed: servers, servers, boot });

@@ -11,7 +11,7 @@ async function matches(name: string, { lines }: PacketLog): Promise<void> {
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(`transcripts/${name}.txt`);
 }
 
-test("discovery: three servers elect a leader and establish an epoch", async () => {
+test("the packets of an election and discovery among three servers match the stored transcript", async () => {
   const cluster = new TestCluster({ seed: 4 });
   const packets = cluster.listen("election", "quorum");
   cluster.ensemble.start();
@@ -20,7 +20,7 @@ test("discovery: three servers elect a leader and establish an epoch", async () 
   await matches("discovery", packets);
 });
 
-test("a write: proposed, acknowledged, committed, answered", async () => {
+test("the packets of a write (proposal, ACK, commit, reply) match the stored transcript", async () => {
   const cluster = TestCluster.started({ observers: 1 });
   const packets = cluster.listen("quorum", "client");
   // PacketLog decodes only new connections, so elect a new leader and connect a new client.

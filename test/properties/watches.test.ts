@@ -19,7 +19,7 @@ function watchesKeepTheirSemantics(...bugs: MutantName[]): fc.IProperty<[Scenari
   });
 }
 
-test("watches keep their semantics", { timeout: 120_000 }, () => {
+test("watches keep ZooKeeper's ordering and delivery guarantees in simulated runs", { timeout: 120_000 }, () => {
   fc.assert(watchesKeepTheirSemantics(), { seed: 1, numRuns: 25 });
 });
 

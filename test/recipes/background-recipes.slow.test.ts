@@ -27,7 +27,7 @@ function condition(holds: () => boolean): { readonly changed: () => void; readon
   return { met, changed: () => holds() && meet() };
 }
 
-test("a persistent node is recreated after a session expiry or a deletion, and removed on close", async () => {
+test("a PersistentNode is recreated after a session expiry or a deletion, and removed on close", async () => {
   const own = sessions();
   const witness = await server.client();
   const node = new PersistentNode(own, "/here/i/am", "one");
@@ -51,7 +51,7 @@ test("a persistent node is recreated after a session expiry or a deletion, and r
   await expect(node.setData("three")).rejects.toThrow("/here/i/am is closed");
 });
 
-test("closing a persistent node twice deletes it only once", async () => {
+test("closing a PersistentNode twice deletes it only once", async () => {
   const own = sessions();
   const first = new PersistentNode(own, "/twice", "first");
   await first.ready();
@@ -65,7 +65,7 @@ test("closing a persistent node twice deletes it only once", async () => {
   await second.close();
 });
 
-test("a persistent node that stopped after an error is still removed on close", async () => {
+test("a PersistentNode that stopped after an error is still removed on close", async () => {
   const own = sessions();
   const node = new PersistentNode(own, "/large", "small");
   await node.ready();
@@ -75,7 +75,7 @@ test("a persistent node that stopped after an error is still removed on close", 
   expect(await (await own.current()).exists("/large")).toBe(null);
 });
 
-test("a persistent node does not take a non-ephemeral node for its own, also if the client never connected", async () => {
+test("a PersistentNode does not adopt an existing non-ephemeral node, even if its client never connected", async () => {
   const witness = await server.client();
   await witness.create("/precious", "theirs");
   const found = condition(() => true);
@@ -92,7 +92,7 @@ test("a persistent node does not take a non-ephemeral node for its own, also if 
   expect(text((await witness.getData("/precious")).data)).toBe("theirs");
 });
 
-test("a persistent node that is closed while another session owns its name leaves no watch behind", async () => {
+test("a PersistentNode that is closed while another session owns its name leaves no watch behind", async () => {
   const zk = await server.client();
   await zk.create("/occupied", "theirs", { mode: "ephemeral" });
   const watched = condition(() => true);
@@ -109,7 +109,7 @@ test("a persistent node that is closed while another session owns its name leave
   await expect(other.removeAllWatches("/occupied")).rejects.toMatchObject({ code: "NOWATCHER" });
 });
 
-test("a persistent node is gone when it is closed, although its last session is still there", () =>
+test("closing a PersistentNode deletes its znode, although servers still hold the session that owns it", () =>
   simulate({ runs: 1, faults: [], faultPeriod: 10_000 }, async (world) => {
     const own = new Sessions((carried) => world.connect(carried));
     const node = new PersistentNode(own, "/ann", "here");
@@ -123,7 +123,7 @@ test("a persistent node is gone when it is closed, although its last session is 
     expect(world.tree("/ann").size).toBe(0);
   }));
 
-test("a persistent node comes back when there is a quorum again", () =>
+test("a PersistentNode recreates its znode when the ensemble has a quorum again", () =>
   simulate({ runs: 1, faults: [], config: { readOnlyModeEnabled: true } }, async (world) => {
     const own = new Sessions((carried) => world.connect({ readOnly: true, hosts: "server1:2181", ...carried }));
     const node = new PersistentNode(own, "/ann", "here");
@@ -135,7 +135,7 @@ test("a persistent node comes back when there is a quorum again", () =>
     expect(world.tree("/ann").size).toBe(1);
   }));
 
-test("a persistent node is gone when it is closed, although its client began without a quorum", () =>
+test("closing a PersistentNode deletes its znode, although its client began on a read-only server", () =>
   simulate({ runs: 1, faults: [], faultPeriod: 10_000, config: { readOnlyModeEnabled: true } }, async (world) => {
     world.partition([["server1", "test"], world.servers.filter((name) => name !== "server1")], 6000);
     const own = new Sessions((carried) => world.connect({ readOnly: true, hosts: "server1:2181", ...carried }));
@@ -146,7 +146,7 @@ test("a persistent node is gone when it is closed, although its client began wit
     expect(world.tree("/ann").size).toBe(0);
   }));
 
-test("a persistent node's error rejects its waiters if there is no error handler", () =>
+test("a PersistentNode's error rejects its waiters if there is no error handler", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const told: string[] = [];
     const ann = world.process(
@@ -166,7 +166,7 @@ test("a persistent node's error rejects its waiters if there is no error handler
     expect(told).toEqual(["NOAUTH"]);
   }));
 
-test("a persistent node copies the caller's data", async () => {
+test("a PersistentNode copies the caller's data", async () => {
   const own = sessions();
   const buffer = new TextEncoder().encode("mine");
   const [node, value] = [new PersistentNode(own, "/copy", buffer), new SharedValue(own, "/copy-too", buffer)];
@@ -176,7 +176,7 @@ test("a persistent node copies the caller's data", async () => {
   expect(text(await value.ready())).toBe("mine");
 });
 
-test("a persistent node that waits for its name does not reread it on every setData", () =>
+test("a PersistentNode that waits for its name does not reread it on every setData", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const other = await world.connect();
     await other.create("/taken", "theirs", { mode: "ephemeral" });
@@ -199,7 +199,7 @@ test("a persistent node that waits for its name does not reread it on every setD
     expect(text((await zk.getData("/taken")).data)).toBe("20");
   }));
 
-test("a persistent node waits until the session that owns its name has ended", async () => {
+test("a PersistentNode waits until the session that owns its name has ended", async () => {
   const other = await server.client();
   await other.create("/taken", "theirs", { mode: "ephemeral" });
   const node = new PersistentNode(sessions(), "/taken", "mine");
@@ -211,7 +211,7 @@ test("a persistent node waits until the session that owns its name has ended", a
   expect(text((await (await server.client()).getData("/taken")).data)).toBe("mine");
 });
 
-test("a cache follows what is created, changed, deleted and created again", async () => {
+test("a tree cache reflects nodes that are created, changed, deleted and created again", async () => {
   const zk = await server.client();
   await zk.create("/tree", "root");
   await zk.create("/tree/a", "1");
@@ -237,7 +237,7 @@ test("a cache follows what is created, changed, deleted and created again", asyn
   await expect(cache.ready()).resolves.toBe(undefined);
 });
 
-test("a cache omits the descendants of an unreadable node, even when they change", async () => {
+test("a tree cache omits the descendants of an unreadable node, even when they change", async () => {
   const zk = await server.client();
   await zk.create("/partly");
   await zk.create("/partly/hidden");
@@ -256,7 +256,7 @@ test("a cache omits the descendants of an unreadable node, even when they change
   await cache.close();
 });
 
-test("a cache of many nodes finishes reloading within one session", async () => {
+test("a tree cache of many nodes finishes reloading within one session", async () => {
   const zk = await server.client();
   await zk.create("/large");
   for (let first = 0; first < 30_000; first += 1000) {
@@ -318,7 +318,7 @@ test("members of a group see each other come and go", async () => {
   await two.close();
 });
 
-test("services are found by name, with their registered fields", async () => {
+test("service discovery finds instances by name, with their registered fields", async () => {
   const own = sessions();
   const web = new RegisteredService(own, "/services", {
     name: "web",
@@ -380,7 +380,7 @@ test("a shared value never goes back to an older one, even at a read-only server
     expect(seen).toEqual(["1", "2", "3"]);
   }));
 
-test("closing Sessions stops the recipes that use it, and rejects their waiters", async () => {
+test("closing a Sessions provider stops the recipes that use it, and rejects their waiters", async () => {
   const rival = new LeaderLatch(sessions(), "/ends/latch");
   await rival.elected();
   const other = await server.client();
@@ -397,7 +397,7 @@ test("closing Sessions stops the recipes that use it, and rejects their waiters"
   await Promise.all([latch.close(), node.close(), rival.close()]);
 });
 
-test("a recipe that needs Sessions throws if it is given a client", async () => {
+test("a recipe that needs a Sessions provider throws if it is given a plain client", async () => {
   const zk = (await server.client()) as unknown as Sessions;
   expect(() => new LeaderLatch(zk, "/latch")).toThrow("new Sessions(() => connect(hosts))");
   expect(() => new PersistentNode(zk, "/node", "")).toThrow("new Sessions(() => connect(hosts))");

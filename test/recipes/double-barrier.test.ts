@@ -68,7 +68,7 @@ test("double barrier: leaving succeeds although the barrier's node is deleted wi
   await left;
 });
 
-test("a member whose node is deleted while it enters is still counted", async () => {
+test("double barrier: a member whose node is deleted while it enters is still counted", async () => {
   const [zk, other] = [await server.client(), await server.client()];
   await zk.create("/razed");
   const entering = new DoubleBarrier(zk, "/razed", 2).enter();

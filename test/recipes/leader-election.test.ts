@@ -12,7 +12,7 @@ import { childrenCount, TestServer } from "./server.ts";
 const server = new TestServer();
 const sessions = (): Sessions => new Sessions((carried) => server.client(carried));
 
-test("one latch leads; when it is closed, the next one does, with a greater token", async () => {
+test("one LeaderLatch leads; when it is closed, the next one does, with a greater fencing token", async () => {
   const terms: string[] = [];
   const [one, two] = ["one", "two"].map(
     (id) => new LeaderLatch(sessions(), "/lead", { id, onElected: () => terms.push(id) }),
@@ -41,14 +41,14 @@ test("a leader whose session expires is notified, rejoins in a new session, and 
   expect(terms[1]!.token).toBeGreaterThan(terms[0]!.token);
 });
 
-test("an error thrown by the leader's task ends its election, and it resigns", async () => {
+test("an error thrown by the leader's task makes it resign and leave the election", async () => {
   const mine = sessions();
   const election = new LeaderElection(mine, "/clumsy", { id: "clumsy" });
   await expect(election.run(() => Promise.reject(new Error("oops")))).rejects.toThrow("oops");
   expect(await election.candidates()).toEqual([]);
 });
 
-test("a leader that releases its own term is not run again, and its task's outcome counts", async () => {
+test("if a leader's task resigns by itself, it is not run again, and run() gives its result or error", async () => {
   const election = new LeaderElection(sessions(), "/resigned");
   const resign = async (term: Lock): Promise<string> => {
     await term.release();
@@ -62,7 +62,7 @@ test("a leader that releases its own term is not run again, and its task's outco
   await expect(election.run(fail)).rejects.toThrow("oops");
 });
 
-test("a latch whose term is released rejoins behind the other candidates", async () => {
+test("a LeaderLatch that gives up leadership rejoins behind the other candidates", async () => {
   const [one, two] = [sessions(), sessions()].map((each) => new LeaderLatch(each, "/released"));
   const first = await Promise.race([one!.elected(), two!.elected()]);
   const [leader, other] = one!.leads ? [one!, two!] : [two!, one!];
@@ -75,7 +75,7 @@ test("a latch whose term is released rejoins behind the other candidates", async
   await Promise.all([one!.close(), two!.close()]);
 });
 
-test("a latch with a permanent error rejects its waiters, or else causes an unhandled rejection", () =>
+test("a LeaderLatch's permanent error rejects its waiters, or else is an unhandled rejection", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const told: string[] = [];
     const main: Parameters<typeof world.process>[1] = async ({ connect, sleep, run }) => {
@@ -95,7 +95,7 @@ test("a latch with a permanent error rejects its waiters, or else causes an unha
     expect(told).toEqual(["INVALIDACL"]);
   }));
 
-test("Sessions does not busy-loop while its client is being closed", async () => {
+test("a Sessions provider does not busy-loop while its client is being closed", async () => {
   const mine = sessions();
   const closed = (await mine.current()).close();
   let asked = 0;
@@ -107,7 +107,7 @@ test("Sessions does not busy-loop while its client is being closed", async () =>
   await closed;
 });
 
-test("Sessions over one existing client close with that client", async () => {
+test("a Sessions provider that wraps one existing client ends when that client closes or expires", async () => {
   const [closed, expired] = [await server.client(), await server.client()];
   const [one, other] = [closed, expired].map((zk) => new Sessions(() => Promise.resolve(zk)));
   expect([await one!.current(), await other!.current()]).toEqual([closed, expired]);
@@ -119,12 +119,12 @@ test("Sessions over one existing client close with that client", async () => {
   await expect(other!.current()).rejects.toThrow("the session ended (expired), and `open` returned the same client");
 });
 
-test("Sessions over one client that never connected do not retry forever", async () => {
+test("a Sessions provider that wraps one client that never connected does not retry forever", async () => {
   const zk = Promise.reject<ZooKeeper>(new ZooKeeperError(Code.CONNECTIONLOSS));
   await expect(new Sessions(() => zk).current()).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
 });
 
-test("closing Sessions rejects its waiters, and closes a client that arrives afterwards", async () => {
+test("closing a Sessions provider rejects its waiters, and closes a client that connects afterwards", async () => {
   let give: (zk: ZooKeeper) => void = () => {};
   const mine = new Sessions(() => new Promise((resolve) => (give = resolve)));
   const told = [mine.current(), new LeaderElection(mine, "/never").run(() => {})].map((waiting) =>
@@ -137,7 +137,7 @@ test("closing Sessions rejects its waiters, and closes a client that arrives aft
   await new Promise<void>((resolve) => zk.onClosing(resolve));
 });
 
-test("sessions that are closed give out no more clients", async () => {
+test("a closed Sessions provider gives out no more clients", async () => {
   const mine = sessions();
   const zk = await mine.current();
   expect(await mine.current()).toBe(zk);
@@ -146,7 +146,7 @@ test("sessions that are closed give out no more clients", async () => {
   await expect(mine.current()).rejects.toThrow("the sessions are closed");
 });
 
-test("a latch waits after losing its term, so that code that polls it notices before another leads", async () => {
+test("a deposed LeaderLatch pauses, so that code that polls it notices before another one leads", async () => {
   const faults = ["server1", "server2"].map((from): ScheduledFault => {
     return { when: { at: 100 }, fault: { kind: "slow", from, to: "server3", by: 400, lasts: 1500 } };
   });

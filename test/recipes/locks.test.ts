@@ -65,12 +65,12 @@ test("a semaphore continues after all its leases are deleted", async () => {
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
-test("an invalid number of permits is refused", async () => {
+test("a semaphore refuses an invalid number of permits", async () => {
   const zk = await server.client();
   expect(() => new Semaphore(zk, "/none", 0)).toThrow("permits must be a positive integer, not 0");
 });
 
-test("contenders are ordered by arrival across sequence overflow, and foreign nodes are ignored", () => {
+test("lock contenders are ordered by arrival across sequence overflow, and unrelated nodes are ignored", () => {
   const names = [
     "b-lock--2147483648",
     "a-lock-2147483647",
@@ -82,7 +82,7 @@ test("contenders are ordered by arrival across sequence overflow, and foreign no
   expect(contendersOf(names, ["lock-"]).map(({ name }) => name[0])).toEqual(["d", "a", "b", "c"]);
 });
 
-test("contenders are ordered by czxid if the server's sequence stays at 2147483647", async () => {
+test("lock contenders are ordered by czxid if the server's sequence stays at 2147483647", async () => {
   const zk = await server.client();
   await zk.create("/worn");
   const stand = (name: string): Promise<string> => zk.create(`/worn/${name}`, null, { mode: "ephemeral" });

@@ -15,7 +15,7 @@ import { TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("a bare timeout or signal in place of the options is refused", async () => {
+test("recipes refuse a bare timeout or AbortSignal in place of an options object", async () => {
   const zk = await server.client();
   await (await new Mutex(zk, "/misuse/mutex").acquire()).release();
   for (const wrong of [500, AbortSignal.timeout(500)] as object[]) {
@@ -31,7 +31,7 @@ test("a bare timeout or signal in place of the options is refused", async () => 
   expect(await zk.getChildren("/misuse")).toEqual(["mutex"]);
 });
 
-test("a recipe that needs a client throws if it is given Sessions", () => {
+test("a recipe that needs a client throws if it is given a Sessions provider", () => {
   const sessions = new Sessions(() => server.client()) as unknown as ZooKeeper;
   for (const Recipe of [Mutex, Queue, Counter]) {
     expect(() => new Recipe(sessions, "/x")).toThrow("expected a client, like await connect(hosts)");
@@ -41,7 +41,7 @@ test("a recipe that needs a client throws if it is given Sessions", () => {
   }
 });
 
-test("null data is written as empty, because Curator fails on a node without data", async () => {
+test("recipes write null data as empty, because Curator fails on a node without data", async () => {
   const zk = await server.client();
   const sessions = new Sessions(() => Promise.resolve(zk));
   await new Queue(zk, "/null/queue").offer(null);
@@ -60,7 +60,7 @@ test("null data is written as empty, because Curator fails on a node without dat
   await Promise.all([member.close(), value.close()]);
 });
 
-test("an update function that returns undefined is refused, and the value stays", async () => {
+test("a shared value refuses an update function that returns undefined, and stays unchanged", async () => {
   const zk = await server.client();
   const value = new SharedValue(new Sessions(() => Promise.resolve(zk)), "/forgotten", "precious");
   await value.ready();

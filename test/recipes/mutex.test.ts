@@ -9,7 +9,7 @@ import { childrenCount, TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("mutex: the next contender acquires it after the release, with a greater token", async () => {
+test("mutex: the next contender acquires it after the release, with a greater fencing token", async () => {
   const [one, two] = [
     new Mutex(await server.client(), "/deep/down/lock"),
     new Mutex(await server.client(), "/deep/down/lock"),
@@ -72,7 +72,7 @@ test("mutex: a create whose reply is lost is found again, not repeated", async (
   expect(await zk.getChildren("/orphans")).toEqual([lock.path.slice("/orphans/".length)]);
 });
 
-test("mutex: a create with its parent whose reply is lost is found again, not repeated", async () => {
+test("mutex: a create that also makes the parent, and loses its reply, is found again and not repeated", async () => {
   const { zk, link } = await server.deafClient();
   await zk.create("/family");
   const creating = new Mutex(zk, "/family/lock").acquire();
@@ -129,7 +129,7 @@ test("mutex: acquire does not succeed if its client is closed meanwhile", async 
   await closed;
 });
 
-test("a create whose answer is lost leaves no orphan when the next server has no quorum", () =>
+test("mutex: a create whose reply is lost leaves no orphan node, even if the next server has no quorum", () =>
   withLonelyServer(async (world, zk, loseNext) => {
     await zk.create("/lock");
     loseNext();
@@ -181,7 +181,7 @@ test("mutex: among many locks, exactly those whose nodes are deleted are lost, a
     expect([...lost].sort()).toEqual(deleted.sort());
   }));
 
-test("mutex: a lost lock blocks all contenders until it is released", () =>
+test("mutex: a lock that its holder has lost still blocks all contenders until the holder releases it", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const [zk, other] = [await world.connect({ sessionTimeout: 3000 }), await world.connect({ sessionTimeout: 3000 })];
     const lock = await new Mutex(zk, "/late").acquire();

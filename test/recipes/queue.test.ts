@@ -28,7 +28,7 @@ test("queue: with many producers and consumers each element is taken once", asyn
   expect((await taken).map((each) => Number(text(each))).sort((a, b) => a - b)).toEqual(numbers);
 });
 
-test("queue: the listing is reused, and elements that others took are skipped", async () => {
+test("queue: a consumer reuses its list of children, and skips elements that others took", async () => {
   const zk = await server.client();
   const [one, two] = [new Queue(zk, "/long"), new Queue(await server.client(), "/long")];
   const elements = Array.from({ length: 30 }, (_, index) => `${index}`);
@@ -40,7 +40,7 @@ test("queue: the listing is reused, and elements that others took are skipped", 
   expect(listed.mock.calls.length).toBeLessThan(10);
 });
 
-test("a lost answer neither doubles an element nor loses one", async () => {
+test("queue: a lost reply neither duplicates an element nor loses one", async () => {
   const { zk, link } = await server.deafClient();
   const queue = new Queue(zk, "/lossy");
   await queue.offer("first");
@@ -77,13 +77,13 @@ test("counter: each concurrent addition counts once, and returns a distinct sum"
   expect(await counters[1]!.get()).toBe(-7);
 });
 
-test("counter: a new instance for each addition leaves no more receipts than one instance", async () => {
+test("counter: many Counter objects on one client share one receipt node, which detects retried writes", async () => {
   const zk = await server.client();
   for (let i = 0; i < 5; i++) await new Counter(zk, "/hits").add();
   expect(await zk.getChildren("/hits-receipts")).toHaveLength(1);
 });
 
-test("an addition whose answer is lost is neither lost nor doubled", async () => {
+test("counter: an addition whose reply is lost is applied exactly once", async () => {
   const { zk, link } = await server.deafClient();
   const counter = new Counter(zk, "/lossy-count");
   await counter.add();
@@ -100,7 +100,7 @@ test("counter: an addition counts once if its reply and the quorum are lost toge
     expect([await counter.add(), await counter.get()]).toEqual([2, 2]);
   }));
 
-test("a take ends when its signal aborts, also while there is no connection", () =>
+test("queue: take() ends when its signal aborts, even while there is no connection", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const queue = new Queue(await world.connect(), "/queue");
     await queue.offer("a");
@@ -110,7 +110,7 @@ test("a take ends when its signal aborts, also while there is no connection", ()
     expect(world.now - before).toBe(500);
   }));
 
-test("a take ends when its signal aborts, also while there is no quorum", () => {
+test("queue: take() ends when its signal aborts, even while there is no quorum", () => {
   const config = { readOnlyModeEnabled: true, maxSessionTimeout: 20_000 };
   return simulate({ runs: 1, faults: [], faultPeriod: 10_000, config }, async (world) => {
     const zk = await world.connect({ readOnly: true, hosts: "server1:2181", sessionTimeout: 20_000 });
@@ -130,7 +130,7 @@ test("a take ends when its signal aborts, also while there is no quorum", () => 
   });
 });
 
-test("counter: invalid stored data and an unsafe result are refused", async () => {
+test("counter: invalid stored data, and a sum that is not a safe integer, are refused", async () => {
   const zk = await server.client();
   await zk.create("/text", "ten");
   const counter = new Counter(zk, "/text");

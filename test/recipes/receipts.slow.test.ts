@@ -7,7 +7,7 @@ import { TestServer } from "./server.ts";
 
 const server = new TestServer();
 
-test("a session keeps few receipt nodes, after many concurrent or sequential writes", async () => {
+test("exactly-once writes: a session keeps few receipt znodes, even after many writes", async () => {
   const zk = await server.client();
   const queue = new Queue(zk, "/bulk");
   const numbers = Array.from({ length: 200 }, (_, index) => index);
@@ -22,7 +22,7 @@ test("a session keeps few receipt nodes, after many concurrent or sequential wri
   expect((await zk.getEphemerals()).length).toBeLessThanOrEqual(512);
 });
 
-test("receipt nodes that cannot be deleted are reused", async () => {
+test("exactly-once writes: receipt znodes that an ACL protects from deletion are reused", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.ALL & ~Perms.DELETE, scheme: "world", id: "anyone" }];
   const counters = Array.from({ length: 520 }, (_, index) => new Counter(zk, `/kept/${index}`, { acl }));
@@ -30,7 +30,7 @@ test("receipt nodes that cannot be deleted are reused", async () => {
   expect((await zk.getEphemerals()).length).toBeLessThan(560);
 });
 
-test("an aborted wait for a receipt slot does not block other writers", async () => {
+test("exactly-once writes: a writer that aborts its wait for a receipt znode does not block others", async () => {
   const zk = await server.client();
   const receipts = new Receipts(zk, "/patient", undefined);
   const write = (index: number): WriteOperation => ({ type: "create", path: `/patient-${index}` });
@@ -45,14 +45,14 @@ test("an aborted wait for a receipt slot does not block other writers", async ()
   expect((await zk.getChildren("/")).filter((name) => /^patient-\d/.test(name))).toHaveLength(65);
 });
 
-test("an invalid receipt ACL fails only the recipe that passed it", async () => {
+test("exactly-once writes: an invalid ACL for receipt znodes fails only the recipe that passed it", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.ALL, scheme: "nonsense", id: "" }];
   await expect(new Counter(zk, "/other", { acl }).add()).rejects.toMatchObject({ code: "INVALIDACL" });
   expect(await new Counter(zk, "/other").add()).toBe(1);
 });
 
-test("NOAUTH on creating the receipts node is explained in the error", async () => {
+test("exactly-once writes: the error explains a NOAUTH on creating the parent of the receipt znodes", async () => {
   const zk = await server.client();
   await zk.create("/fixed");
   await zk.create("/fixed/node");
@@ -64,7 +64,7 @@ test("NOAUTH on creating the receipts node is explained in the error", async () 
   await value.close();
 });
 
-test("NOAUTH from an ACL that denies writing the receipt is explained in the error", async () => {
+test("exactly-once writes: the error explains a NOAUTH from an ACL that denies writing a receipt znode", async () => {
   const zk = await server.client();
   const acl = [{ perms: Perms.READ | Perms.CREATE, scheme: "world", id: "anyone" }];
   const queue = new Queue(zk, "/read-only", { acl });

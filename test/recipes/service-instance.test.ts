@@ -9,11 +9,11 @@ test.each([
     '"serviceType":"DYNAMIC","uriSpec":{"parts":[{"value":"scheme","variable":true},{"value":"://","variable":false}]}}',
   '{"name":"web","id":"x","address":null,"port":null,"sslPort":null,"payload":{"@class":"java.util.TreeMap","zone":1},' +
     '"registrationTimeUTC":1700000000000,"serviceType":"DYNAMIC","uriSpec":null}',
-])("an instance is read as Curator writes it, and written the same", (json) => {
+])("a service instance in Curator's JSON decodes, and encodes to the same text", (json) => {
   expect(encodeInstance(decodeInstance(bytes(json))!)).toBe(json);
 });
 
-test("a service instance: invalid data is skipped, and unknown fields are ignored", () => {
+test("decoding a service instance skips invalid data, and ignores unknown fields", () => {
   for (const text of ["", "null", "{}", "[1]", '{"name":"web"}', "not JSON"]) {
     expect(decodeInstance(bytes(text))).toBe(undefined);
   }
@@ -21,6 +21,6 @@ test("a service instance: invalid data is skipped, and unknown fields are ignore
   expect(decodeInstance(bytes('{"name":"web","id":"1","enabled":true}'))).toMatchObject({ name: "web", port: null });
 });
 
-test("an instance that a Java process has disabled is not found", () => {
+test("service discovery omits an instance that a Java process has disabled", () => {
   expect(decodeInstance(bytes('{"name":"web","id":"1","address":"10.0.0.1","enabled":false}'))).toBe(undefined);
 });

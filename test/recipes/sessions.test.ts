@@ -6,7 +6,7 @@ import { simulate } from "../../testing/index.ts";
 
 const QUIET = { runs: 2, faults: [] };
 
-test("credentials from addAuth carry over to every later session; the auth option stays with open", () =>
+test("addAuth() credentials carry over to later sessions, while those of connect()'s auth option do not", () =>
   simulate(QUIET, (world) => {
     const ann = world.process("ann", async ({ connect }) => {
       let opened = 0;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Sessions, SharedValue, TreeCache } from "../../recipes/index.ts";
 import { simulate } from "../../testing/index.ts";
 
-test("a cache becomes ready and can be closed, although the tree changes faster than a server replies", () =>
+test("a tree cache becomes ready and can be closed, although the tree changes faster than replies come", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const nodes = Array.from({ length: 20 }, (_, index) => `/busy/${index}`);
     const zk = await world.connect();
@@ -39,7 +39,7 @@ test("a recipe can be closed before any server has replied", () =>
     expect(world.now).toBe(before);
   }));
 
-test("a cache goes on when the application removes all watches of its path", () =>
+test("a tree cache keeps updating after the application removes all watches of its path", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const zk = await world.connect();
     await zk.create("/tree");

@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { Signal, unlessAborted } from "../../recipes/waiting.ts";
 
-test("a wait ends also if its signal aborts at the moment that its result arrives", async () => {
+test("a recipe's wait ends even if its AbortSignal aborts at the moment that its result arrives", async () => {
   const abort = new AbortController();
   const late: string[] = [];
   const promise = Promise.resolve("it");
@@ -12,7 +12,7 @@ test("a wait ends also if its signal aborts at the moment that its result arrive
   expect(late).toEqual(["it"]);
 });
 
-test("many waits share one signal listener, and an aborted wait is cleaned up", async () => {
+test("many waits on one AbortSignal share one listener, and an aborted wait is cleaned up", async () => {
   const abort = new AbortController();
   const wakeup = new Signal();
   const waits = Array.from({ length: 20 }, () => wakeup.wait(abort.signal));
@@ -24,7 +24,7 @@ test("many waits share one signal listener, and an aborted wait is cleaned up", 
   expect(wakeup.awaited).toBe(false);
 });
 
-test("a signal's listener is removed when its last wait ends", async () => {
+test("the listener on an AbortSignal is removed when the last wait that uses it ends", async () => {
   // Node keeps a signal that depends on others for as long as it has one.
   const signal = AbortSignal.any([new AbortController().signal]);
   const wakeup = new Signal();

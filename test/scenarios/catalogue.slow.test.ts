@@ -30,7 +30,7 @@ test("every scenario has a unique name and a one-line description", () => {
   }
 });
 
-test.each(NAMED)("scenario %s reaches its situation and passes", (_, entry) => {
+test.each(NAMED)("scenario %s reaches the state it targets, and passes", (_, entry) => {
   const { scenario } = entry;
   for (const seed of SEEDS) {
     const { violation, missing } = runNamedScenario({ ...entry, scenario: { ...scenario, seed } });

@@ -21,7 +21,7 @@ test("two servers with synchronized election timers do not swap votes forever", 
   expect(violations(given, 4)).toEqual([]);
 });
 
-test("F3 waits for a snapshot that is under way when a short run ends", () => {
+test("the check that snapshots are taken accepts one that is still being written when a run ends (F3)", () => {
   const steps = ["/a", "/b", "/b", "/c", "/c"].map((path, i): Step => ({
     at: i === 0 ? 200 : 203,
     op: "create",
@@ -39,7 +39,7 @@ test("F3 waits for a snapshot that is under way when a short run ends", () => {
   expect(runScenario(given).violation).toBeUndefined();
 });
 
-test("a request renews its session when it leaves the throttle", () => {
+test("a request that was held by the request throttle renews its session when it is let through", () => {
   const steps = ["/a", "/b", "/c"].map((path): Step => ({ at: 400, op: "create", path }));
   const given = scenario({
     config: { requestThrottleLimit: 1, flushDelay: 80 },
@@ -62,7 +62,7 @@ test("a server whose snapshot is ahead of its log reports no digest mismatch whi
   expect(violations(given, 4)).toEqual([]);
 });
 
-test("a failed write of the list of joined members is retried", () => {
+test("a failed write of the file that lists which members have joined is retried", () => {
   const fault = {
     kind: "diskError",
     host: "server2",
@@ -75,7 +75,7 @@ test("a failed write of the list of joined members is retried", () => {
   expect(violations(given, 2)).toEqual([]);
 });
 
-test("two pipelined removals leave no persistent watch on the server", () => {
+test("two pipelined removeWatches calls leave no persistent watch on the server", () => {
   const path = "/a";
   const steps: Step[] = [
     { at: 300, op: "addWatch", path },
@@ -92,7 +92,7 @@ test("two pipelined removals leave no persistent watch on the server", () => {
   expect(packets.lines.filter((line) => line.includes("  event "))).toHaveLength(1);
 });
 
-test("a loseDisk fault waives invariants only for its target, not for the server in its trigger", () => {
+test("a loseDisk fault relaxes invariants only for the wiped server, not for the one that triggers it", () => {
   const when = { host: "server3", fact: "established", nth: 1 } as const;
   const given = scenario({ faults: [{ when, fault: { kind: "loseDisk", host: "server1", down: 100 } }], phases: [] });
   const { violation, waived } = runScenario(given);

@@ -78,12 +78,12 @@ test("with autoRepair=false a damaged member does not start", () => {
   expect([violation, premises.get("R1 R2"), marks.get("too many damaged to repair")]).toEqual([undefined, 0, 1]);
 });
 
-test("a server that votes before it is repaired violates R1", () => {
+test("the checkers report a damaged server that votes before it is repaired (R1)", () => {
   const plan = findScenario("damaged-server-waits-for-the-other-copy")!.scenario;
   expect(runScenario(plan, { mutants: new Set(["votes-before-repair"]) }).violation?.invariant).toBe("R1");
 });
 
-test("a whole ensemble that loses power in the middle of writes needs no operator", () => {
+test("an ensemble that loses all power in the middle of writes recovers without an operator", () => {
   const steps = Array.from({ length: 40 }, (_, i) => ({
     at: 400,
     op: "create" as const,

@@ -34,8 +34,8 @@ const DURING = { from: 499.9, to: 514 };
 describe.each([
   ["a follower", "server1"],
   ["the leader", "server3"],
-])("a restore at %s", (_, at) => {
-  test("completes within the interval in which the other tests inject faults", () => {
+])("a restore from backup that is sent to %s", (_, at) => {
+  test("completes within the time window in which the tests below inject their faults", () => {
     const serving = new Set<string>();
     runScenario(restoring([at]), {
       brief: true,
@@ -49,18 +49,18 @@ describe.each([
     expect(serving.size).toBe(3);
   });
 
-  test.each(SERVERS)("survives a kill of %s at each of its events", (host) => {
+  test.each(SERVERS)("survives a kill of %s at each step of the restore", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.kill(host), { budget });
     expect(reports.length).toBeGreaterThan(40);
     expect(restored(reports)).toBeGreaterThan(0);
   });
 
-  test.each([at, "server2"])("survives a power loss of all at each event of %s", (host) => {
+  test.each([at, "server2"])("survives a total power loss at each step of %s", (host) => {
     const reports = atEveryEvent(restoring([at]), { host, ...DURING }, CRASHES.powerLoss(SERVERS), { budget });
     expect(reports.length).toBeGreaterThan(40);
   });
 
-  test("survives a partition at each of its events", () => {
+  test("survives a partition at each step of the restore", () => {
     const groups = [[at], SERVERS.filter((host) => host !== at)];
     const partition = (nth: number): Fault[] => [{ kind: "partition", groups, oneWay: nth % 3 === 0, lasts: 2500 }];
     const reports = atEveryEvent(restoring([at], { calmAt: 3100 }), { host: at, ...DURING }, partition, { budget });
@@ -77,7 +77,7 @@ test("the followers wait for a restoring member whose slow disk delays its leade
   expect(restored([report])).toBe(1);
 });
 
-test("a restore whose caller dies at any moment undoes no later write", () => {
+test("a restore undoes no later write, whenever the client that requested it dies", () => {
   const reports = atEveryEvent(restoring(["server1"]), { host: "server1", ...DURING }, CRASHES.kill("client1"), {
     budget,
   });
@@ -85,7 +85,7 @@ test("a restore whose caller dies at any moment undoes no later write", () => {
   expect(restored(reports)).toBeLessThan(reports.length);
 });
 
-test("two restores at once survive a kill at each event", () => {
+test("two concurrent restores violate no invariant, at whichever step a server is killed", () => {
   const plan = restoring(["server1", "server2"]);
   const reports = atEveryEvent(plan, { host: "server1", ...DURING }, CRASHES.kill("server1"), { budget });
   expect(restored(reports)).toBeGreaterThan(0);
@@ -94,12 +94,12 @@ test("two restores at once survive a kill at each event", () => {
 test.each([
   ["kill", CRASHES.kill("server1")],
   ["power loss", CRASHES.powerLoss(["server1"])],
-])("a standalone server's restore survives a %s at each event", (_, faults) => {
+])("a standalone server's restore survives a %s at each step", (_, faults) => {
   const plan = restoring(["server1"], { standalone: true, voters: 1 });
   expect(atEveryEvent(plan, { host: "server1", ...DURING }, faults, { budget }).length).toBeGreaterThan(40);
 });
 
-test("a restore that is stored before a quorum accepts its epoch causes violations", () => {
+test("the checkers catch the planted bug of storing a restore before a quorum accepts its epoch", () => {
   const options = { budget, mutants: new Set(["restore-without-promise"] as const) };
   const reports = atEveryEvent(
     restoring(["server1"]),
@@ -110,7 +110,7 @@ test("a restore that is stored before a quorum accepts its epoch causes violatio
   expect(reports.filter(({ violation }) => violation !== undefined).length).toBeGreaterThan(10);
 });
 
-test.each(["append", "sync"] as const)("a restore whose %s finds a full disk fails, and writes go on", (verb) => {
+test.each(["append", "sync"] as const)("a restore whose %s hits a full disk fails; writes continue", (verb) => {
   const fault = { kind: "diskError", host: "server1", verb, name: "snapshot.2", error: "full", times: 1 } as const;
   const { violation, marks } = runScenario(restoring(["server1"], { faults: [{ when: { at: 450 }, fault }] }), {
     budget,
@@ -152,7 +152,7 @@ describe("the repair of a wiped member", () => {
     ["a kill of the leader", "server1", CRASHES.kill("server3")],
     ["a power loss of all", "server1", CRASHES.powerLoss(SERVERS)],
     ["a power loss of all", "server3", CRASHES.powerLoss(SERVERS)],
-  ])("survives %s at each event of %s", (_, host, faults) => {
+  ])("survives %s at each step of %s", (_, host, faults) => {
     const reports = atEveryEvent(plan, { host, from: 499, to: 510 }, faults);
     expect(reports.length).toBeGreaterThan(40);
     for (const { waived, marks } of reports) {

@@ -18,7 +18,7 @@ const plan = scenario({
 });
 
 test.each(["nothing", "everything", "prefix"] as const)(
-  "a follower rejoins after a power loss at any event of its synchronization (disk keeps %s)",
+  "a follower rejoins after a power loss at any step of its sync (disk keeps %s)",
   (power) => {
     const faults = (): Fault[] => [{ ...crash("server1", 20), power }];
     const reports = atEveryEvent(plan, { host: "server1", from: 699, to: 730 }, faults, { budget: { givesUp: [] } });

@@ -22,7 +22,7 @@ const { LeaderLatch, Sessions } = recipes;
 const DAEMON = { daemon: true, restartAfter: 100 };
 const year = () => new Date().getUTCFullYear();
 
-test("two latches never lead at once, under any generated fault", () =>
+test("two LeaderLatches never lead at once, under any generated fault", () =>
   simulate({ runs: 16, strict: true }, (world) => {
     const latches: recipes.LeaderLatch[] = [];
     const main = ({ connect }: Environment) => void latches.push(new LeaderLatch(new Sessions(connect), "/leader"));
@@ -56,7 +56,7 @@ function gettersOf(prototype: object): string[] {
   );
 }
 
-test("every getter of the client and the recipes can be read in every kind of property, and the run stays the same", async () => {
+test("reading any getter of the client or the recipes inside a property check does not change the run", async () => {
   const read = new Set<unknown>();
   const hashOf = async (reads: boolean) => {
     const { hash } = await simulate(ONCE, async (world) => {
@@ -100,7 +100,7 @@ test("every getter of the client and the recipes can be read in every kind of pr
   ).toEqual([]);
 });
 
-test("the latch of a killed process no longer reports that it leads", () =>
+test("the LeaderLatch of a killed process no longer reports that it leads", () =>
   simulate(ONCE, async (world) => {
     const ann = world.process("ann", ({ connect }) => new LeaderLatch(new Sessions(connect), "/leader"), DAEMON);
     const latch = await ann.done;
@@ -109,7 +109,7 @@ test("the latch of a killed process no longer reports that it leads", () =>
     expect(latch.leads).toBe(false);
   }));
 
-test("conditions, watchers, caches and models see the virtual clocks", async () => {
+test("a test's callbacks (conditions, watchers, caches and models) see virtual time, not real time", async () => {
   const years = new Map<string, number>();
   const note = (where: string) => Boolean(years.set(where, Math.max(years.get(where) ?? 0, year())));
   await simulate(ONCE, async (world) => {
@@ -129,7 +129,7 @@ test("conditions, watchers, caches and models see the virtual clocks", async () 
   expect([years.size, ...new Set(years.values())]).toEqual([6, 2024]);
 });
 
-test("a deadline in a condition is virtual, and the report has the condition's last value", async () => {
+test("a time limit on a condition uses virtual time, and the report has the condition's last value", async () => {
   const banFor = (millis: number) =>
     simulate(ONCE, (world) => {
       const until = Date.now() + millis;
@@ -157,7 +157,7 @@ test("vi.waitFor and expect.poll wait in virtual time", () =>
     await expect(vi.waitUntil(() => false, 20_000)).rejects.toThrow("Timed out");
   }));
 
-test.each([500, 2500])("a node of a dead session satisfies no final check (restart at %i ms)", async (time) => {
+test.each([500, 2500])("a dead session's node cannot satisfy eventually() (restart at %i ms)", async (time) => {
   const run = simulate(ONCE, async (world) => {
     const main = async ({ connect }: Environment) =>
       (await connect())
@@ -171,7 +171,7 @@ test.each([500, 2500])("a node of a dead session satisfies no final check (resta
   expect((await failureOf(run)).violation.property).toBe("api is registered");
 });
 
-test("staysFor fails if the condition is ever false, however briefly", async () => {
+test("the option staysFor fails a check if its condition is ever false, however briefly", async () => {
   const flapUntil = (end: number) =>
     simulate({ ...ONCE, faultPeriod: 100 }, (world) => {
       const main = async ({ connect, sleep }: Environment) => {
@@ -189,7 +189,7 @@ test("staysFor fails if the condition is ever false, however briefly", async () 
   ).toContain("staysFor");
 });
 
-test("a final check may be async", async () => {
+test("an end-of-run check may be an async function", async () => {
   const check = (holds: (world: World) => Promise<boolean>) =>
     simulate({ ...ONCE, faultPeriod: 100 }, (world) => {
       world.process("api", () => createServer((_, response) => response.end(`${world.now > 600}`)).listen(80), DAEMON);
@@ -206,7 +206,7 @@ test("a final check may be async", async () => {
   );
 });
 
-test("an async final check that stops returning fails, even if it was true before", async () => {
+test("an async end-of-run check that hangs fails the test, even if it was true before", async () => {
   const answers = (times: number) =>
     simulate(ONCE, (world) => {
       let calls = 0;

@@ -52,7 +52,7 @@ test.each<[string, Main]>([
     "an assertion behind a missing await",
     async ({ connect }) => void (await connect()).exists("/").then(() => assert.fail()),
   ],
-])("%s fails the test in spite of restartAfter", async (_, main) => {
+])("%s fails the test, even if the process is set to restart", async (_, main) => {
   expect(await messageOf(run((its) => its.run > 1 || main(its)))).toMatch(/^ann fails/);
 });
 
@@ -60,7 +60,7 @@ test.each<[string, Main]>([
   ["a ZooKeeper error", async ({ connect }) => (await connect()).getData("/missing")],
   ["a failed fetch", () => fetch("http://server1/")],
   ["an exit code", () => process.exit(1)],
-])("%s restarts the process", async (_, main) => {
+])("with restartAfter, %s restarts the process and does not fail the test", async (_, main) => {
   expect(await run((its) => its.run > 1 || main(its), { restartAfter: 100, daemon: true })).toMatchObject({
     restarts: 1,
     faults: 0,
@@ -71,12 +71,12 @@ test.each([
   [0, 100],
   [1200, 100],
   [0, Infinity],
-])("a daemon that always crashes after %d ms fails (restartAfter %d)", async (delay, restartAfter) => {
+])("a daemon that always crashes after %d ms fails the test (restartAfter %d)", async (delay, restartAfter) => {
   const main: Main = ({ sleep }) => sleep(delay).then(() => Promise.reject(new Error("no config")));
   expect(await messageOf(run(main, { daemon: true, restartAfter }))).toMatch(/^ann fails: .*no config/);
 });
 
-test("daemons run through the fault period, and restart even if main has returned", async () => {
+test("daemon processes live as long as faults are injected, and restart even if main() has returned", async () => {
   const failed = simulate(ONCE, (world) => {
     const office = exclusive(world, "the office");
     world.process("ann", () => office.enter(), { daemon: true });
@@ -86,7 +86,7 @@ test("daemons run through the fault period, and restart even if main has returne
   expect(await messageOf(failed)).toContain("both in");
 });
 
-test("a daemon that has recovered passes, however short doneWithin is", async () => {
+test("a daemon that has recovered from a crash passes, however short the time limit doneWithin is", async () => {
   const main: Main = ({ run, sleep }) => run > 1 || sleep(2000).then(() => process.exit(1));
   const { restarts } = await simulate({ ...ONCE, doneWithin: 10 }, (world) =>
     world.process("ann", main, { daemon: true, restartAfter: 1 }),
@@ -94,7 +94,7 @@ test("a daemon that has recovered passes, however short doneWithin is", async ()
   expect(restarts).toBe(1);
 });
 
-test("a job that left work behind is not repeated after a crash", async () => {
+test("a process whose main() has returned is not rerun after a crash, even with a call still pending", async () => {
   const { restarts } = await simulate(ONCE, (world) => {
     world.process("ann", async ({ connect }) => void (await connect()).exists("/"));
     world.arm({ at: 500 }, { kind: "crash", host: "ann", seed: 0, down: 10 });
@@ -102,7 +102,7 @@ test("a job that left work behind is not repeated after a crash", async () => {
   expect(restarts).toBe(0);
 });
 
-test("a hand-armed fault must strike in some run, unless it is optional", async () => {
+test("a fault set with world.arm() must be triggered in some run, unless it is optional", async () => {
   const fault = { kind: "pause", host: "ann", lasts: 10 } as const;
   const when = { process: "ann", nth: 1, logs: "seed 2" };
   const start = (world: World) => void world.process("ann", ({ log }) => log(`seed ${world.seed}`));
@@ -121,7 +121,7 @@ test("a hand-armed fault must strike in some run, unless it is optional", async 
   expect((await armed(3)).warnings.join()).toContain("never struck");
 });
 
-test("a cut counts as injected only if it finds a connection; loseReply always finds one", async () => {
+test("a connection cut counts as injected only if a connection exists; loseReply() always finds one", async () => {
   let lost = 0;
   const main = async ({ connect }: Environment) => (await connect()).create("/a").catch(() => lost++);
   const { armed, warnings } = await simulate({ runs: 8, faults: [] }, (world) => {
@@ -143,7 +143,7 @@ test("a cut counts as injected only if it finds a connection; loseReply always f
   expect([lost, summary.faults]).toEqual([40, 40]);
 });
 
-test("sometimes passes if at least one run reaches its condition", async () => {
+test("sometimes() passes if its condition holds in at least one run", async () => {
   const body = (world: World) => sometimes(world, "second seed", () => world.seed === 2);
   expect(await messageOf(simulate(ONCE, body))).toContain('"second seed" was never reached');
   expect((await simulate({ ...ONCE, runs: 3 }, body)).sometimes).toEqual({ "second seed": 1 });
@@ -170,7 +170,7 @@ test("API mistakes that would silently disable a check are reported", async () =
   await expect(simulate(ONCE, (world) => world.watches("an"))).rejects.toThrow("there is no an");
 });
 
-test("a capped session timeout is reported; sessionTimeout grants it and scales the faults", async () => {
+test("a session timeout that the server caps gets a warning; the option sessionTimeout lifts the cap", async () => {
   const granted = new Set<number>();
   const main = async ({ connect }: Environment) =>
     granted.add((await connect({ sessionTimeout: 8000 })).sessionTimeout);
@@ -186,7 +186,7 @@ test("a capped session timeout is reported; sessionTimeout grants it and scales 
   expect(expiries).toBeGreaterThan(0);
 });
 
-test("sessions and watches can be counted, and a hang names its watch", async () => {
+test("a test can count sessions and watches, and the report of a hang names the pending watch", async () => {
   const wait = async ({ connect }: Environment) => {
     await connect();
     const zk = await connect();

@@ -30,7 +30,7 @@ test("a property over fault schedules shrinks to the one fault that breaks it", 
 
 afterEach(() => vi.unstubAllEnvs());
 
-test("a property can return simulate, skip with fc.pre, and generate faults that never strike", async () => {
+test("a fast-check property can return simulate(), skip with fc.pre, and have faults that never trigger", async () => {
   const schedules = fc
     .nat(9)
     .map((n): ScheduledFault[] => [{ when: { at: 1000 + n }, fault: { kind: "stop", host: "server1" } }]);
@@ -73,7 +73,7 @@ test("a saved run replays with its values, even after the generator has changed"
   expect(failures).toEqual(["41", "41"]);
 });
 
-test("a saved run of simulate replays with its option values", async () => {
+test("a saved run of simulate() replays with the values of its options", async () => {
   const failures = await failTwice((isReplay) =>
     simulate({ ...ONCE, values: [isReplay] }, (world, value) => world.reportViolation("p", `${value.pop()}`)),
   );
@@ -98,7 +98,7 @@ test("a model mismatch fails the test despite restartAfter, and its commands shr
   expect(failures).toEqual(["Error: mismatch at 11", "Error: mismatch at 11"]);
 });
 
-test("a generated scenario keeps to its options, and can be saved as a file", () => {
+test("a generated scenario respects the generator's options, and can be saved as a file", () => {
   const small = scenarios({ clients: 2, servers: 5, ops: ["multi", "reconnect"], only: ["pause"], within: 450 });
   fc.assert(
     fc.property(small, (one) => {
@@ -117,6 +117,6 @@ test("a generated scenario keeps to its options, and can be saved as a file", ()
   );
 });
 
-test("steps refuses an unknown operation, and lists the valid ones", () => {
+test("the generator steps() refuses an unknown operation, and lists the valid ones", () => {
   expect(() => steps({ ops: ["crate" as "create"] })).toThrow('there is no operation "crate"; there are create, ');
 });

@@ -62,7 +62,7 @@ test("vivarium spread prints multi-byte characters intact, wherever the pipe spl
   expect(output === `a${"é".repeat(100_000)}`).toBe(true);
 });
 
-test("an invalid VIVARIUM_ variable is refused, with the expected form", () => {
+test("an invalid VIVARIUM_ environment variable is refused, and the error shows the valid syntax", () => {
   expect(() => readSettings({ VIVARIUM_RUNS: "many" })).toThrow(
     "VIVARIUM_RUNS is many: expected a whole number from 1 on",
   );

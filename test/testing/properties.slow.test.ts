@@ -11,7 +11,7 @@ function once(body: (world: World) => unknown): Promise<unknown> {
   return simulate({ runs: 1, faults: [] }, body);
 }
 
-test("exclusive: two idle holders that overlap are reported when one leaves", async () => {
+test("exclusive(): two idle lock holders that overlap are reported when one leaves", async () => {
   const run = once((world) => {
     const lock = exclusive(world, "the lock");
     world.process("ann", ({ sleep }) => lock.run(() => sleep(3000)));
@@ -25,7 +25,7 @@ test("exclusive: two idle holders that overlap are reported when one leaves", as
   await expect(run).rejects.toThrow("one at a time: the lock");
 });
 
-test("exclusive: the option fits allows several readers, but no reader with a writer", async () => {
+test("exclusive(): a custom fits() rule can allow several readers, but no reader with a writer", async () => {
   const shelf = (kinds: readonly string[]) => (world: World) => {
     const fits = (inside: readonly string[]): boolean => inside.length < 2 || !inside.includes("writer");
     const room = exclusive(world, "a writer is alone", { fits });
@@ -37,7 +37,7 @@ test("exclusive: the option fits allows several readers, but no reader with a wr
   );
 });
 
-test("eventually: a short time limit is not extended by another check's longer one", async () => {
+test("eventually(): a short time limit is not extended by another check's longer one", async () => {
   const run = once((world) => {
     world.process("ann", ({ sleep }) => sleep(10));
     const { now } = world;
@@ -47,7 +47,7 @@ test("eventually: a short time limit is not extended by another check's longer o
   await expect(run).rejects.toThrow("fast");
 });
 
-test("exclusive: a holder that leaves right after its pause ends is not reported", async () => {
+test("exclusive(): a lock holder that leaves right after its pause ends is not reported", async () => {
   const faults = ["ann", "bob"].map((host): ScheduledFault => {
     return { when: { at: 500 }, fault: { kind: "pause", host, lasts: 2000 } };
   });
@@ -73,7 +73,7 @@ function isThere(error: unknown): boolean {
   throw error;
 }
 
-test("exclusive: a leader that ignores session expiry is found within the default number of runs", async () => {
+test("exclusive() catches a leader that ignores session expiry, within the default number of runs", async () => {
   const run = simulate({ shrinkFor: 0 }, (world) => {
     const office = exclusive(world, "the office");
     const stand = async ({ connect, sleep }: Environment): Promise<void> => {
@@ -89,7 +89,7 @@ test("exclusive: a leader that ignores session expiry is found within the defaul
   await expect(run).rejects.toThrow("one at a time: the office");
 });
 
-test("exclusive: a lock holder that is paused past its session is found, even if the section is shorter than the session", async () => {
+test("exclusive() catches a lock holder paused past its session timeout, even in a short section", async () => {
   const run = simulate({ shrinkFor: 0 }, (world) => {
     const lock = exclusive(world, "the lock");
     const take = async ({ connect, sleep }: Environment): Promise<void> => {
@@ -105,7 +105,7 @@ test("exclusive: a lock holder that is paused past its session is found, even if
   await expect(run).rejects.toThrow("one at a time: the lock");
 });
 
-test("linearizable: a history that is too large to decide fails the test", async () => {
+test("linearizable(): a history that is too large to decide fails the test", async () => {
   const run = once((world) => {
     const ask = linearizable(world, "one register", register);
     for (let i = 0; i < 30; i++) {
@@ -123,7 +123,7 @@ test("linearizable: a history that is too large to decide fails the test", async
   await expect(run).rejects.toThrow("one register");
 });
 
-test("linearizable: a read called at the instant when a write returns must see that write", async () => {
+test("linearizable(): a read called at the instant when a write returns must see that write", async () => {
   const run = once((world) => {
     const ask = linearizable(world, "one register", register);
     world.process("ann", async ({ sleep }) => {
@@ -137,7 +137,7 @@ test("linearizable: a read called at the instant when a write returns must see t
   );
 });
 
-test("a condition that throws fails always at once, and eventually only at its time limit", async () => {
+test("a condition that throws fails always() at once, and eventually() only at its time limit", async () => {
   const isSet = (world: World): boolean => world.tree().get("/config")!.data === "x";
   const asks = (ask: typeof always): Promise<unknown> =>
     once((world) => {
@@ -152,7 +152,7 @@ test("a condition that throws fails always at once, and eventually only at its t
   });
 });
 
-test("always and until refuse an async condition, whose promise would count as true", async () => {
+test("always() and until() refuse an async condition, whose promise would count as true", async () => {
   const holds = (() => Promise.resolve(false)) as unknown as () => boolean;
   const asks: readonly ((world: World) => unknown)[] = [
     (world) => always(world, "it holds", holds),
@@ -163,7 +163,7 @@ test("always and until refuse an async condition, whose promise would count as t
   await expect(once((world) => eventually(world, "it holds", holds, 100))).rejects.toThrow("last returned false");
 });
 
-test("noOrphans refuses an invalid path instead of passing", async () => {
+test("noOrphans() refuses an invalid path instead of passing", async () => {
   const run = once(async (world) => {
     noOrphans(world, "/locks/", 100);
     const zk = await world.connect();

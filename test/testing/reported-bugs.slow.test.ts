@@ -6,13 +6,13 @@ import { REPORTED_BUGS } from "./reported-bugs.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["FIRST_SEEDS"] ?? 1) }, (_, i) => 1 + 1000 * i);
 
-describe.each(REPORTED_BUGS)("$name", ({ body, violates }) => {
-  test.each(SEEDS)("is found from seed %i", async (seed) => {
+describe.each(REPORTED_BUGS)("the known application bug $name", ({ body, violates }) => {
+  test.each(SEEDS)("is found by a search that starts at seed %i", async (seed) => {
     const { violation } = await failureOf(simulate({ seed, shrinkFor: 0 }, (world) => body(world, false)));
     expect(violation.property).toBe(violates);
   });
 
-  test("passes once it is fixed", async () => {
+  test("is no longer reported once the application is fixed", async () => {
     const runs = SEEDS.length > 1 ? 100 : 25;
     const { faultPoints } = await simulate({ runs, strict: true }, (world) => body(world, true));
     expect(faultPoints.tried).toBeGreaterThan(10);

@@ -298,7 +298,7 @@ test("an error in a microtask fails the test", async () => {
   expect(failure.message).toMatch(/^ann fails: TypeError: in a microtask/);
 });
 
-test("the body's setup runs without faults, and generated faults then reach its processes", async () => {
+test("a test's setup code runs without faults, and generated faults then reach the processes it starts", async () => {
   const run = simulate({ name: "sets up", shrinkFor: 200 }, async (world) => {
     const zk = await world.connect();
     await zk.create("/jobs");
@@ -316,7 +316,7 @@ test("the body's setup runs without faults, and generated faults then reach its 
   expect(message).not.toContain("behaved differently");
 });
 
-test("a body that starts no process still gets server crashes", async () => {
+test("a test that starts no process still gets server crashes", async () => {
   let died = 0;
   await simulate({ runs: 5, faults: ["crash"] }, async (world) => {
     for (let i = 0; i < 40; i++) {
@@ -463,7 +463,7 @@ test("a process handle can crash, restart, pause and expire its process", async 
   });
 });
 
-test("always, never, eventually, noOrphans and converges each fail when violated", async () => {
+test("always(), never(), eventually(), noOrphans() and converges() each fail when violated", async () => {
   const wrong: [string, (world: World) => void][] = [
     ["always", (world) => always(world, "always", () => world.now < 400)],
     ["never", (world) => never(world, "never", () => world.now > 400)],
@@ -484,7 +484,7 @@ test("always, never, eventually, noOrphans and converges each fail when violated
   }
 });
 
-test("never sees a node that exists only between two consecutive writes", async () => {
+test("never() catches a node that exists only between two consecutive writes", async () => {
   const failure = await failureOf(
     simulate({ runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       never(world, "there is a node", () => world.tree().has("/brief"));
@@ -496,7 +496,7 @@ test("never sees a node that exists only between two consecutive writes", async 
   expect(failure.violation.property).toBe("there is a node");
 });
 
-test("linearizable fails on a read of a value that was never written", async () => {
+test("linearizable() fails on a read of a value that was never written", async () => {
   const failure = await failureOf(
     simulate({ runs: 1, faults: [], shrinkFor: 0 }, async (world) => {
       const call = linearizable(world, "register", register);

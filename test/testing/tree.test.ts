@@ -34,7 +34,7 @@ test("world.tree never shows a write that only the leader logged and that is lat
     await world.settle();
   }));
 
-test("final checks wait until the servers are back, so an outage does not satisfy them", async () => {
+test("end-of-run checks wait until the servers are back, so an outage does not satisfy them", async () => {
   const properties: ((world: World) => void)[] = [
     (world) => noOrphans(world, "/locks", 3000),
     (world) => eventually(world, "the lock is gone", () => !world.tree().has("/locks/left"), 3000),
@@ -51,7 +51,7 @@ test("final checks wait until the servers are back, so an outage does not satisf
   }
 });
 
-test("a final check fails at its time limit, even if it would become true later", async () => {
+test("an end-of-run check fails at its time limit, even if it would become true later", async () => {
   const run = simulate(QUIET, async (world) => {
     noOrphans(world, "/locks", 1000);
     const ann = world.process("ann", async ({ connect }) => {

@@ -33,11 +33,11 @@ function node(words: string, code = 0) {
 }
 const vivarium = (words: string, code = 0) => node(`node_modules/vivarium/dist/cli/main.js ${words}`, code);
 
-test.each(["lock", "model", "fencing/fencing"])("the example %s", (name) => {
+test.each(["lock", "model", "fencing/fencing"])("the example %s finds its bug and passes", (name) => {
   expect(node(`node_modules/vivarium/examples/${name}.test.js`)).toMatch(/VIVARIUM_REPLAY=[^]*pass 2/);
 });
 
-test("an Express service has the same trace twice", () => {
+test("an Express service in a simulation gives the same trace in two runs", () => {
   expect(node(`${path.join(ROOT, "bench/kit/service.mjs")} 6`)).toContain("6 of 6 seeds");
 });
 
@@ -87,7 +87,7 @@ test.each([
   ).toContain("4 passed");
 });
 
-test("a TypeScript service has its aliases and decorators, and under vitest its mocks and coverage", () => {
+test("a simulated TypeScript service keeps path aliases, decorators, and vitest's mocks and coverage", () => {
   mkdirSync(path.join(project, "service"));
   const options = { experimentalDecorators: true, paths: { "@/*": ["./*"] } };
   write("service/base.json", JSON.stringify({ compilerOptions: options }));
@@ -130,7 +130,7 @@ test("a TypeScript service has its aliases and decorators, and under vitest its 
   expect(output).toMatch(/2 passed[^]*Lines +: 100%/);
 });
 
-test("fast-check type-checks and runs in a CommonJS project, and time waits for an import through tsx", () => {
+test("fast-check type-checks and runs in a CommonJS project, and virtual time waits for a tsx import", () => {
   write("late.mts", "export const late: number = 1;");
   write(
     "property.ts",
@@ -153,7 +153,7 @@ test("fast-check type-checks and runs in a CommonJS project, and time waits for 
   expect(node("--no-warnings --import tsx property.ts")).toBe("2\n");
 });
 
-test("replay and shrink load scenarios written as code", () => {
+test("vivarium replay and shrink load scenarios that are written as code", () => {
   const source =
     'const at: number = 400; export default { name: "as-code", clients: [{ steps: [{ at, op: "create", path: "/a" }] }] };';
   for (const name of ["scenario.ts", "scenario.mts"]) write(name, source);
@@ -164,7 +164,7 @@ test("replay and shrink load scenarios written as code", () => {
   expect(vivarium("replay empty.cjs", 2)).toContain("exports no scenario");
 });
 
-test.each(["ts", "mts"])("torture loads an adapter in %s, in workers", (type) => {
+test.each(["ts", "mts"])("torture loads a client adapter in %s, in workers", (type) => {
   write(
     `adapter.${type}`,
     'import { VIVARIUM, type Adapter } from "vivarium/torture"; export const adapter: Adapter = { ...VIVARIUM, name: "typed" };',
@@ -172,7 +172,7 @@ test.each(["ts", "mts"])("torture loads an adapter in %s, in workers", (type) =>
   expect(vivarium(`torture --client adapter.${type} --only 1 --seeds 2 --from main`)).toMatch(/typed\n.*survives 2/);
 });
 
-test("a text seed gives the same number in every command", () => {
+test("a seed given as text maps to the same number in every command", () => {
   expect(toSeed("9c2241f")).toBe(189983908074451);
   expect(vivarium("replay --seed 9c2241f")).toBe(vivarium("replay 189983908074451"));
   const hashFrom = (seed: string) => /^hash .*/m.exec(vivarium(`explore --from ${seed} --seeds 1 --workers 0`))![0];

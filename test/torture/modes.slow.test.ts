@@ -3,17 +3,17 @@ import { expect, test } from "vitest";
 import type { Adapter } from "../../torture/index.ts";
 import { MODES, torture, VIVARIUM } from "../../torture/index.ts";
 
-test.each(MODES)("$number: $title: a naive client fails", async (mode) => {
+test.each(MODES)("failure mode $number ($title) breaks a naive client", async (mode) => {
   const failure = await torture(mode, mode.naive(VIVARIUM), { first: 1, count: 100 });
   expect(failure?.violation.property).toBe(mode.breaks);
 });
 
-test.each(MODES)("$number: $title: ours survives", async (mode) => {
+test.each(MODES)("failure mode $number ($title) does not break Vivarium's client", async (mode) => {
   const failure = await torture(mode, mode.careful(VIVARIUM)!, { first: 1, count: 5 });
   expect(failure).toBe(undefined);
 });
 
-test("node-zookeeper-client fails exactly the modes that docs/torture.md lists", async () => {
+test("node-zookeeper-client fails exactly the failure modes that docs/torture.md lists", async () => {
   const file = new URL("./node-zookeeper-client.mjs", import.meta.url).href;
   const { adapter } = (await import(file)) as { readonly adapter: Adapter };
   const failed: number[] = [];

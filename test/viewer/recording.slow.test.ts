@@ -21,7 +21,7 @@ test.each(SCENARIOS.map((entry) => [entry.scenario.name, entry] as const))(
   },
 );
 
-test("a proposal's arrow ends when the follower logs it, however TCP splits it", () => {
+test("in the run diagram, a proposal's arrow ends when the follower logs it, however TCP splits it", () => {
   const drawn = scenarioOf(2, {});
   const { items } = recordScenario(
     { ...drawn, faults: [], network: { ...drawn.network, segmentation: "bytes" } },
@@ -36,7 +36,7 @@ test("a proposal's arrow ends when the follower logs it, however TCP splits it",
   }
 });
 
-test("a one-shot watch shows the changes between its event and the next registration", () => {
+test("the recording shows the changes that a one-shot watch missed between its event and re-registration", () => {
   const path = "/a";
   const { items } = record(
     [{ at: 100, op: "create", path }, ...[300, 400, 600].map((at) => ({ at, op: "setData", path }) as const)],
@@ -54,7 +54,7 @@ test("a one-shot watch shows the changes between its event and the next registra
   );
 });
 
-test("a run beyond the limit keeps a window around the violation, with the roles and state at its start", () => {
+test("a recording over the size limit keeps a window around the violation, with the state at its start", () => {
   const run = record(Array.from({ length: 200 }, (_, i) => ({ at: 100 + 10 * i, op: "create", path: `/n${i}` })));
   const { items, notes, states } = windowed({ ...run, violation: { at: 1_605_000, title: "", what: "" } }, 300);
   expect(notes).toEqual([expect.stringMatching(/limit of 300\. Shown: 1\.4\d+ s to 1\.6\d+ s, around the violation/)]);
@@ -65,7 +65,7 @@ test("a run beyond the limit keeps a window around the violation, with the roles
   );
 });
 
-test("a standalone server is recorded too", () => {
+test("a standalone server's run can be recorded for the viewer too", () => {
   const { states } = recordScenario(scenarioOf(1, { standalone: true }), new Set()).recording;
   expect(new Set(states!.map((change) => change[2]))).toEqual(new Set(["status", "tree", "log", "sessions"]));
 });

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { simulate } from "../../testing/index.ts";
 
-test("a failed test writes its page, and its replay says whether the failure reproduced", async () => {
+test("a failed test writes an HTML page of the run, and its replay says whether the failure reproduced", async () => {
   const run = (delay: number, name = "a") =>
     simulate({ name: "saved run", faults: [] }, (world) => {
       world.process(name, ({ sleep }) => sleep(delay).then(() => Promise.reject(new Error("broken"))));

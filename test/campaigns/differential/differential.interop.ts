@@ -8,7 +8,7 @@ const APACHE: Target = { kind: "apache" };
 const OPS = 1500;
 const OPS_WITHOUT_DIFFERENCE = 600;
 
-test.each(PROFILES)("two Apache servers show no difference: $name", async (profile) => {
+test.each(PROFILES)("differential test: two Apache servers give the same results: $name", async (profile) => {
   const { difference, explained } = await randomEpisode([APACHE, APACHE], 7, profile, OPS_WITHOUT_DIFFERENCE);
   expect(difference).toBeUndefined();
   expect(explained.size).toBe(0);
@@ -19,14 +19,14 @@ test.each([
   { planted: "quotas are not enforced", profile: "quotas", config: { enforceQuota: "false" } },
   { planted: "TTL nodes are off", profile: "pipelined", config: { extendedTypesEnabled: "false" } },
   { planted: "sessions may be shorter", profile: "sessions", config: { minSessionTimeout: "20000" } },
-])("a planted difference is found: $planted", async ({ profile, config }) => {
+])("differential test: detects the planted difference $planted", async ({ profile, config }) => {
   const targets: readonly [Target, Target] = [APACHE, { kind: "apache", config }];
   const chosen = PROFILES.find(({ name }) => name === profile)!;
   const outcome = await randomEpisode(targets, 7, chosen, OPS);
   expect(outcome.difference).toBeDefined();
 });
 
-test("a difference is shrunk to a few steps that still show it", async () => {
+test("differential test: a difference between two servers is shrunk to a few steps that still show it", async () => {
   const targets: readonly [Target, Target] = [APACHE, { kind: "apache", config: { extendedTypesEnabled: "false" } }];
   const outcome = await randomEpisode(targets, 7, PROFILES[0]!, OPS);
   const differs = async (steps: Parameters<typeof replay>[2]): Promise<boolean> =>

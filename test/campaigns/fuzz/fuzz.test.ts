@@ -9,7 +9,7 @@ import { Finding, fuzz } from "./fuzzer.ts";
 
 const SMALL = { seed: 1, frames: 20_000, framesPerEpisode: 2_000 };
 
-test("20,000 hostile frames: the server never throws, closes connections as ZooKeeper does, serves others, and recovers its data", () => {
+test("on 20,000 malformed frames a server never throws, closes as Apache does, serves others and recovers", () => {
   const report = fuzz(SMALL);
   expect(report).toMatchObject({ frames: 20_000, episodes: 10, recoveries: 10 });
   expect(report.framesAccepted).toBeGreaterThan(15_000);
@@ -62,7 +62,7 @@ function instead(cx: Context, verb: "send" | "close", call: (...args: never[]) =
   });
 }
 
-test("the fuzzer finds a handler that throws on a list of -1 entries", () => {
+test("the fuzzer finds a handler that throws on a list whose length is -1", () => {
   const endsSo = (bytes: Uint8Array): boolean => bytes.length > 8 && bytes.subarray(-4).every((byte) => byte === 255);
   const wrap = (server: StandaloneServer): Actor =>
     broken(server, {

@@ -88,11 +88,11 @@ test("reads JSON as lines after a header, or as one array", () => {
   expect(readHistory(`[\n${lines.join(",\n")}\n]\n`)).toEqual({ ...whole, lines: [3, 4] });
 });
 
-test("a file may begin with a byte order mark", () => {
+test("a history file may begin with a byte order mark", () => {
   expect(operationsIn(`\uFEFF{"process": 1, "called": 0, "input": {"f": "read"}}`)).toHaveLength(1);
 });
 
-test("nanoseconds since 1970 are not rounded", () => {
+test("history timestamps in nanoseconds since 1970 are read without rounding", () => {
   const text = `{"process": 1, "called": 1700000000000000001, "returned": 1700000000000000002, "input": {"f": "read"}}`;
   expect(operationsIn(text)).toMatchObject([{ called: 0, returned: 1 }]);
 });
@@ -230,7 +230,7 @@ test("EDN output splits a process with concurrent calls into several, as Jepsen 
   expect(findOrder(read, MODELS["register"]!.model).kind).toBe("linearizable");
 });
 
-test("JSON may have comments and trailing commas", () => {
+test("a JSON history may have comments and trailing commas", () => {
   const { operations } = readHistory('// mine\n[{"process": 1, "called": 1/* s */, "input": {"f": "a//b",},},]');
   expect(operations).toMatchObject([{ called: 1, input: { f: "a//b" } }]);
 });

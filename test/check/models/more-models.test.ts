@@ -23,7 +23,7 @@ const edn = (...calls: readonly (readonly [f: string, asked: string, type: strin
 const json = (input: object, output?: unknown): string =>
   JSON.stringify({ process: 0, called: 0, returned: 1, input, output });
 
-test("a mutex has one holder, and a release without a reply may have happened", () => {
+test("mutex model: there is one holder at a time, and an unanswered release may have taken effect", () => {
   const acquire = ["acquire", "nil", "ok"] as const;
   expect(check(edn(acquire, acquire))).toBe("mutex: violation");
   expect(check(edn(acquire, ["release", "nil", "fail"], acquire))).toBe("mutex: violation");
@@ -32,7 +32,7 @@ test("a mutex has one holder, and a release without a reply may have happened", 
   expect(check(json({ f: "acquire" }, false))).toBe("mutex: violation");
 });
 
-test("the search agrees with trying every order, although a mutex's operations block", () => {
+test("mutex model: the linearizability search agrees with brute force, although operations block", () => {
   type Call = Operation<MutexInput>;
   const hasOrder = (left: readonly Call[], held: boolean): boolean =>
     left.every(({ returned }) => returned === Infinity) ||
@@ -55,7 +55,7 @@ test("the search agrees with trying every order, although a mutex's operations b
   fc.assert(agrees, { seed: 1, numRuns: 5000 });
 });
 
-test("a multi-register's txn is atomic, also in a history where every txn has two parts", () => {
+test("multi-register model: a txn is atomic, also in a history where every txn has two parts", () => {
   const history = (x: string, y: string): string =>
     edn(
       ["txn", "[[:write :x 1] [:w :y 1]]", "info"],
@@ -77,7 +77,7 @@ test.each([
   [json({ f: "create", path: "/a" }, "/a"), "zookeeper: line 1: an answer is an object"],
   [json({ f: "delete", path: "a" }), "zookeeper: line 1: path is a path"],
   [json({ f: "write" }), "register: line 1: a write needs a value"],
-])("%s is refused by the model that knows its name", (text, complaint) => {
+])("a model rejects the malformed operation %s, and says what is wrong", (text, complaint) => {
   expect(check(text)).toContain(complaint);
 });
 
@@ -85,7 +85,7 @@ test("a history in which every operation failed is reported as such", () => {
   expect(() => readHistory(edn(["cas", "[1 2]", "fail"]))).toThrow("every operation failed");
 });
 
-test("each field that a model ignores gets one warning", () => {
+test("each field of a history that the model ignores gets one warning", () => {
   const lines = [json({ f: "write", value: 1, Key: "a" }, "timeout"), json({ f: "write", value: 1, Key: "b" })];
   expect(findIgnored(readHistory([...lines, json({ f: "read", value: null }, 1)].join("\n")), "register")).toEqual([
     'line 1: the model register ignores "input.Key" of write',

@@ -31,7 +31,7 @@ function judge(...steps: readonly Step[]): string {
 const create = (path: string, more: Partial<NodeWrite> = {}): ZooKeeperInput =>
   ({ f: "create", path, ...more }) as ZooKeeperInput;
 
-test("creates, versions and deletes answer as ZooKeeper does", () => {
+test("ZooKeeper model: creates, versioned writes and deletes give ZooKeeper's results", () => {
   const right: readonly Step[] = [
     [create("/a/b"), { error: "NONODE" }],
     [create("/a", { data: "x" }), { path: "/a" }],
@@ -55,7 +55,7 @@ test("creates, versions and deletes answer as ZooKeeper does", () => {
   expect(judge(...right.with(8, [right[8]![0], {}]))).toBe("step 8");
 });
 
-test("a sequence number counts every create under the parent, and no delete", () => {
+test("ZooKeeper model: a sequence number counts every create under the parent, and no delete", () => {
   const numbered = create("/q/n-", { sequential: true });
   const right: readonly Step[] = [
     [create("/q"), { path: "/q" }],
@@ -68,7 +68,7 @@ test("a sequence number counts every create under the parent, and no delete", ()
   expect(judge(...right.with(4, [numbered, { path: "/q/n-0000000001" }]))).toBe("step 4");
 });
 
-test("a multi does all or nothing, and its operations see each other", () => {
+test("ZooKeeper model: a multi does all or nothing, and its operations see each other", () => {
   const operations: NodeWrite[] = [
     { f: "create", path: "/a" },
     { f: "setData", path: "/a", version: 0 },
@@ -81,7 +81,7 @@ test("a multi does all or nothing, and its operations see each other", () => {
   expect(judge([failing, { error: "NONODE", failed: 0 }])).toBe("step 0");
 });
 
-test("ephemeral nodes go with their session, and have no children", () => {
+test("ZooKeeper model: ephemeral nodes are deleted with their session, and cannot have children", () => {
   const right: readonly Step[] = [
     [create("/e", { session: "s" }), { path: "/e" }],
     [create("/e/child"), { error: "NOCHILDRENFOREPHEMERALS" }],
@@ -97,7 +97,7 @@ test("an error code outside the model is accepted without a check", () => {
   expect(judge([create("/a"), { error: "NOAUTH" }], [create("/a"), { path: "/a" }])).toBe("linearizable");
 });
 
-test("children of a pre-existing parent are checked separately, unless an operation links them", () => {
+test("subtrees under a pre-existing parent are checked independently, unless one operation touches both", () => {
   const partsOf = (...inputs: ZooKeeperInput[]): string[] => {
     const setup = { process: "setup", called: 0, returned: 1, input: create("/d"), output: { path: "/d" } };
     const rest = inputs.map((input, i): NodeOperation => ({ process: i, called: 2, returned: 9, input, output: {} }));
@@ -119,7 +119,7 @@ test("children of a pre-existing parent are checked separately, unless an operat
   expect(partsOf(create("/d/a", { session: "s" }), b!, { f: "closeSession", session: "s" })).toHaveLength(3);
 });
 
-test("a node on the path between two linked nodes is checked in their partition", () => {
+test("if an operation touches two nodes, a node on the path between them is checked together with them", () => {
   const steps: readonly Step[] = [
     [create("/d"), { path: "/d" }],
     [create("/d/n"), { path: "/d/n" }],

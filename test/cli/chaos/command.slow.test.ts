@@ -23,7 +23,7 @@ const LOST_REPLY = {
 
 // First, because it takes longest.
 test.concurrent(
-  "a hang names the watches and their owners, and is shrunk although a run outlasts the budget",
+  "chaos: a hang's report names pending watches and node owners; it is shrunk despite a short time limit",
   async (t) => {
     const script = `
     const queued = process.env.VIVARIUM_RUN_DIR + "/queued";
@@ -60,7 +60,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("a bug in the last write is found, and CI gets the failing run's files", async (t) => {
+test.concurrent("chaos: finds a bug in a command's last write, and saves the failing run's files for CI", async (t) => {
   const script = `${CONNECT}
     const retry = (call) => call().catch(() => retry(call));
     for (let i = 0; i < 10; i++) await retry(() => zk.setData("/", "x"));
@@ -92,7 +92,7 @@ test.concurrent("a bug in the last write is found, and CI gets the failing run's
 });
 
 test.concurrent(
-  "a command that fails in the run without faults is reported as broken, and no fault is tried",
+  "chaos: a command that fails without faults is reported as broken, and no fault is tried",
   async (t) => {
     const output = await invoke(t, CLIENT, `${CONNECT} process.exit(3)`).ends(1);
     expect(output).toMatch(/without faults FAILED[^]*broken by itself/);
@@ -101,7 +101,7 @@ test.concurrent(
 );
 
 test.concurrent(
-  "a pass has its coverage, and warns of copies that never met and of points beyond --span",
+  "chaos: a pass reports fault coverage, and warns of clients that never contended and writes beyond --span",
   async (t) => {
     const script = `
     const done = process.env.VIVARIUM_RUN_DIR + "/done";
@@ -121,7 +121,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("after an outage, a client that relies on its abandoned session's node fails", async (t) => {
+test.concurrent("chaos: an outage exposes a client that relies on its old session's node", async (t) => {
   const script = `for (;;) {
     const zk = await session({ retry: true, expireLocally: true });
     try {
@@ -149,7 +149,7 @@ test.concurrent("after an outage, a client that relies on its abandoned session'
   );
 });
 
-test.concurrent("empty containers are removed within a session timeout, and at once as a fault", async (t) => {
+test.concurrent("chaos: empty containers go within a session timeout, or at once by a fault", async (t) => {
   const script = `${CONNECT}
     await zk.create("/latch", null, { mode: "container" });
     await zk.delete(await zk.create("/latch/a"));
@@ -168,14 +168,14 @@ test.concurrent("empty containers are removed within a session timeout, and at o
   expect(await invoke(t, words, script).ends(0)).toContain("Faults struck: 1 container-removal.");
 });
 
-test.concurrent("the time under a fault does not count towards the timeout", async (t) => {
+test.concurrent("chaos: time spent under a fault does not count towards the run's timeout", async (t) => {
   const expire = { when: { says: "exists", to: "client1", nth: 1 }, fault: { kind: "expire", host: "client1" } };
   const script = `while (await zk.exists("/").then(() => true, ({ message }) => !message.includes("SESSIONEXPIRED")));`;
   const output = await start(t, ["--session-timeout", "7000", "--timeout", "6", ...CLIENT], script, [expire]).ends(0);
   expect(output).toContain("struck: 1 expire");
 });
 
-test.concurrent("a pause reaches a descendant in another session", async (t) => {
+test.concurrent("chaos: a pause also stops a descendant process in another Unix session", async (t) => {
   const script = `
     if (!process.argv[2]) await new Promise(() => spawn(process.execPath, ["client.mjs", "child"], { detached: true }).on("exit", process.exit));
     const began = performance.now();
@@ -186,7 +186,7 @@ test.concurrent("a pause reaches a descendant in another session", async (t) => 
   expect(output).not.toContain("out of reach");
 });
 
-test.concurrent("a process that the command did not start is left alone, and its pause does not count", async (t) => {
+test.concurrent("chaos: a pause spares unrelated processes, and is not counted as injected", async (t) => {
   const script = `
     fs.writeFileSync("draft", JSON.stringify(process.env));
     fs.renameSync("draft", "env");
@@ -225,7 +225,7 @@ const DAEMON = `
 test.concurrent.for([
   { role: "naive", code: 1 },
   { role: "correct", code: 0 },
-])("a $role service with SASL is run for a time, healed, checked and stopped", async ({ role, code }, t) => {
+])("chaos: a $role SASL service runs for --duration, then --check judges it", async ({ role, code }, t) => {
   const node = (as: string) => `"${process.execPath}" client.mjs ${as} @ZOOKEEPER_HOSTS@`;
   const services = ["--duration", "1", "--with", `${node("correct")}; true`, "--check", node("check")];
   const sasl = ["--set", `java.security.auth.login.config=${JAAS}`, "--set", "sessionRequireClientSASLAuth=true"];
@@ -246,7 +246,7 @@ test.concurrent.for([
 });
 
 test.concurrent(
-  "the exit code of a --with service after SIGTERM counts, and copies that end early get a warning",
+  "chaos: a --with service that exits non-zero on SIGTERM fails the run; clients that end early get a warning",
   async (t) => {
     const script = `if (client === "client2") {
     process.on("SIGTERM", () => process.exit(3));
@@ -262,7 +262,7 @@ test.concurrent(
   },
 );
 
-test.concurrent("a command may remove --out, and the check does not see the session that it left open", async (t) => {
+test.concurrent("chaos: a command may delete --out; its open session ends before --check", async (t) => {
   const script = `
     if (client === "check") process.exit((await zk.exists("/lock")) ? 4 : 0);
     fs.rmSync("out", { recursive: true });
@@ -272,7 +272,7 @@ test.concurrent("a command may remove --out, and the check does not see the sess
   expect(JSON.parse(run.read("out", "report.json"))).toMatchObject({ finished: true, passed: 1 });
 });
 
-test.concurrent("a service on a fixed port that ignores SIGTERM hangs; a port in use is an error", async (t) => {
+test.concurrent("chaos: a service that ignores SIGTERM counts as hung; a busy port is an error", async (t) => {
   const port = await freePort();
   const words = ["--port", `${port}`, "--duration", "1", "--timeout", "6", ...CLIENT];
   const script = `process.on("SIGTERM", () => {}); await connect("127.0.0.1:${port}"); await sleep(100_000)`;
@@ -294,11 +294,11 @@ test.concurrent.for<[string[], string | RegExp]>([
   [["--port", "65535", "--with", "true", "--", "true"], "2 ports are needed"],
   [["--", "true"], "client1 never connected."],
   [["--", "sh", "-c", "echo no module; exit 3"], /never connected \(client1 exited with code 3\).*\n.*no module/],
-])("%j is an error", async ([words, complaint], t) => {
+])("chaos: the arguments %j give exit code 2 and the reason", async ([words, complaint], t) => {
   expect(await start(t, words).ends(2)).toMatch(complaint);
 });
 
-test.concurrent("two invocations run side by side; each copy gets its own ports and the exact arguments", async (t) => {
+test.concurrent("two chaos commands run at once; each client gets own ports and exact arguments", async (t) => {
   const words = ["a b", "$HOME", "*", "; false", "", "--seed", "--"];
   const script = `await zk.create("/" + client); fs.writeFileSync(client, JSON.stringify([ZOOKEEPER_HOSTS, process.argv.slice(2)]))`;
   const both = [1, 2].map(() => start(t, ["--clients", "2", "--servers", "3", ...CLIENT, ...words], script));
@@ -308,7 +308,7 @@ test.concurrent("two invocations run side by side; each copy gets its own ports 
   for (const [, given] of seen) expect(given).toEqual(words);
 });
 
-test.concurrent("a failure is saved, shrunk and repeated", async (t) => {
+test.concurrent("chaos: a failing fault schedule is saved, shrunk and run again", async (t) => {
   const slow = { when: { at: 0 }, fault: { kind: "slow", from: "servers", to: "client1", by: 5, lasts: 100 } };
   const run = start(
     t,
@@ -325,18 +325,18 @@ test.concurrent("a failure is saved, shrunk and repeated", async (t) => {
   expect(run.saved("run.html")).not.toContain("</script><b>");
 });
 
-test.concurrent("a fault that never struck is reported", async (t) => {
+test.concurrent("chaos: a scheduled fault whose trigger never fired is reported", async (t) => {
   expect(await start(t, CLIENT, "", [LOST_REPLY]).ends(0)).toMatch(/never struck: as client1's 1st write[^]*Warning/);
 });
 
 const PAUSE = `await api("/strike", { kind: "pause", host: client, lasts: "forever" })`;
 
-test.concurrent("a command that hangs fails", async (t) => {
+test.concurrent("chaos: a command that hangs fails the run", async (t) => {
   const output = await start(t, ["--timeout", "6", ...CLIENT], PAUSE).ends(1);
   expect(output).toMatch(/client1 did not finish within 6 s\n.*client1 is still paused/);
 });
 
-test.concurrent("a killed client leaves its sections and restarts", async (t) => {
+test.concurrent("chaos: a killed client leaves its critical sections and is restarted", async (t) => {
   const crash = { when: { process: "any", nth: 1, logs: "enters" }, fault: { kind: "crash", host: "holder", down: 0 } };
   const run = start(t, CLIENT, `await api("/enter", { client, section: "s" })`, [crash]);
   expect(await run.ends(0)).toMatch(/1 crash[^]*entered 2 times/);
@@ -345,7 +345,7 @@ test.concurrent("a killed client leaves its sections and restarts", async (t) =>
 test.concurrent.for([
   { grace: "60000", stays: 0, code: 0 },
   { grace: "50", stays: 60_000, code: 1 },
-])("a holder that wakes up and stays for $stays ms, with a grace of $grace", async ({ grace, stays, code }, t) => {
+])("chaos: a resumed lock holder fails only if $stays ms exceeds --grace $grace", async ({ grace, stays, code }, t) => {
   const script = `
     if (client === "client2") while ((await api("/state")).struck.length === 0) await sleep(20);
     if ((await api("/enter", { client, section: "s" })).error) process.exit(3);
@@ -355,7 +355,7 @@ test.concurrent.for([
   expect(output.includes('are both in "s"')).toBe(code === 1);
 });
 
-test.concurrent("Ctrl-C during shrinking keeps the saved failure", async (t) => {
+test.concurrent("chaos: Ctrl-C during shrinking keeps the saved failure", async (t) => {
   const run = start(
     t,
     ["--shrink-seconds", "90", ...CLIENT],
@@ -372,7 +372,7 @@ test.concurrent("Ctrl-C during shrinking keeps the saved failure", async (t) => 
   expect(JSON.parse(run.saved("schedule.json")).faults).toEqual([LOST_REPLY]);
 });
 
-test.concurrent("even SIGKILL ends the commands and servers", async (t) => {
+test.concurrent("killing chaos with SIGKILL also ends the commands and servers it started", async (t) => {
   const run = start(t, CLIENT, `await sleep(1000); fs.writeFileSync("waiting", ""); await sleep(100_000)`);
   await run.wrote("waiting");
   expect(run.read("pids").match(/\d+/g)!.filter(isRunning)).toHaveLength(3);

@@ -49,7 +49,7 @@ async function session(hosts = control.hosts, sessionTimeout = 20_000) {
   return zk;
 }
 
-test("the control API listens on loopback behind a private token, and serve does not have it", async () => {
+test("the fault control API listens on loopback, needs a token, and is absent from vivarium serve", async () => {
   expect(control.url).toMatch(/^http:\/\/127\.0\.0\.1:/);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(ensemble.output).not.toContain(control.token);
@@ -72,27 +72,24 @@ test.each([
   ["/expire", 409, "no open session", { session: "0x5" }],
   ["/enter", 400, "client: expected one of client1", { client: "other", section: "s" }],
   ["/leave", 409, "is not in", { client: "client1", section: "s" }],
-])("%s answers %i: %s", async (route, status, complaint, body) => {
+])("control API: a bad request to %s gets status %i and the error %s", async (route, status, complaint, body) => {
   expect((await api(route, body, status)).error).toContain(complaint);
 });
 
 test.each([
   ["/a", { client: "client1", nth: 2, write: "committed" }],
   ["/b", { says: "create /b/lost", to: "client1", nth: 1 }],
-])(
-  "exactly the reply to a committed create is lost, on a connection that is already open: %s",
-  async (parent, when) => {
-    const [zk, other] = [await session(), await session((await api("/clients", {})).hosts)];
-    await api("/heal", {});
-    await api("/arm", { when, fault: { kind: "cut", from: "client1", to: "servers", how: "reset" } });
-    await zk.create(parent);
-    await expect(zk.create(`${parent}/lost`)).rejects.toThrow(/CONNECTIONLOSS/);
-    await other.sync("/");
-    expect(await other.exists(`${parent}/lost`)).toBeTruthy();
-  },
-);
+])("control API: a fault drops only the reply to a committed create: %s", async (parent, when) => {
+  const [zk, other] = [await session(), await session((await api("/clients", {})).hosts)];
+  await api("/heal", {});
+  await api("/arm", { when, fault: { kind: "cut", from: "client1", to: "servers", how: "reset" } });
+  await zk.create(parent);
+  await expect(zk.create(`${parent}/lost`)).rejects.toThrow(/CONNECTIONLOSS/);
+  await other.sync("/");
+  expect(await other.exists(`${parent}/lost`)).toBeTruthy();
+});
 
-test("one session expires, and another with the same connect string stays", async () => {
+test("control API: /expire ends one session, and leaves another with the same connect string alive", async () => {
   const [zk, other] = [await session(control.hosts, 3000), await session()];
   await zk.create("/ephemeral", "", { mode: "ephemeral" });
   const { id } = (await api("/state")).sessions.find(({ timeout }: { timeout: number }) => timeout === 3000);
@@ -101,7 +98,7 @@ test("one session expires, and another with the same connect string stays", asyn
   expect(await other.exists("/ephemeral")).toBeFalsy();
 });
 
-test("the leader is killed; healing restarts it and cancels armed faults", async () => {
+test("control API: the leader can be killed, and healing restarts it and cancels pending faults", async () => {
   const { leader } = await api("/state");
   await api("/arm", { when: { at: 600_000 }, fault: { kind: "stop", host: "leader" } });
   expect((await api("/strike", { kind: "crash", host: "leader", down: "forever" })).struck).toMatchObject([
@@ -114,20 +111,20 @@ test("the leader is killed; healing restarts it and cancels armed faults", async
   expect(armed).toEqual([]);
 });
 
-test("healing waits for a server that is still shutting down", async () => {
+test("control API: healing waits for a server that is still shutting down", async () => {
   const [{ pid }] = (await api("/state")).servers;
   await api("/strike", { kind: "stop", host: "server1" });
   await api("/heal", {});
   expect([pid, null]).not.toContain((await api("/state")).servers[0].pid);
 });
 
-test("every fault record that real processes support can be armed", async () => {
+test("control API: accepts every kind of fault that can be injected into real processes", async () => {
   const examples = FAULT_KINDS.filter(({ real }) => real).map(({ example }) => ({ ...example, power: undefined }));
   for (const fault of examples) await api("/arm", { when: { at: 600_000 }, fault });
   expect((await api("/state")).armed).toHaveLength(examples.length);
 });
 
-test("too many holders are a violation, which also decides the exit code", async () => {
+test("control API: too many clients in a critical section are a violation, and give exit code 1", async () => {
   const entry = { client: "client1", section: "pool", limit: 2 };
   for (const route of ["/enter", "/enter", "/leave", "/enter"]) await api(route, entry);
   await api("/enter", { client: "client1", section: "other" });

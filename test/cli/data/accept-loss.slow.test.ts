@@ -22,7 +22,7 @@ const waitOf = (site: Site) =>
     return waiting;
   });
 
-test("three empty members wait with a reason, ignore an old request, and start after the command", async () => {
+test("three empty members say why they wait, ignore a stale request, and serve after data accept-loss", async () => {
   const sites = await threeSites([...ADMIN, "db.autocreate=false", "recoverFromBestCopy=true"]);
   sites[0]!.write("data/accept-loss", `${Date.now() - 3_600_000}`);
   await Promise.all(sites.map((site) => site.start()));
@@ -51,20 +51,20 @@ test("with recoverFromBestCopy, two empty members that start first wait for the 
   expect(await (await emptied[0]!.connect()).exists("/kept")).toBeTruthy();
 });
 
-test("beside a member that serves, the command changes nothing and leaves no request", async () => {
+test("data accept-loss on a member that is serving changes nothing and leaves no request file", async () => {
   const [leader] = await startThree();
   const { code, output } = await run(`cd ${JSON.stringify(leader!.root)} && vivarium data accept-loss zoo.cfg`);
   expect([code, output]).toEqual([1, expect.stringContaining("Nothing was changed")]);
   expect(fs.readdirSync(leader!.path("data")).filter((name) => name.startsWith("accept"))).toEqual([]);
 });
 
-test("for a standalone server, the command names the one that applies", async () => {
+test("data accept-loss on a standalone server fails, and suggests data repair instead", async () => {
   const site = await new Site().start();
   const result = await run(`vivarium data accept-loss ${JSON.stringify(site.path("data"))}`);
   expect(result).toEqual({ code: 2, output: expect.stringContaining('use "vivarium data repair"') });
 });
 
-test("a member seeded from a backup that restarts while waiting sets its files aside, and reports no damage", async () => {
+test("a member filled from a backup and restarted before it joins archives that data, and logs no damage", async () => {
   const source = await new Site().start();
   await (await source.connect()).create("/only-copy");
   await source.server.stop();

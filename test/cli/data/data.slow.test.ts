@@ -32,7 +32,7 @@ function data(args: string[], input = "") {
   return { status, text: stdout + stderr };
 }
 
-test("the repair that a refused start suggests drops no txn without consent, and keeps a copy", async () => {
+test("the data repair that a failed start suggests drops no txn without confirmation, and keeps a backup", async () => {
   const { dataDir, overwrite, contents, serve } = directory();
   overwrite("log.8", 220);
   const damaged = contents();
@@ -60,7 +60,7 @@ test("the repair that a refused start suggests drops no txn without consent, and
   await server.stop();
 });
 
-test("damage in a snapshot and in the log before it is repaired in one go", () => {
+test("one data repair fixes damage both in a snapshot and in the log before it", () => {
   const { dataDir, overwrite } = directory();
   overwrite("snapshot.7", 300);
   expect(data(["repair", dataDir]).text).toContain("Nothing to repair");
@@ -71,7 +71,7 @@ test("damage in a snapshot and in the log before it is repaired in one go", () =
   expect(data(["verify", dataDir])).toEqual({ status: 0, text: expect.stringContaining("4 nodes at zxid 0x1") });
 });
 
-test("a single server is never repaired to an empty tree", () => {
+test("data repair refuses to leave a standalone server with an empty tree", () => {
   const { dataDir, overwrite, contents } = directory();
   for (const name of ["snapshot.0", "snapshot.7"]) overwrite(name, 300);
   const damaged = contents();
@@ -79,7 +79,7 @@ test("a single server is never repaired to an empty tree", () => {
   expect(contents()).toEqual(damaged);
 });
 
-test("a member is marked for a repair from its leader, and cut only with --local", () => {
+test("data repair marks a member to resync from its leader, and truncates its log only with --local", () => {
   const { dataDir, file, overwrite, contents } = directory();
   for (const name of ["acceptedEpoch", "currentEpoch"]) fs.writeFileSync(file(name), "3");
   overwrite("log.8", 220);
@@ -107,7 +107,7 @@ test("data print continues after damage, and shows node data only on request", (
   expect(data(["print", file("snapshot.7"), "--data"]).text).toMatch(/path="\/app\/naïve".*dataBase64=AP8B/);
 });
 
-test("wrong arguments name their cause", () => {
+test("vivarium data with wrong arguments fails, and says what is wrong", () => {
   const { dataDir, file } = directory();
   for (const name of ["log.1", "log.8"]) fs.rmSync(file(name));
   for (const [command, target, cause] of [
@@ -121,7 +121,7 @@ test("wrong arguments name their cause", () => {
   }
 });
 
-test("an unwritten sector is cut off only if the machine went down under the server", async () => {
+test("a zeroed sector in the log is truncated as a torn write only if the machine has rebooted", async () => {
   const { dataDir, overwrite, serve, file } = directory();
   const marker = path.join(dataDir, BOOT_FILE);
   overwrite("log.8", 190, 298, 0);
@@ -141,7 +141,7 @@ test("an unwritten sector is cut off only if the machine went down under the ser
 });
 
 test.each(["keep snapshot.7", "truncate 9"])(
-  "data verify agrees with a start that completes the interrupted rewrite %s",
+  "data verify predicts the start of a server that has to finish the interrupted operation %s",
   async (note) => {
     const { dataDir, file, overwrite, contents, serve } = directory();
     overwrite("log.8", 220);
@@ -153,13 +153,13 @@ test.each(["keep snapshot.7", "truncate 9"])(
   },
 );
 
-test("verify fails where a member's epoch file would stop its start", () => {
+test("data verify fails if a member's epoch file would prevent it from starting", () => {
   const { dataDir, file } = directory();
   fs.writeFileSync(file("acceptedEpoch"), "x");
   expect(data(["verify", dataDir])).toEqual({ status: 1, text: expect.stringContaining("acceptedEpoch is unusable") });
 });
 
-test("purge takes zkCleanup.sh's arguments, and works beside a running server", async () => {
+test("data purge takes zkCleanup.sh's arguments, and works beside a running server", async () => {
   const { dataDir, serve } = directory();
   const snapshots = () =>
     fs.readdirSync(path.join(dataDir, "version-2")).filter((name) => /^snapshot\.\w+$/.test(name));

@@ -34,7 +34,7 @@ const hashOf = ({ out }: Ended): string | undefined => /^hash ([0-9a-f]{16})$/m.
 const reportIn = (name: string): CampaignReport =>
   JSON.parse(fs.readFileSync(path.join(root, name, "report.json"), "utf8")) as CampaignReport;
 
-test("worker threads give the same result as the main thread", async () => {
+test("explore: worker threads give the same result as the main thread", async () => {
   const [threads, main] = await Promise.all([
     explore("--seeds", "6", "--workers", "2"),
     explore("--seeds", "6", "--workers", "0"),
@@ -46,7 +46,7 @@ test("worker threads give the same result as the main thread", async () => {
   expect(hashOf(main)).toBe(hashOf(threads));
 });
 
-test("a shard resumes where it stopped, and shard reports can be merged", async () => {
+test("explore: a shard of the seeds resumes where it stopped, and shard reports can be merged", async () => {
   const [whole] = await Promise.all([
     explore("--seeds", "5", "--workers", "0"),
     explore("--seeds", "5", "--workers", "0", "--shard", "1/2", "--out", "one"),
@@ -64,7 +64,7 @@ test("a shard resumes where it stopped, and shard reports can be merged", async 
   expect(again.out).toContain("this campaign is already complete");
 });
 
-test("a failure is printed, saved as a scenario, and reproduced by the printed command", async () => {
+test("explore: a failure is printed, saved as a scenario, and reproduced by the printed command", async () => {
   const found = await explore(
     "--mutant",
     "commit-without-quorum",
@@ -91,7 +91,7 @@ test("a failure is printed, saved as a scenario, and reproduced by the printed c
   expect(reportIn("found")).toMatchObject({ finished: false, failures: [{ invariant: "Q1", times: 1 }] });
 });
 
-test("with --keep-going the first failure of each kind is saved, and the others are counted", async () => {
+test("explore: with --keep-going the first failure of each kind is saved, and the others are counted", async () => {
   const { code, out } = await explore(
     "--mutant",
     "commit-without-quorum",
@@ -109,7 +109,7 @@ test("with --keep-going the first failure of each kind is saved, and the others 
   expect(fs.existsSync(path.join(root, "data/failures/commit-without-quorum-seed-1.json"))).toBe(true);
 });
 
-test("Ctrl-C finishes the running seeds, and saves the results so far", async () => {
+test("explore: Ctrl-C finishes the running seeds, and saves the results so far", async () => {
   const { child, ended } = start("explore", "--seeds", "1000000", "--out", "long");
   await until("a report", () => fs.existsSync(path.join(root, "long/report.json")));
   const clash = await explore("--seeds", "1000000", "--out", "long");
@@ -151,7 +151,7 @@ const unusable: readonly (readonly [args: string, complaint: string])[] = [
   ["--from 9007199254740991 -n 4", "Write a whole number from 0 to 4503599627370496."],
   ["merge small small", "vivarium: small and small are not parts of one campaign: both have seed 1"],
 ];
-test("invalid input prints one sentence, exits with 2, and overwrites nothing", async () => {
+test("explore: invalid input prints one sentence, exits with 2, and overwrites nothing", async () => {
   await explore("--seeds", "2", "--out", "small");
   fs.cpSync(path.join(root, "small"), path.join(root, "torn"), { recursive: true });
   fs.truncateSync(path.join(root, "torn/report.json"), 100);

@@ -60,7 +60,7 @@ function isAlive(pid: number): boolean {
 }
 
 // Slowed down, so that servers on a busy machine do not time each other out.
-test("real servers are killed, paused and partitioned, and all invariants hold", { timeout: 90_000 }, async () => {
+test("replay --real: invariants hold as servers are killed, paused and partitioned", { timeout: 90_000 }, async () => {
   const file = path.join(root, "scenario.json");
   fs.writeFileSync(file, writeScenario(KILLED_PAUSED_PARTED));
   const temporary = path.join(root, "played");
@@ -75,7 +75,7 @@ test("real servers are killed, paused and partitioned, and all invariants hold",
   expect(fs.readdirSync(temporary)).toEqual([]);
 });
 
-test("Ctrl-C ends every process and removes the temporary files", async () => {
+test("replay --real: Ctrl-C ends every process and removes the temporary files", async () => {
   const temporary = path.join(root, "interrupted");
   const run = replay(temporary, "uncommitted-write-truncated", "--real");
   const pids = await until("three servers", () => {
@@ -105,7 +105,7 @@ test("a scenario that cannot run with real processes is refused with the reason"
 test.each([
   [["--transcript"], "--transcript is for the simulator; with --real there are --packets and --keep"],
   [["--mutant", "diff-when-absent"], "--mutant is for the simulator: real servers have no planted bugs"],
-])("%j cannot be combined with --real", async (args, reason) => {
+])("replay refuses %j together with --real", async (args, reason) => {
   const run = replay(path.join(root, args[0]!), "1", "--real", ...args);
   expect(await run.ended).toBe(2);
   expect(run.err).toBe(`vivarium: ${reason}\n`);

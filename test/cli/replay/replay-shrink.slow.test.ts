@@ -52,7 +52,7 @@ test("shrink: prints the failure, and writes it as a failing scenario and as a t
   expect(await replay(file, { mutant: false }, terminal)).toBe(0);
 });
 
-test("shrink: any scenario name gives a valid file name, and an unwritable result is printed", async () => {
+test("shrink: any scenario name gives a valid file name; a result that cannot be saved is printed", async () => {
   const mutant = ["commit-without-quorum"];
   const file = path.join(directory, "named.json");
   const name = `my/two leaders, ${"again ".repeat(50)}`;

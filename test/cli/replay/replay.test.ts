@@ -42,7 +42,7 @@ test("replay: a planted bug gives exit code 1, and the verdict states the invari
   expect(out).toMatch(/\nI6 \(total order\) is violated: .*\nInvariant: /);
 });
 
-test("replay: a failure of a user's test points to that test", async () => {
+test("replay: given the saved run of a user's test, says to rerun that test with VIVARIUM_REPLAY", async () => {
   writeFileSync(file, '{\n  "test": "one at a time",\n  "property": "ann fails",\n  "seed": 1,\n  "faults": []\n}\n');
   expect(await run(file)).toBe(2);
   expect(err).toContain(`set VIVARIUM_REPLAY=${file} and run that test`);
@@ -107,7 +107,7 @@ test("replay: an error in a scenario file names the file", async () => {
   expect(err).toContain(`${file}: faults.0.fault.kind: expected a kind of fault: crash`);
 });
 
-test("replay --step: enter shows one line, a number that many, q quits; server states are shown when they change", async () => {
+test("replay --step: Enter shows one line, a number N lines, q quits; state changes are shown", async () => {
   const stops = ["one", "two", "three", "four", "five"].map((each, at) => ({ at, text: each }));
   const [input, output] = [new PassThrough(), new PassThrough()];
   input.end("\n2\nwhat\nq\n");
@@ -126,7 +126,7 @@ test("replay --step: enter shows one line, a number that many, q quits; server s
   ]);
 });
 
-test("a failure file says whether it reproduced, and why a run differs", async () => {
+test("replay of a saved failure says whether it reproduced, and why the run differs if it does", async () => {
   await run("power-loss-at-current-epoch-write", { mutant: ["epoch-before-log"], save: file });
   const saved = readFileSync(file, "utf8");
   const again = async (content: string, options: Partial<ReplayOptions> = {}) => {
@@ -152,19 +152,19 @@ test("a failure file says whether it reproduced, and why a run differs", async (
   );
 });
 
-test("a version 1 failure keeps its exit code and names the missing planted bug", async () => {
+test("replay of a version 1 failure file exits with 0, and suggests the missing --mutant flag", async () => {
   writeFileSync(file, '{ "about": "Breaks Q1 with --mutant commit-without-quorum: server2 committed 1:1" }');
   expect(await run(file)).toBe(0);
   expect(out).toMatch(/did NOT reproduce: Q1.*add --mutant commit-without-quorum/s);
 });
 
-test("a file that PowerShell redirected as UTF-16 is read", async () => {
+test("replay reads a scenario file in UTF-16, as PowerShell's redirection writes it", async () => {
   writeFileSync(file, '\uFEFF{ "name": "café" }', "utf16le");
   expect(await run(file)).toBe(0);
   expect(out).toMatch(/^café: /);
 });
 
-test("a run page replays with its planted bug, and a page without a scenario is refused", async () => {
+test("replay accepts a run's HTML page, with its planted bug, and refuses a page without a scenario", async () => {
   const html = path.join(directory, "run.html");
   expect(await run("uncommitted-write-truncated", { mutant: ["diff-when-absent"], html })).toBe(1);
   expect(await run(html)).toBe(1);
@@ -178,7 +178,7 @@ test("a run page replays with its planted bug, and a page without a scenario is 
   expect(err).toContain("this is not a run page, or it is cut off");
 });
 
-test("--strict makes a waived loss a failure, which the saved file keeps", async () => {
+test("replay --strict fails on data loss that the faults would excuse, and so does the saved failure", async () => {
   const faults = [{ when: { at: 500 }, fault: { kind: "loseDisk", host: "leader", down: 100 } }];
   writeFileSync(file, JSON.stringify({ faults }));
   expect(await run(file)).toBe(0);
@@ -190,7 +190,7 @@ test("--strict makes a waived loss a failure, which the saved file keeps", async
   expect(err).toContain("--real needs faults that name hosts");
 });
 
-test("a repeated key gets a warning", async () => {
+test("replay warns of a duplicate key in a scenario file", async () => {
   writeFileSync(file, '{ "clients": [{ "pipeline": 1 }, { "pipeline": 2 }],\n "clients": [] }');
   expect(await run(file)).toBe(0);
   expect(err).toBe(`${file}: warning: line 2: "clients" is repeated, so its earlier value is ignored`);

@@ -39,7 +39,7 @@ test("the shell runs a script to its end after its output is closed", { timeout:
   await zk.close();
 });
 
-test("with zkCli's client configuration it speaks TLS", { timeout: 30_000 }, async () => {
+test("the shell connects over TLS when given zkCli's client configuration", { timeout: 30_000 }, async () => {
   const file = path.join(dataDir, "client.properties");
   const run = async (...lines: string[]): Promise<string> => {
     writeFileSync(file, lines.join("\n"));

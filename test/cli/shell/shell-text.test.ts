@@ -14,7 +14,7 @@ test.each([
   [`set /a {"colour":"blue"}`, ["set", "/a", '{"colour":"blue"}']],
   [`set /a it's`, ["set", "/a", "it's"]],
   [`set /a "open end`, ["set", "/a", "open end"]],
-])("the line %s has the words %j", (line, words) => {
+])("the shell splits the line %s into the words %j", (line, words) => {
   expect(splitWords(line)).toEqual(words);
 });
 
@@ -29,7 +29,7 @@ test("shell options may be anywhere, flags may be combined, and -- ends them", (
   expect(() => parseArguments(["-constructor"], kinds)).toThrow(UsageError);
 });
 
-test("the shell lists more children than a function call takes arguments", async () => {
+test("the shell prints a child list that is longer than JavaScript's limit on call arguments", async () => {
   const names = Array.from({ length: 600_000 }, (_, i) => String(i));
   const zk = { getChildren: (path: string) => Promise.resolve(path === "/" ? names : []) } as ZooKeeper;
   const ls = NODE_COMMANDS.find(({ name }) => name === "ls")!;
@@ -57,11 +57,11 @@ test("a hex dump shows the bytes and their printable characters", () => {
   ]);
 });
 
-test("dates read as Java prints them", () => {
+test("the shell formats dates as Java does", () => {
   expect(formatDate(0)).toMatch(/^(Thu Jan 01|Wed Dec 31) \d\d:\d\d:00 \S+ (1970|1969)$/);
 });
 
-test("the client view of a configuration has its version and connect string", () => {
+test("the shell's config -c output has the configuration's version and connect string", () => {
   const text =
     "server.1=h1:1:2:participant;0.0.0.0:2181\nserver.2=h2:1:2:observer;h2:2182\nserver.3=h3:1:2;2183\nversion=100000000";
   expect(clientConfig(text)).toBe("100000000 0.0.0.0:2181,h2:2182,0.0.0.0:2183");

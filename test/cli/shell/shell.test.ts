@@ -118,7 +118,7 @@ test("nodes are created, listed, read, changed and deleted as zkCli does it", as
   ]);
 });
 
-test("a Stat is eleven lines, with zxids and owners in hexadecimal", async () => {
+test("the shell prints a Stat as eleven lines, with zxids and owners in hexadecimal", async () => {
   const [created, ...shown] = await told("create /a hello", "get -s /a");
   expect(created).toBe("! Created /a");
   const lines = shown.join("\n").split("\n");
@@ -131,7 +131,7 @@ test("a Stat is eleven lines, with zxids and owners in hexadecimal", async () =>
   expect(lines[9]).toBe("ephemeralOwner = 0x0");
 });
 
-test("ls -R lists the children of a node, then each child's own", async () => {
+test("ls -R lists the children of a node, then the children of each child", async () => {
   await told("create /r", "create /r/b", "create /r/a", "create /r/a/x", "create /r/b/y");
   expect((await told("ls -R /r")).join().split("\n")).toEqual(["/r", "/r/a", "/r/b", "/r/a/x", "/r/b/y"]);
 });
@@ -192,7 +192,7 @@ test("the shell accepts the legacy watch syntax, and lower-case watch modes", as
   ]);
 });
 
-test("a quota is set, listed and deleted, with at most one per branch of the tree", async () => {
+test("the shell sets, lists and deletes quotas, and allows at most one per branch of the tree", async () => {
   await told("create /q", "create /q/a abc");
   expect(
     await told(
@@ -271,7 +271,7 @@ test("the shell's history is numbered, and its commands can be repeated", async 
   ]);
 });
 
-test("a closed shell says so, can connect again, and shows its state in the prompt", async () => {
+test("after close the shell reports that it is not connected, can reconnect, and its prompt says which", async () => {
   expect(shell.prompt).toBe(`[zk: 127.0.0.1:${server.clientPort!}(CONNECTED) 0] `);
   expect(await told("close", "ls /")).toEqual(["! Not connected", "exit 1"]);
   expect(shell.prompt).toMatch(/\(CLOSED\) 2\] $/);
@@ -301,7 +301,7 @@ test("the shell prints identities, the configuration and versions", async () => 
   ]);
 });
 
-test("--json gives one value per result and error, and loses no bits and no bytes", async () => {
+test("shell --json prints one JSON value per result or error, with exact 64-bit ids and binary data", async () => {
   await shell.close();
   shell = newShell(true);
   await shell.connect().connected();
@@ -330,7 +330,7 @@ test("--json gives one value per result and error, and loses no bits and no byte
   ]);
 });
 
-test("Tab offers commands, options and paths", async () => {
+test("Tab in the shell completes commands, options and paths", async () => {
   await told("create /tab", "create /tab/one", "create /tab/other", "create /tab/two");
   const { zk } = shell;
   expect(await complete(zk, "getA")).toEqual([["getAcl ", "getAllChildrenNumber "], "getA"]);

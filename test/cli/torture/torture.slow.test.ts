@@ -31,19 +31,19 @@ function run(
   return runTorture({ seeds: 2, from: 1, workers: 0, only, ...more }, terminal);
 }
 
-test("a naive client fails and ours does not: exit code 0", async () => {
+test("torture exits with 0 if the naive client fails and Vivarium's client passes", async () => {
   expect(await run([1, 8])).toBe(0);
   expect(out).toMatch(
     /^ +a naive client +vivarium\n 1 .* fails, seed 1 +survives 2\n 8 .* fails, seed 1 +survives 2\n$/,
   );
 });
 
-test("--timeline shows the fault of the failed run", async () => {
+test("torture --timeline shows the fault of the failed run", async () => {
   await run([1], { timeline: true });
   expect(out).toMatch(/ann creates \/lock\/lock-[\s\S]*Connections between ann and server1 are reset/);
 });
 
-test("node-zookeeper-client runs unchanged, and does not report an expiry during a partition", async () => {
+test("torture runs node-zookeeper-client unchanged, and finds that it misses an expiry in a partition", async () => {
   expect(await run([3, 12], { client: OTHERS })).toBe(1);
   expect(out).toMatch(/ 3 .* no recipe\n12 .* fails, seed 1 +fails, seed 1\n/);
   expect(out).toContain('12: "session expiry is reported within two timeouts" is violated: ');
@@ -55,13 +55,13 @@ test("the timeline attributes requests correctly for a client whose xids start a
   expect(out).toMatch(/ann creates \/lock\/lock- \(ephemeralSequential\) at server1; server3 proposes it as 1:\d;/);
 });
 
-test("a verdict can be sent between threads even if the client's error cannot be cloned", async () => {
+test("torture: a worker thread reports its verdict even if the client's error cannot be cloned", async () => {
   const connect = (): Promise<never> => Promise.reject(Object.assign(new Error("no"), { cause: { retry() {} } }));
   const verdict = await tryClient({ name: "bad", connect, recipes: {} }, 8, { seeds: 1, from: 1 });
   expect(structuredClone(verdict)).toMatchObject({ careful: { seed: 1, violation: { what: "Error: no" } } });
 });
 
-test("an adapter that throws on connect is reported, and does not count as the expected naive failure", async () => {
+test("torture: a client adapter that throws on connect is an error, not the naive client's failure", async () => {
   const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.cjs`);
   writeFileSync(
     file,
@@ -75,7 +75,7 @@ test("an adapter that throws on connect is reported, and does not count as the e
   }
 });
 
-test("long output reaches a pipe in full before exit, even if the adapter keeps a timer running", () => {
+test("torture: long output reaches a pipe in full, even if the client adapter keeps a timer running", () => {
   const file = path.join(tmpdir(), `vivarium-adapter-${process.pid}.mjs`);
   const long = "x".repeat(900_000);
   writeFileSync(
@@ -93,7 +93,7 @@ test("long output reaches a pipe in full before exit, even if the adapter keeps 
   }
 });
 
-test("a missing module, or one without an adapter, is named in the error: exit code 2", async () => {
+test("torture: exits with 2 and names a client module that is missing or exports no adapter", async () => {
   expect(await run([1], { client: "./missing.js" })).toBe(2);
   expect(err).toContain("--client: ./missing.js cannot be loaded");
   expect(
@@ -102,7 +102,7 @@ test("a missing module, or one without an adapter, is named in the error: exit c
   expect(err).toContain("integer.js exports no `adapter`");
 });
 
-test("an unknown mode number is refused", async () => {
+test("torture refuses an unknown failure mode number", async () => {
   const command = new Command("torture").exitOverride().configureOutput({ writeErr: (text) => void (err += text) });
   register(command);
   await expect(command.parseAsync(["--only", "1,99"], { from: "user" })).rejects.toThrow('Unknown failure mode "99"');

@@ -47,14 +47,14 @@ test("ACL: an empty list, skipACL and the super user pass every check", () => {
   expect(may(closed, Perms.WRITE, [{ scheme: "super", id: "" }])).toBe(true);
 });
 
-test("ids match within their scheme only", () => {
+test("ACL: an entry matches only an id of the same auth scheme", () => {
   expect(may([entry(31, "ip", "10.0.0.0/24")], Perms.READ)).toBe(true);
   expect(may([entry(31, "ip", "10.0.1.0/24")], Perms.READ)).toBe(false);
   expect(may([entry(31, "x509", "bob:hash")], Perms.READ, [BOB])).toBe(false);
   expect(may([entry(31, "gone", "x")], Perms.READ, [{ scheme: "gone", id: "x" }])).toBe(false);
 });
 
-test("a list is stored as given, without duplicates", () => {
+test("ACL: a list is stored as given, except that duplicate entries are dropped", () => {
   const acl = [
     entry(1, "digest", "a:b"),
     entry(31, "world", "anyone"),

@@ -15,7 +15,7 @@ function providers(config: Partial<AuthConfig> = {}): AuthProviders {
   return new AuthProviders({ ...DEFAULT_SERVER_CONFIG.auth, extraSchemes: ["x509", "ensemble"], ...config });
 }
 
-test("base64 pads as the standard says", () => {
+test("base64 encoding adds the standard padding", () => {
   const padded = ["", "f", "fo", "foo", "foob"].map((text) => base64(encodeUtf8(text)));
   expect(padded).toEqual(["", "Zg==", "Zm8=", "Zm9v", "Zm9vYg=="]);
   expect(base64(Uint8Array.of(0xfb, 0xff, 0xfe))).toBe("+//+");
@@ -29,18 +29,18 @@ test.each([
   expect(digestId(text, "SHA1")).toBe(id);
 });
 
-test("other digest algorithms give longer hashes of the same text", () => {
+test("digest ids are longer with a digest algorithm other than SHA-1", () => {
   expect(digestId("abc", "SHA-256")).toBe("abc:ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=");
   expect(digestId("abc", "SHA-512")).toHaveLength("abc:".length + 88);
 });
 
-test.each(DIGEST_ALGORITHM_NAMES)("%s gives the hash that its options for openssl select", (algorithm) => {
+test.each(DIGEST_ALGORITHM_NAMES)("digestAlg %s gives the same hash as openssl", (algorithm) => {
   const [name, , length] = DIGEST_ALGORITHMS[algorithm].openssl.slice(1).split(" ");
   const hash = createHash(name!, length === undefined ? {} : { outputLength: Number(length) });
   expect(digestId("bob:pé", algorithm)).toBe(`bob:${hash.update("bob:pé").digest("base64")}`);
 });
 
-test("a digest packet adds the id it computes, once", () => {
+test("a digest auth packet adds its id to the connection, and a repeated one adds no duplicate", () => {
   const auth = providers();
   const first = auth.authenticate("digest", encodeUtf8("bob:pw"), HERE, []);
   expect(first).toEqual({ kind: "ok", add: [{ scheme: "digest", id: "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=" }] });
@@ -60,7 +60,7 @@ test("the super digest adds the super id beside the digest id, only if it is con
   expect(providers().authenticate("digest", packet, HERE, [])).toMatchObject({ add: [{ scheme: "digest" }] });
 });
 
-test("unknown schemes, world, and a digest without a body fail", () => {
+test("authentication fails for an unknown scheme, for world, and for digest without credentials", () => {
   const auth = providers();
   for (const scheme of ["world", "auth", "super", "nonsense", "", null]) {
     expect(auth.authenticate(scheme, encodeUtf8("x"), HERE, []), String(scheme)).toEqual({ kind: "failed" });
@@ -93,18 +93,18 @@ test.each([
   ["a:b:c", false],
   ["", false],
   [":", false],
-])("digest id %j in an access list: valid %j", (id, valid) => {
+])("the digest id %j in an ACL is validated, with the result %j", (id, valid) => {
   expect(providers().isValidId("digest", id)).toBe(valid);
 });
 
-test("schemes that are not configured have no valid ids", () => {
+test("an ACL id is invalid if its auth scheme is not configured", () => {
   const auth = providers({ extraSchemes: [] });
   expect(auth.isValidId("x509", "CN=alice")).toBe(false);
   expect(auth.isValidId("ip", "10.0.0.0/8")).toBe(true);
   expect(auth.x509Ids("CN=alice")).toEqual([]);
 });
 
-test("an ip entry matches by family and bits; an address with a zone matches none", () => {
+test("an ip ACL entry matches by address family and prefix, and never an IPv6 address with a zone", () => {
   const auth = providers();
   expect(auth.matches("ip", "10.0.0.7", "10.0.0.0/8")).toBe(true);
   expect(auth.matches("ip", "11.0.0.7", "10.0.0.0/8")).toBe(false);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Buckets } from "../../../core/base/buckets.ts";
 
-test("a deadline is rounded up to the next interval, even when it falls on one", () => {
+test("expiry buckets: a deadline is rounded up to the next interval, even when it falls on one", () => {
   const buckets = new Buckets<string>(2000);
   buckets.touch("a", 4000);
   expect(buckets.earliest()).toBe(6000);
@@ -10,7 +10,7 @@ test("a deadline is rounded up to the next interval, even when it falls on one",
   expect(buckets.earliest()).toBe(4000);
 });
 
-test("a key lives until its rounded deadline and is expired once", () => {
+test("expiry buckets: a key expires once, at its rounded-up deadline", () => {
   const buckets = new Buckets<string>(10);
   buckets.touch("a", 15);
   expect(buckets.takeExpired(19)).toEqual([]);
@@ -31,7 +31,7 @@ test("expired keys come oldest bucket first, and within a bucket in the order in
   expect(buckets.takeExpired(30)).toEqual(["early", "b", "a", "late"]);
 });
 
-test("entries lists each bucket with its keys, earliest deadline first", () => {
+test("expiry buckets: entries() lists each bucket with its keys, earliest deadline first", () => {
   const buckets = new Buckets<string>(10);
   buckets.touch("b", 15);
   buckets.touch("a", 5);

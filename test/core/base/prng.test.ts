@@ -51,7 +51,7 @@ test("PRNG: every bit of the seed affects the output", () => {
   expect(firsts.size).toBe(58);
 });
 
-test("draws are unsigned 32-bit integers spread over the whole range", () => {
+test("PRNG: draws are unsigned 32-bit integers spread over the whole range", () => {
   const prng = new Prng(1);
   const counts = new Uint32Array(16);
   const values = draw(prng, 16_000);
@@ -93,7 +93,7 @@ test("PRNG: bytes() fills lengths that are not a multiple of 4", () => {
   expect(new Set(new Prng(1).bytes(4096)).size).toBe(256);
 });
 
-test("a fork depends on the seed and its label, not on what was drawn before", () => {
+test("PRNG: a forked generator depends on the seed and its label, not on earlier draws", () => {
   const parent = new Prng(9);
   const before = draw(parent.fork("disk"), 3);
   draw(parent, 100);
@@ -102,7 +102,7 @@ test("a fork depends on the seed and its label, not on what was drawn before", (
   expect(draw(new Prng(10).fork("disk"), 3)).not.toEqual(before);
 });
 
-test("forks do not repeat each other or their parent", () => {
+test("PRNG: forked generators give other numbers than each other and their parent", () => {
   const firsts = new Set<string>([draw(new Prng(1), 2).join()]);
   for (let i = 0; i < 2000; i++) firsts.add(draw(new Prng(1).fork(`client ${i}`), 2).join());
   for (let seed = 2; seed < 502; seed++) firsts.add(draw(new Prng(seed).fork("client 0"), 2).join());

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { TimerTable } from "../../../core/base/timers.ts";
 
-test("an empty table has no deadline and nothing expired", () => {
+test("an empty timer table has no next deadline and no expired timers", () => {
   const timers = new TimerTable<"flush">();
   expect(timers.earliest()).toBe(Infinity);
   expect(timers.isArmed("flush")).toBe(false);
@@ -31,7 +31,7 @@ test("re-arming a timer moves its deadline earlier or later", () => {
   expect(timers.earliest()).toBe(20);
 });
 
-test("expired timers come most overdue first, and ties in the order in which names first appeared", () => {
+test("expired timers are returned most overdue first, and ties in the order of their first arming", () => {
   const timers = new TimerTable<"late" | "second" | "first">();
   timers.arm("late", 3);
   timers.arm("second", 2);

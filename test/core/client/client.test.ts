@@ -321,7 +321,7 @@ test("client: the next handshake carries the highest zxid seen, including those 
   expect(bench.connected().lastZxidSeen).toBe(0x5_0000_0009);
 });
 
-test("client: shuts down if the first connection times out, and later calls fail accordingly", () => {
+test("client: shuts down if the first connection times out, and later calls fail with SESSIONEXPIRED", () => {
   const bench = new ClientBench({ connectTimeout: 5000 });
   const call = bench.call(getData("/a"));
   bench.advance(4999);
@@ -403,7 +403,7 @@ test("client: close does not wait for a read-only server, which cannot close a s
   expect([close.settled, bench.client.state]).toEqual([true, "closed"]);
 });
 
-test("client: a stop from the host closes the session first", () => {
+test("client: a stop request from the hosting process closes the session before the client halts", () => {
   const bench = new ClientBench();
   bench.establish();
   bench.run((cx) => bench.client.onStopRequested(cx));

@@ -72,7 +72,7 @@ test("a chroot maps paths in both directions, and leaves paths outside it unchan
   ]);
 });
 
-test("a preferred server is tried next, and the rotation continues from it", () => {
+test("the client tries a preferred server next, and its round-robin continues from there", () => {
   const servers = ["a:1", "b:1", "c:1"] as Address[];
   const hosts = new HostList(servers, new Prng(3));
   const round = [hosts.next(), hosts.next(), hosts.next()];
@@ -119,7 +119,7 @@ test("a large frame length allocates no memory before the bytes arrive", () => {
   expect(reader.push(Uint8Array.of(0x80, 0, 0, 0), () => true)).toBe(false);
 });
 
-test("the copy of a Node Buffer does not share its memory", () => {
+test("the client's copy of a Node Buffer does not share the original's memory", () => {
   const buffer = Buffer.from("abc");
   const kept = keep(buffer, false)!;
   buffer.fill(0);

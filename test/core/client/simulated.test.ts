@@ -8,7 +8,7 @@ import { Simulator } from "../../../sim/index.ts";
 
 const SERVER = "server:2181" as Address;
 
-test("the promise API runs on the simulated host as it does on TCP", async () => {
+test("the client's promise API works in the simulator as it does over TCP", async () => {
   const world = new Simulator({ seed: 3 });
   const server = { name: "server", listens: [{ address: SERVER, port: "client" }] as const };
   world.addHost({ ...server, boot: (seed) => new StandaloneServer(DEFAULT_SERVER_CONFIG, seed) }).start();
@@ -35,7 +35,7 @@ test("the promise API runs on the simulated host as it does on TCP", async () =>
   expect(await story).toEqual(["nodeDataChanged", "/a/b-0000000000"]);
 });
 
-test("a listener for the client's close may call close itself, and is notified once", async () => {
+test("a listener for the client's close event may itself call close(), and is notified once", async () => {
   const world = new Simulator({ seed: 3 });
   const zk = new ZooKeeper(SERVER, {}, 1, (actor) => {
     const host = world.addHost({ name: "app", boot: () => actor });

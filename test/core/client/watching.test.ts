@@ -179,7 +179,7 @@ test("client watches: a change missed while disconnected is delivered first and 
   });
 });
 
-test("client watches: a reconnect sends a gap event to persistent watches, but not to one-shot ones", () => {
+test("client watches: a reconnect tells persistent watches, but not one-shot ones, that events may be lost", () => {
   const bench = watching();
   bench.drop();
   bench.advance(1000);
@@ -366,7 +366,7 @@ test("client watches: removing a one-shot watch keeps a persistent watch on the 
   expect(bench.log).toEqual(["once: dataWatchRemoved /p", "p: persistentWatchRemoved /p"]);
 });
 
-test("client watches: a one-shot watch covered by a persistent one is not sent, since on 3.8 it would replace it", () => {
+test("client watches: a one-shot watch is not sent if a persistent one covers it, which 3.8 would drop", () => {
   const bench = watching(60);
   bench.call(getData("/p", bench.listener("data")));
   bench.call(getChildren("/p", bench.listener("children")));
@@ -437,7 +437,7 @@ test("client watches: a persistent watch is re-registered after a concurrent one
   expect(bench.log).toEqual(["y: none connected"]);
 });
 
-test("client watches: a recursive watch and a child watch are sent in the order in which 3.8 keeps both", () => {
+test("client watches: a recursive and a child watch are sent in the order that makes Apache 3.8 keep both", () => {
   const bench = watching(60);
   bench.call(getChildren("/r", bench.listener("children")));
   bench.requests();

@@ -49,7 +49,7 @@ test("a quorum waits finalizeWait while a reachable voter could still cast a bet
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("a better vote within finalizeWait starts it again", () => {
+test("a better vote that arrives during finalizeWait restarts that wait", () => {
   const server = lookingServer();
   server.vote(2, 2);
   server.pass(150);
@@ -60,14 +60,14 @@ test("a better vote within finalizeWait starts it again", () => {
   expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
-test("early decision: a voter that refuses connections is not waited for", () => {
+test("an election ends without finalizeWait if the only missing voter refuses connections", () => {
   const server = lookingServer({ down: [3] });
   server.vote(2, 2);
   server.pass(0);
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("early decision: the wait ends when the last undecided voter goes down", () => {
+test("finalizeWait ends early when the last undecided voter goes down", () => {
   const server = lookingServer();
   server.pass(5000);
   server.vote(2, 2);
@@ -107,7 +107,7 @@ test("votes of an earlier round are answered with the current vote and not count
   expect(server.elected).toEqual([]);
 });
 
-test("a later round is joined with the better of its vote and the initial vote, and clears the received votes", () => {
+test("a server that sees a later round clears its received votes, and votes for the better candidate", () => {
   const server = lookingServer({ zxid: z(1, 5), epoch: 1, config: FIVE });
   server.vote(5, 5, { zxid: z(1, 9), peerEpoch: 1 });
   server.vote(4, 5, { zxid: z(1, 9), peerEpoch: 1 });
@@ -120,7 +120,7 @@ test("a later round is joined with the better of its vote and the initial vote, 
   expect(server.elected).toEqual([]);
 });
 
-test("vote reminders: a voter that sends a worse vote gets the proposal again, once", () => {
+test("a voter that sends a worse vote is sent this server's vote again, once", () => {
   const server = lookingServer();
   server.vote(3, 3);
   server.heard(2);
@@ -189,7 +189,7 @@ test("votes from observers, for observers and for non-members are ignored", () =
   expect(server.elected).toEqual([]);
 });
 
-test("non-voter queries: a non-voter is answered at once, and is sent the result", () => {
+test("a non-voter's notification is answered at once, and it is also sent the election's result", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
   const question = { leader: LONG_MIN, zxid: LONG_MIN as Zxid, peerEpoch: LONG_MIN, round: 9 };
   server.say(8, question);
@@ -207,7 +207,7 @@ test("non-voter queries: a non-voter is answered at once, and is sent the result
   expect(server.heard(8)).toEqual([]);
 });
 
-test("non-voter queries: the answer is the proposal, not the previous leader", () => {
+test("a looking server answers a non-voter with its current vote, not with the previous leader", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [8]) });
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 0), round: 1, peerEpoch: 1 }));
   server.event((cx) => server.election.lookForLeader(cx));
@@ -241,7 +241,7 @@ test("an observer asks for the leader at least every two seconds", () => {
   expect(server.heard(2).length).toBeGreaterThanOrEqual(5);
 });
 
-test("a server without a history (zxid -1) neither counts votes nor is counted", () => {
+test("a server without data (zxid -1) counts no votes, and the others do not count its vote", () => {
   const empty = lookingServer({ zxid: -1 });
   empty.vote(2, 2, { zxid: z(1, 1), peerEpoch: 1 });
   empty.vote(3, 2, { zxid: z(1, 1), peerEpoch: 1 });
@@ -305,7 +305,7 @@ test("while a reconfig is pending, an election needs a quorum of both configurat
   expect(server.elected).toMatchObject([{ leader: 2 }]);
 });
 
-test("reconfig rounds: a voter of the pending configuration alone is a candidate in even rounds", () => {
+test("during a reconfig, a voter that is only in the new configuration can be elected in even rounds", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
   server.connect(4);
@@ -322,14 +322,14 @@ test("reconfig rounds: a voter of the pending configuration alone is a candidate
   expect(server.heard(2).at(-1)).toMatchObject({ leader: 1, round: 5 });
 });
 
-test("reconfig rounds: a round ends after three timeouts", () => {
+test("while a reconfig is pending, an undecided election round ends after three timeouts", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
   server.pass(200 + 400 + 800);
   expect(server.heard(2).map(({ round }) => round)).toEqual([1, 1, 2]);
 });
 
-test("reconfig rounds: a round does not end during finalizeWait, however short its timeouts are", () => {
+test("while a reconfig is pending, a round never times out during finalizeWait", () => {
   const server = lookingServer({
     config: configOf([1, 2, 3], [], "version=100000000"),
     ensemble: { minNotificationInterval: 10 },
@@ -340,7 +340,7 @@ test("reconfig rounds: a round does not end during finalizeWait, however short i
   expect(server.elected).toMatchObject([{ leader: 2, round: 1 }]);
 });
 
-test("reconfig rounds: a round that is joined gets its full length", () => {
+test("while a reconfig is pending, joining a later round restarts the round's timeout", () => {
   const server = lookingServer({ config: configOf([1, 2, 3], [], "version=100000000") });
   server.view.lastSeen = configOf([1, 3, 4], [], "version=200000000");
   server.pass(1300);
@@ -350,7 +350,7 @@ test("reconfig rounds: a round that is joined gets its full length", () => {
   expect(new Set(server.heard(2).map(({ round }) => round))).toEqual(new Set([2]));
 });
 
-test("vote relay: a non-voter forwards the best vote that it receives", () => {
+test("a non-voter forwards to the voters the best vote that it receives", () => {
   const server = lookingServer({ id: 4 });
   server.heard(3);
   server.vote(2, 2, { round: 3 });
@@ -387,7 +387,7 @@ function abstaining(options: HarnessOptions = {}): Harness {
 const votesHeard = (server: Harness, id: number): object[] =>
   server.heard(id).filter(({ leader }) => leader !== LONG_MIN);
 
-test("abstention: the server votes again only after all the others have kept looking through two checks", () => {
+test("a server that abstains from voting resumes only after two checks find all others still looking", () => {
   const server = abstaining();
   server.vote(2, 2, { round: 2 });
   server.pass(1000);
@@ -405,7 +405,7 @@ test("abstention: the server votes again only after all the others have kept loo
   expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test("abstention: a voter that went down during the role is not waited for", () => {
+test("a server that abstains from voting does not wait for a voter that went down earlier", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("leading"));
   server.pass(20_000);
@@ -420,7 +420,7 @@ test("abstention: a voter that went down during the role is not waited for", () 
   expect(votesHeard(server, 2)).toMatchObject([{ state: looking, leader: 1 }]);
 });
 
-test("abstention: the server asks at least every two seconds, and follows a leader's own claim", () => {
+test("a server that abstains from voting polls every two seconds, and follows a server that says it leads", () => {
   const server = abstaining({ config: FIVE });
   server.pass(10_000);
   const questions = server.heard(2);
@@ -437,7 +437,7 @@ test("abstention: the server asks at least every two seconds, and follows a lead
   expect(server.heard(2)).toEqual([]);
 });
 
-test("direct join: a leader's own claim suffices in any round, if its history covers this server's", () => {
+test("a server follows one that says it leads, without a quorum's votes, if that one has all its history", () => {
   const behind = { state: leading, leader: 5, round: 1, zxid: z(3, 8), peerEpoch: 4 };
   const ahead = lookingServer({ config: FIVE, zxid: z(3, 9), epoch: 4 });
   ahead.say(5, behind);
@@ -450,7 +450,7 @@ test("direct join: a leader's own claim suffices in any round, if its history co
   expect(same.elected).toMatchObject([{ leader: 5, round: 1 }]);
 });
 
-test("direct join: the previous leader is rejoined only on a quorum's report, in a later epoch, or after a timeout", () => {
+test("a server rejoins the leader it left only on a quorum's word, in a later epoch, or after a timeout", () => {
   const said = { state: leading, leader: 5, round: 4, peerEpoch: 2 };
   const left = (): Harness => {
     const server = lookingServer({ config: FIVE });
@@ -475,7 +475,7 @@ test("direct join: the previous leader is rejoined only on a quorum's report, in
   expect(later.elected).toHaveLength(2);
 });
 
-test("split vote: voters that have demoted different candidates return to Apache's order", () => {
+test("voters split by avoiding different failed leaders fall back to Apache's vote order", () => {
   const server = lookingServer({ config: FIVE });
   server.failedLeaders.add(5);
   server.vote(2, 4);
@@ -487,14 +487,14 @@ test("split vote: voters that have demoted different candidates return to Apache
   expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
-test("split vote: a rejected candidate votes for no server with a shorter history", () => {
+test("split vote: a candidate that the others reject never votes for a server with a shorter history", () => {
   const server = lookingServer({ zxid: z(1, 9), epoch: 1 });
   for (const id of [2, 3]) server.vote(id, 2, { zxid: z(1, 4), peerEpoch: 1 });
   server.pass(1000);
   expect(server.heard(2).at(-1)).toMatchObject({ leader: 1 });
 });
 
-test("abstention: a sole voter votes again after one check", () => {
+test("the only voter of an ensemble stops abstaining from voting after one check", () => {
   const server = new Harness({ config: configOf([1]) }).start();
   server.pass(0);
   server.event(() => server.election.left());
@@ -510,7 +510,7 @@ test("ZOOKEEPER-1270: a server counts its own vote", () => {
   expect(server.elected).toMatchObject([{ leader: 3 }]);
 });
 
-test("ZOOKEEPER-975: reports that name this server from before its restart do not make it the leader", () => {
+test("ZOOKEEPER-975: stale votes for this server from before its restart do not make it the leader", () => {
   const server = lookingServer({ config: FIVE, zxid: z(2, 9), epoch: 2 });
   for (const id of [2, 3, 4, 5]) server.say(id, { state: following, leader: 1, round: 5, zxid: z(1, 3), peerEpoch: 2 });
   server.pass(1000);
@@ -543,7 +543,7 @@ test("ZOOKEEPER-1514: a server leads if the others have elected it in its curren
   expect(server.elected).toMatchObject([{ leader: 3, round: 1 }]);
 });
 
-test("ZOOKEEPER-1732: reports of members that joined at different times count together", () => {
+test("ZOOKEEPER-1732: notifications for one leader count together, although their rounds and zxids differ", () => {
   const server = lookingServer({ config: FIVE });
   server.say(2, { state: following, leader: 5, round: 3, zxid: z(6, 1), peerEpoch: 7 });
   server.say(3, { state: following, leader: 5, round: 9, zxid: z(5, 2), peerEpoch: 7 });
@@ -630,7 +630,7 @@ test("stale and duplicate notifications change nothing once a leader is elected"
   expect(server.election.deadline()).toBe(Infinity);
 });
 
-test("a role taken without an election reports its designated leader", () => {
+test("a server that leads without an election, as after a reconfig, tells looking servers that it leads", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("leading", { ...server.election.vote, leader: 1, round: 4 }));
   server.vote(2, 2, { round: 5 });

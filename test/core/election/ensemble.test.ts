@@ -66,7 +66,7 @@ test("fail-over works for any leader, also soon after its election", () => {
   }
 });
 
-test("ZOOKEEPER-335: the latest epoch wins, then the longest history, among five", () => {
+test("ZOOKEEPER-335: among five servers, the one with the latest epoch, then the highest zxid, is elected", () => {
   const disks = new Map([
     [1, disk(2, 3)],
     [2, disk(2, 1)],

@@ -21,7 +21,7 @@ function settledServer(id: number): Harness {
   return server;
 }
 
-test("election links: a connection starts with Java's greeting and the first vote, in one send", () => {
+test("election links: a connection starts with Java's initial message and the first vote, in one send", () => {
   const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
   expect(server.dialed()).toEqual(["server2:3888"]);
   const greeting = "ffffffffffff0000 0000000000000003 0000000c 736572766572333a33383838";
@@ -35,7 +35,7 @@ test("election links: a connection starts with Java's greeting and the first vot
   );
 });
 
-test("election links: the server with the smaller id greets, closes and waits to be called back", () => {
+test("election links: the server with the smaller id sends its id, closes and waits to be dialed back", () => {
   const server = new Harness({ id: 1, config: configOf([1, 2]) }).start();
   expect(server.dialed()).toEqual(["server2:3888"]);
   const [first] = [...server.wires.values()];
@@ -47,7 +47,7 @@ test("election links: the server with the smaller id greets, closes and waits to
   expect(server.dialed()).toEqual([]);
 });
 
-test("a peer that is unreachable for some seconds is logged once", () => {
+test("election links: a peer that is unreachable for some seconds is logged once", () => {
   const server = new Harness({ id: 1, down: [2, 3] }).start();
   const warnings = (): string[] => server.lines.filter((line) => line.startsWith("warn"));
   server.pass(2000);
@@ -56,7 +56,7 @@ test("a peer that is unreachable for some seconds is logged once", () => {
   expect(warnings()).toEqual(["warn cannot connect for elections", "warn cannot connect for elections"]);
 });
 
-test("a larger id that does not call back is greeted again after a second", () => {
+test("election links: a peer with a larger id that does not dial back is dialed again after a second", () => {
   const server = new Harness({ id: 1, config: configOf([1, 2]) }).start();
   server.dialed();
   server.pass(CALLBACK_WAIT - 1);
@@ -65,7 +65,7 @@ test("a larger id that does not call back is greeted again after a second", () =
   expect(server.dialed()).toEqual(["server2:3888"]);
 });
 
-test("a smaller id that calls is called back and its connection closed; a larger one is kept", () => {
+test("election links: a caller with a smaller id is closed and dialed back; one with a larger id is kept", () => {
   const server = settledServer(2);
   const called = server.connect(1);
   expect(called.closed).toBe(true);
@@ -74,7 +74,7 @@ test("a smaller id that calls is called back and its connection closed; a larger
   expect(server.dialed()).toEqual([]);
 });
 
-test("a new connection replaces the old one, on either side of the tie-break", () => {
+test("election links: a peer's new connection replaces its old one, whichever server has the larger id", () => {
   const server = new Harness({ id: 2 }).start();
   const [one, three] = [server.wireOf(1), server.connect(3)];
   server.pass(CALLBACK_WAIT);
@@ -86,7 +86,7 @@ test("a new connection replaces the old one, on either side of the tie-break", (
   expect(server.wireOf(1).open).toBe(true);
 });
 
-test("two servers that dial each other at once keep the first link of the larger id", () => {
+test("election links: if two servers dial each other at once, the larger id's first connection is kept", () => {
   const server = new Harness({ id: 2 }).start();
   const link = server.wireOf(1);
   const crossing = server.accept();
@@ -94,7 +94,7 @@ test("two servers that dial each other at once keep the first link of the larger
   expect([crossing.closed, link.closed]).toEqual([true, false]);
 });
 
-test("election links: a greeting with this server's own id is refused", () => {
+test("election links: an initial message with this server's own id is refused", () => {
   const server = settledServer(2);
   expect(server.connect(2).closed).toBe(true);
   expect(server.lines.filter((line) => line.startsWith("warn"))).toHaveLength(1);
@@ -111,7 +111,7 @@ test("election links: anonymous observers are assigned an id, stay connected and
   }
 });
 
-test("election links: a greeting may arrive in pieces, followed by frames", () => {
+test("election links: the initial message may arrive in pieces, with frames right behind it", () => {
   const server = settledServer(1);
   const wire = server.accept();
   for (const byte of [...greetingOf(3), ...frameOf({ leader: 3 })]) server.give(wire, Uint8Array.of(byte));
@@ -119,7 +119,7 @@ test("election links: a greeting may arrive in pieces, followed by frames", () =
   expect(notificationsIn(wire.sent)).toHaveLength(2);
 });
 
-test("election links: the legacy greeting, which is only a server id, is accepted", () => {
+test("election links: the legacy initial message, which is only a server id, is accepted", () => {
   const server = settledServer(1);
   const wire = server.accept();
   server.give(wire, bytesOf("0000000000000003"));
@@ -146,14 +146,14 @@ test.each([
   ["longer than 512 KiB", "00080001"],
   ["empty", "00000000"],
   ["negative", "ffffffff"],
-])("a frame that is %s closes the connection", (_name, frame) => {
+])("election links: a frame that is %s closes the connection", (_name, frame) => {
   const server = settledServer(1);
   const wire = server.connect(3);
   server.give(wire, bytesOf(frame));
   expect(wire.closed).toBe(true);
 });
 
-test("a connection without a greeting is closed after a timeout, or when there are too many", () => {
+test("election links: connections that send no initial message are closed on a timeout, or if too many", () => {
   const server = settledServer(1);
   const wires = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, () => server.accept());
   expect(wires.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
@@ -164,14 +164,14 @@ test("a connection without a greeting is closed after a timeout, or when there a
   expect(wires.every((wire) => wire.closed)).toBe(true);
 });
 
-test("non-members are limited in number, members are not", () => {
+test("election links: the number of connections is limited for non-members, but not for members", () => {
   const server = settledServer(1);
   const strangers = Array.from({ length: ELECTION_UNKNOWN_MAX + 1 }, (_, i) => server.connect(100 + i));
   expect(strangers.map((wire) => wire.closed).filter(Boolean)).toHaveLength(1);
   expect(server.connect(3).closed).toBe(false);
 });
 
-test("election links: a new link is sent an updated copy of the last message", () => {
+test("election links: a peer that reconnects is sent the last notification again, brought up to date", () => {
   const server = new Harness().start();
   server.connect(3);
   server.heard(3);
@@ -184,7 +184,7 @@ test("election links: a new link is sent an updated copy of the last message", (
   expect(server.heard(3)).toMatchObject([{ state: PeerState.following, leader: 2, peerEpoch: 5 }]);
 });
 
-test("a peer that does not read gets only the newest message when it resumes", () => {
+test("election links: a peer that does not read gets only the newest message when it resumes", () => {
   const server = new Harness().start();
   server.connect(3);
   server.connect(2);
@@ -198,7 +198,7 @@ test("a peer that does not read gets only the newest message when it resumes", (
   expect(server.heard(3)).toMatchObject([{ leader: 3 }]);
 });
 
-test("while looking, a broken link is dialed at once, and refused attempts back off", () => {
+test("election links: a looking server redials a broken link at once, and backs off if refused", () => {
   const server = new Harness({ id: 3, config: configOf([2, 3]) }).start();
   server.pass(5000);
   server.vote(2, 2);
@@ -263,7 +263,7 @@ test("election links: if a peer refuses on one address, its next address is dial
   expect(server.wireOf(2).open).toBe(true);
 });
 
-test("ZOOKEEPER-3756: a call-back prefers the configured address to the greeting's, and never dials a wildcard", () => {
+test("ZOOKEEPER-3756: a peer is dialed back at its configured address first, and never at a wildcard", () => {
   const view = new QuorumView(3, configOf([1, 2, 3]));
   expect(addressesOf(view, 1, usableAddresses(["0.0.0.0:3888" as Address]))).toEqual(["server1:3888"]);
   expect(addressesOf(view, 1, usableAddresses(["10.0.0.1:3888" as Address]))).toEqual([
@@ -276,7 +276,7 @@ test("ZOOKEEPER-3756: a call-back prefers the configured address to the greeting
   }
 });
 
-test("a non-member is called back once, at the address in its greeting", () => {
+test("election links: a non-member is dialed back once, at the address in its initial message", () => {
   const server = settledServer(3);
   server.connect(2, "10.0.0.7:3888");
   server.dialed();
@@ -307,7 +307,7 @@ test("election links: connections that belong to another component are ignored",
   });
 });
 
-test("a silent link is replaced when a notification is due", () => {
+test("election links: a connection whose peer stays silent for several seconds is closed and redialed", () => {
   const server = new Harness({ id: 2 }).start();
   const link = server.wireOf(1);
   server.pass(5500);

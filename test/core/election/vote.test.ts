@@ -56,13 +56,13 @@ test("ZOOKEEPER-1732: final votes are compared by leader and epoch, and election
   expect(isSame(one, cast(PeerState.looking, vote(3, 5, 2, 1)))).toBe(true);
 });
 
-test("an unversioned vote is compared with a versioned one by its leader alone", () => {
+test("a vote in the old format, without a version, is compared with a new one by its leader alone", () => {
   const old = cast(PeerState.following, vote(3, 0, 1), true);
   expect(isSame(old, cast(PeerState.leading, vote(3, 0, 2)))).toBe(true);
   expect(isSame(old, cast(PeerState.leading, vote(3, 0, 2), true))).toBe(false);
 });
 
-test("ZOOKEEPER-975, 1514: a leader counts only if it reports leading, and this server only by its own vote", () => {
+test("ZOOKEEPER-975, 1514: a leader is accepted only if it says it leads; oneself only by one's own vote", () => {
   const votes = new Map([
     [2, cast(PeerState.following, vote(3))],
     [4, cast(PeerState.following, vote(3))],

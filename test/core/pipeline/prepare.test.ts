@@ -106,7 +106,7 @@ test("prepare: writes are refused with an unknown session, a closing session or 
   expect(errorOf(create("/a"))).toBe(Code.SESSIONEXPIRED);
 });
 
-test("prepare: each refused write takes a zxid", () => {
+test("prepare: a refused write still consumes a zxid", () => {
   const first = create("/a");
   expect(create("/a").zxid).toBe(first.zxid + 1);
 });
@@ -133,7 +133,7 @@ test("prepare: closeSession includes pending ephemeral creates and excludes pend
   expect([state.tree.ephemeralCount, state.sessions.get(SESSION)]).toEqual([0, undefined]);
 });
 
-test("prepare: a closeSession too large for learners lists one child per parent, and still deletes all ephemerals", () => {
+test("prepare: an oversized closeSession txn lists one ephemeral per parent, and still deletes them all", () => {
   begin({ juteMaxBuffer: 100 });
   openSession(LEARNER);
   for (const parent of ["/a", "/b"]) create(parent);

@@ -38,13 +38,13 @@ const FIRST: Notification = {
   config: "version=0",
 };
 
-test("an election greeting is encoded as by Java's servers", () => {
+test("an election connection's initial message is encoded as by Java's servers", () => {
   const golden = hex("ffffffffffff0000 0000000000000003 0000000e 3132372e302e302e313a33383930");
   expect(greeting(3, "127.0.0.1:3890")).toEqual(golden);
   expect(readGreeting(golden)).toEqual({ id: 3, addresses: ["127.0.0.1:3890"], length: golden.length });
 });
 
-test("every form of election greeting is decoded, and frames may follow immediately", () => {
+test("every form of an election connection's initial message is decoded, even with frames behind it", () => {
   expect(readGreeting(hex("0000000000000005 00000028"))).toEqual({ id: 5, addresses: [], length: 8 });
   expect(readGreeting(hex("7fffffffffffffff"))).toEqual({ id: "anonymous", addresses: [], length: 8 });
   expect(readGreeting(hex("ffffffffffff0001 0000000000000002 00000007 613a317c623a32 00000028"))).toEqual({
@@ -55,7 +55,7 @@ test("every form of election greeting is decoded, and frames may follow immediat
   expect(readGreeting(hex("ffffffffffff0000 7fffffffffffffff 00000003 613a31"))).toMatchObject({ id: "anonymous" });
 });
 
-test("an invalid election greeting is rejected as early as possible", () => {
+test("an invalid initial message on an election connection is rejected as early as possible", () => {
   const malformed = [
     "ffffffffffff0002",
     "ffffffffffffffff",
@@ -69,7 +69,7 @@ test("an invalid election greeting is rejected as early as possible", () => {
   for (const bytes of malformed) expect([bytes, readGreeting(hex(bytes))]).toEqual([bytes, "malformed"]);
 });
 
-test("a greeting is incomplete until its last byte, and no input makes the reader throw", () => {
+test("an election initial message is incomplete until its last byte, and no input makes its reader throw", () => {
   fc.assert(
     fc.property(fc.nat(), fc.string({ minLength: 1, maxLength: 60 }), fc.uint8Array(), (id, address, noise) => {
       const bytes = greeting(id, address);

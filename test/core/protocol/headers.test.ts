@@ -31,7 +31,7 @@ const readOnly = fc.constantFrom(
 );
 const beforeReadOnly = (value: { hasReadOnly: boolean }, length: number) => (value.hasReadOnly ? [length - 1] : []);
 
-test("the connect request of a new session has the known bytes", () => {
+test("the connect request of a new session encodes to ZooKeeper's exact bytes", () => {
   const request = {
     protocolVersion: 0,
     lastZxidSeen: ZXID_ZERO,
@@ -86,7 +86,7 @@ test("headers round-trip and have fixed sizes", () => {
   expect(encode(reply.write, { xid: 1, zxid: ZXID_ZERO, err: 0 })).toHaveLength(REPLY_HEADER_BYTES);
 });
 
-test("a notification of 3.8 has the known bytes", () => {
+test("a watch notification encodes to the same bytes as in ZooKeeper 3.8", () => {
   const bytes = hex("ffffffff ffffffffffffffff 00000000 00000003 00000003 00000002 2f61");
   const r = new Reader(bytes);
   expect(readReplyHeader(r)).toEqual({ xid: -1, zxid: -1, err: 0 });

@@ -80,7 +80,7 @@ test("an error result has its code in both the header and the body", () => {
   );
 });
 
-test("a create marked as container is read as createContainer", () => {
+test("in a multi, a create with the container flag is decoded as createContainer", () => {
   const request = { path: "/c", data: null, acl: [], flags: CreateMode.container };
   for (const type of [OpCode.create, OpCode.create2] as const) {
     const bytes = encode(writeMultiRequest, [{ type, request }]);

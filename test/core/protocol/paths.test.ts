@@ -22,7 +22,7 @@ test.each([
 });
 
 test.each(["", "foo", "/x/", "//", "//a", "/a//b", "/.", "/..", "/a/.", "/a/..", "/./a", "/../a", "/a/../b", "/a/./b"])(
-  "%j is refused",
+  "the invalid znode path %j is refused",
   (path) => {
     expect(pathFault(path)).toBeDefined();
   },
@@ -41,6 +41,6 @@ test.each([
   "\uf8ff",
   "\ufff0",
   "\uffff",
-])("%j is refused in a path", (text) => {
+])("the character %j is refused in a path", (text) => {
   expect(pathFault(`/a${text}b`)).toMatch(/U\+/);
 });

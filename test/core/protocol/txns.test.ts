@@ -86,7 +86,7 @@ function entryOf(type: number, ...bodies: Uint8Array[]): Reader {
   return new Reader(w.take());
 }
 
-test("the known log entry decodes, encodes to the same bytes and has the known checksum", () => {
+test("a reference txn log entry decodes, re-encodes to the same bytes and has the expected checksum", () => {
   expect(CREATE_A).toHaveLength(87);
   expect(adler32(CREATE_A)).toBe(0x59c20aab);
   const decoded = readTxnEntry(new Reader(CREATE_A));
@@ -172,7 +172,7 @@ test("txn codec: closeSession with paths is not mistaken for one without", () =>
   expect(none).toMatchObject({ txn: { paths: [] }, digest: DIGEST_DECODED });
 });
 
-test("a failed multi keeps what was prepared before the failure", () => {
+test("the txn of a failed multi keeps the sub-txns that were prepared before the failure", () => {
   const body = hex(`00000002
     00000002 00000006 00000002 2f61
     ffffffff 00000004 ffffff9b`);
@@ -219,7 +219,7 @@ test("txn codec: a zxid that is not a safe integer fails to decode", () => {
   expect(readTxnEntry(new Reader(bytes))).toBeUndefined();
 });
 
-test("a decoded txn's data is a view of the entry, also inside a multi", () => {
+test("a decoded txn's data shares memory with the log entry instead of copying it, also inside a multi", () => {
   const w = new Writer();
   const txns: SubTxn[] = [{ type: OpCode.setData, path: "/a", data: hex("0102"), version: 1 }];
   const header = readTxnEntry(new Reader(CREATE_A))!.header;

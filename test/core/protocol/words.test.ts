@@ -10,7 +10,7 @@ test("every four-letter word is recognized", () => {
   expect(FOUR_LETTER_WORDS).toHaveLength(19);
 });
 
-test("telnet's interrupt sequence is recognized as telnet close", () => {
+test("telnet's interrupt sequence is recognized as the four-letter command that closes the connection", () => {
   expect(wordOf(new Reader(Uint8Array.of(0xff, 0xf4, 0xff, 0xfd)).int())).toBe("telnet close");
 });
 

@@ -117,7 +117,7 @@ test("sessions: if two connections resume the same session, the later one gets i
   expect(second.closed).toBe(false);
 });
 
-test("sessions: a session that closes while it is being resumed ends the wait of its client", () => {
+test("sessions: a client that is resuming a session stops waiting if that session closes meanwhile", () => {
   const leader = new ScriptedLeader();
   const [here, there] = [follower({}, leader), follower({ config: { serverId: 2 } }, leader)];
   const client = new RawClient(there.bench);

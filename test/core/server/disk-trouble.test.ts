@@ -130,7 +130,7 @@ test("full disk: if even the truncation fails for lack of space, it is retried e
   expect(reader.create("/b").err).toBe(0);
 });
 
-test("full disk: a session whose closeSession was lost can be resumed, and its requests since then were dropped", () => {
+test("full disk: a session whose closeSession was not logged can be resumed; later requests were dropped", () => {
   const { bench, reader } = withClients();
   const client = new RawClient(bench, { timeout: 6000 });
   bench.capacity = used(bench) + 10;
@@ -270,7 +270,7 @@ test("graceful stop: all acknowledged writes are present after a restart", () =>
   expect(client.resume().children("/").length).toBe(51);
 });
 
-test("purge: removed files and failures are logged", () => {
+test("autopurge logs the files that it removes, and its failures", () => {
   class StickyBench extends ServerBench {
     sticky = false;
     override remove(op: DiskOp, name: FileName): void {

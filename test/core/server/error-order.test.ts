@@ -50,7 +50,7 @@ test.each<[string, string | null, number, readonly RawAcl[] | null, number]>([
   ["existence before quota", "/full", 0, OPEN_ACL_UNSAFE, Code.NODEEXISTS],
   ["an ephemeral parent", "/mine/x", 0, OPEN_ACL_UNSAFE, Code.NOCHILDRENFOREPHEMERALS],
   ["the quota at last", "/full/x", 0, OPEN_ACL_UNSAFE, Code.QUOTAEXCEEDED],
-])("create: %s", (_name, path, flags, acl, expected) => {
+])("create returns the error of the first failing check: %s", (_name, path, flags, acl, expected) => {
   const client = furnished();
   for (const type of [OpCode.create, OpCode.create2]) {
     expect(client.err(type, createBody(path, "data", flags, acl))).toBe(expected);
@@ -63,7 +63,7 @@ test.each<[string, number, number, string, number]>([
   ["a TTL where none belongs", 0, 5, "/x", Code.BADARGUMENTS],
   ["no TTL and no TTL mode, which could not be applied", 0, -1, "/x", Code.BADARGUMENTS],
   ["the largest TTL", 5, 2 ** 40 - 1, "/x", Code.OK],
-])("createTTL: %s", (_name, flags, ttl, path, expected) => {
+])("createTTL returns the error of the first failing check: %s", (_name, flags, ttl, path, expected) => {
   const client = new RawClient(new ServerBench({ extendedTypesEnabled: true }));
   expect(client.createTtl(path, flags, ttl).err).toBe(expected);
 });
@@ -80,7 +80,7 @@ test.each<[string, string | null, number, number]>([
   ["an odd path is only missing", "/node/", -1, Code.NONODE],
   ["the version before the children", "/node", 77, Code.BADVERSION],
   ["the children", "/node", 0, Code.NOTEMPTY],
-])("delete: %s", (_name, path, version, expected) => {
+])("delete returns the error of the first failing check: %s", (_name, path, version, expected) => {
   expect(furnished().delete(path, version).err).toBe(expected);
 });
 
@@ -92,7 +92,7 @@ test.each<[string, string | null, string, number, number]>([
   ["permission before the version", "/none", "", 77, Code.NOAUTH],
   ["quota before the version", "/full", "xxx", 77, Code.QUOTAEXCEEDED],
   ["the version", "/node", "", 77, Code.BADVERSION],
-])("setData: %s", (_name, path, data, version, expected) => {
+])("setData returns the error of the first failing check: %s", (_name, path, data, version, expected) => {
   expect(furnished().setData(path, data, version).err).toBe(expected);
 });
 
@@ -105,7 +105,7 @@ test.each<[string, string | null, readonly RawAcl[] | null, number, number]>([
   ["a missing node", "/no", OPEN_ACL_UNSAFE, 77, Code.NONODE],
   ["permission before the version", "/none", OPEN_ACL_UNSAFE, 77, Code.NOAUTH],
   ["the version", "/node", OPEN_ACL_UNSAFE, 77, Code.BADVERSION],
-])("setACL: %s", (_name, path, acl, version, expected) => {
+])("setACL returns the error of the first failing check: %s", (_name, path, acl, version, expected) => {
   expect(furnished().setAcl(path, acl, version).err).toBe(expected);
 });
 
@@ -115,7 +115,7 @@ test.each<[string, string | null, number, number]>([
   ["permission before the version", "/none", 77, Code.NOAUTH],
   ["the version", "/node", 77, Code.BADVERSION],
   ["nothing", "/node", 0, Code.OK],
-])("check, which only a multi may hold: %s", (_name, path, version, expected) => {
+])("a multi's check operation returns the first applicable error: %s", (_name, path, version, expected) => {
   const { err, results } = furnished().multi([{ type: OpCode.check, request: { path, version } }]);
   expect(err).toBe(0);
   expect(results).toEqual(expected === 0 ? [{ type: OpCode.check }] : [{ type: OpCode.error, err: expected }]);
@@ -151,7 +151,7 @@ test.each<[string, number]>([
   expect(client.exists(path).err).toBe(expected);
 });
 
-test("reads of a null path fail with -5, and only exists rejects a NUL character", () => {
+test("reads of a null path fail with a marshalling error, and only exists() rejects a NUL character", () => {
   const client = furnished();
   expect([client.getData(null).err, client.getChildren(null).err, client.exists(null).err]).toEqual([-5, -5, -5]);
   expect([client.getData("/\0").err, client.exists("/\0").err]).toEqual([Code.NONODE, Code.BADARGUMENTS]);

@@ -356,7 +356,7 @@ test("request_throttle_max_requests: a connection with queued requests is not re
   expect(errs(client).length).toBe(300);
 });
 
-test("throttled_op_wait_time: a request that waited longer is not executed, and gets -127 in order", () => {
+test("throttled_op_wait_time: a request that waited longer is not executed, and gets THROTTLEDOP in order", () => {
   const bench = new ServerBench({ ...THROTTLED, requestThrottleLimit: 1, throttledOpWaitTime: 500 });
   const client = new RawClient(bench, { timeout: 60_000 });
   bench.diskHeld = true;
@@ -371,7 +371,7 @@ test("throttled_op_wait_time: a request that waited longer is not executed, and 
   expect(client.stat("/b")).toBeUndefined();
 });
 
-test("a reply of -127 does not overtake an earlier request's reply on the same connection", () => {
+test("a THROTTLEDOP reply does not overtake an earlier request's reply on the same connection", () => {
   const bench = new ServerBench({ ...THROTTLED, throttledOpWaitTime: 500 });
   const client = new RawClient(bench, { timeout: 60_000 });
   const other = new RawClient(bench, { timeout: 60_000 });
@@ -419,7 +419,7 @@ test("request_throttle_drop_stale: the closeSession of a closed connection is no
   expect(bench.state.stats.inProcess).toBe(0);
 });
 
-test("request_stale_latency_check: a request older than the session timeout closes its connection, and no later one runs", () => {
+test("request_stale_latency_check: a request older than the session timeout closes its connection at once", () => {
   const bench = new ServerBench({
     ...THROTTLED,
     requestThrottleLimit: 1,

@@ -97,7 +97,7 @@ test("frames may arrive one byte at a time, and many at once", () => {
 });
 
 test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, OpCode.check])(
-  "unknown request type %i gets -6 with zxid -1, the connection closes, and the session survives",
+  "unknown request type %i gets UNIMPLEMENTED, and closes only the connection",
   (type) => {
     const bench = new ServerBench();
     const client = new RawClient(bench);
@@ -109,7 +109,7 @@ test.each([0, 10, 23, 99, 108, 1000, -1, -10, -12, 0x7fff_ffff, -0x8000_0000, Op
   },
 );
 
-test("a body that does not decode is answered -5, and the connection stays open", () => {
+test("a body that does not decode gets MARSHALLINGERROR, and the connection stays open", () => {
   const client = new RawClient(new ServerBench());
   const undecodable = [
     OpCode.create,
@@ -142,7 +142,7 @@ test("a body that does not decode is answered -5, and the connection stays open"
   expect(client.closed).toBe(false);
 });
 
-test("a multiRead with a write fails with only the terminator as its body, and a truncated one with no body", () => {
+test("the error reply to a multiRead with a write has only the end marker; to a truncated one, no body", () => {
   const client = new RawClient(new ServerBench());
   const write = client.call(OpCode.multiRead, (w) => {
     writeMultiRequest(w, [{ type: OpCode.delete, request: { path: "/a", version: -1 } }]);
@@ -152,7 +152,7 @@ test("a multiRead with a write fails with only the terminator as its body, and a
   expect(client.call(OpCode.multiRead, (w) => w.int(3))).toMatchObject({ err: -5, body: new Uint8Array(0) });
 });
 
-test("bytes after a body are ignored", () => {
+test("trailing bytes after a request's body are ignored", () => {
   const client = new RawClient(new ServerBench());
   const body = createBody("/a", "x", 0, OPEN_ACL_UNSAFE);
   const junk = bytesOf("and then some");
@@ -189,7 +189,7 @@ test("any xid is echoed in the reply, except that a ping reply always has -2", (
   }
 });
 
-test("auth with an unknown scheme is answered -115 with zxid 0, then the connection is closed", () => {
+test("auth with an unknown scheme gets AUTHFAILED with zxid 0, then the connection is closed", () => {
   const bench = new ServerBench();
   for (const scheme of ["nobody", "world", "", null, "sasl"]) {
     const client = new RawClient(bench);
@@ -221,7 +221,7 @@ test("without SASL configured, a token is answered with a null token, and a null
   expect(client.closed).toBe(true);
 });
 
-test("with enforced authentication, every request except auth gets -124 until the client authenticates", () => {
+test("with enforced authentication, every request except auth is refused until the client authenticates", () => {
   const auth = { ...new ServerBench().config.auth, enforcedSchemes: ["digest"] };
   const bench = new ServerBench({ auth });
   for (const type of [OpCode.ping, OpCode.getData, OpCode.create, OpCode.closeSession, 999]) {

@@ -10,7 +10,7 @@ import { Outbox } from "../../../core/outbox.ts";
 import { decodeUtf8, encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 
-test("a logged, uncommitted reconfig is pending, and stays in the tree that is sent to learners", () => {
+test("a logged but uncommitted reconfig stays pending, and is in the tree that is sent to learners", () => {
   const line = (id: number): string => `server.${id}=server${id}:2888:3888:participant;server${id}:2181`;
   const members = [line(1), line(2), line(3), "version=100000000"].join("\n");
   const ensemble = { ...DEFAULT_ENSEMBLE_CONFIG, members };

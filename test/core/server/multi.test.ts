@@ -58,7 +58,7 @@ test("multi: operations see each other's effects, share one zxid and each get th
   expect(client.ping().zxid).toBe(zxid);
 });
 
-test("multi: a failure rolls everything back, with results 0 before it, -2 after it and no error in the header", () => {
+test("multi: a failure rolls back; earlier ops report OK, later ones RUNTIMEINCONSISTENCY, the header OK", () => {
   const client = new RawClient(new ServerBench());
   client.created("/p");
   const before = client.stat("/p");
@@ -91,7 +91,7 @@ test("multi: an empty multi succeeds, is answered with only the terminator and t
   expect(reply).toMatchObject({ err: 0, zxid: 2 });
 });
 
-test("multi: an unsupported operation type gets -5, a zxid and no body", () => {
+test("multi: an unsupported operation type gets MARSHALLINGERROR, a zxid and no body", () => {
   const client = new RawClient(new ServerBench());
   const foreign = client.call(OpCode.multi, (w) => {
     writeMultiHeader(w, OpCode.setACL, false, -1);

@@ -186,7 +186,7 @@ test("a TTL node is deleted when it has no children and was not modified for its
   expect(client.children("/")).toEqual(["zookeeper"]);
 });
 
-test("a node that is used or recreated after it was selected for deletion is kept", () => {
+test("a container or TTL node that is used or recreated after it was selected for deletion is kept", () => {
   const config = { containerCheckInterval: 5000, containerMaxPerMinute: 60, extendedTypesEnabled: true };
   const bench = new ServerBench(config);
   const client = new RawClient(bench, { timeout: 60_000 });
@@ -209,7 +209,7 @@ test("a node that is used or recreated after it was selected for deletion is kep
   expect(client.children("/")).toEqual([one, other, "ttl", "zookeeper"]);
 });
 
-test("containers and TTL nodes are also deleted after a restart, within the rate limit", () => {
+test("containers and TTL nodes created before a restart are still cleaned up, within the rate limit", () => {
   const config = { containerCheckInterval: 1000, containerMaxPerMinute: 60 };
   const bench = new ServerBench(config);
   const client = new RawClient(bench, { timeout: 60_000 });

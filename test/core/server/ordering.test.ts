@@ -152,7 +152,7 @@ test("an auth packet does not apply to a read that was pipelined before it", () 
   expect(client.take().slice(-2)).toMatchObject([{ err: -102 }, { err: 0 }]);
 });
 
-test("a null ACL fails a multi as a whole, as in Apache 3.9", () => {
+test("a null ACL in one operation fails the whole multi request, as in Apache 3.9", () => {
   const client = new RawClient(new ServerBench());
   client.send(OpCode.multi, (w) => {
     writeMultiHeader(w, OpCode.create, false, -1);

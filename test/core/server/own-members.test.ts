@@ -35,11 +35,11 @@ test.each([
   ["static files with other members", members("a b"), false],
   ["static files at other addresses", members("x y z"), false],
   ["an older dynamic file at other addresses", members("x y z", z(1, 0)), false],
-])("the logged configuration is trusted or ignored in a member's directory with %s", (_, own, counts) => {
+])("a logged reconfig applies only if it is this ensemble's own; started with %s", (_, own, counts) => {
   expect(start(founded(), own).counts).toBe(counts);
 });
 
-test("a configuration in copied data is ignored, and those of the copy's own later epochs are used", () => {
+test("a reconfig in data copied from another ensemble is ignored, and this ensemble's later ones apply", () => {
   const disk = new MemoryDisk();
   expect(start(disk, members("x y z")).counts).toBe(false);
   const second = start(disk, members("x y z"));
@@ -53,7 +53,7 @@ test.each([
   ["a b c", true],
   ["x y z", false],
   ["0.0.0.0 y z", false],
-])("without a membership record, a former member with the hosts %s keeps its configuration: %s", (hosts, counts) => {
+])("with no record of its members, hosts %s decide if a logged reconfig applies: %s", (hosts, counts) => {
   const logged = members("0.0.0.0 b c d e", LOGGED.version);
   expect(start(new MemoryDisk(), members(hosts), { wasMember: true, logged }).counts).toBe(counts);
 });

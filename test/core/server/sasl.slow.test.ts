@@ -111,7 +111,7 @@ test.each<Stage[]>([
   ["off", "accepts", "accepts"],
   ["accepts", "sends", "sends"],
   ["sends", "sends", "requires"],
-])("SASL: servers (%s, %s, %s) recover, and the client logs in again on each connection", (...stages) => {
+])("SASL: servers (%s, %s, %s) recover; the client logs in again on each connection", (...stages) => {
   for (let seed = 1; seed <= 12; seed++) run(seed, stages);
   expect(run(1, stages)).toBe(run(1, stages));
 });

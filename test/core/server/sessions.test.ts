@@ -134,7 +134,7 @@ test("pings keep a session alive", () => {
   expect(client.stat("/mine")!.ephemeralOwner).toBe(client.session);
 });
 
-test("logins alone do not keep a session alive", () => {
+test("SASL packets alone do not keep a session alive", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 6000 });
   for (let i = 0; i < 4 && !client.closed; i++) {
@@ -169,7 +169,7 @@ test("sessions: closeSession replies, deletes the ephemerals and closes the conn
   expect(client.resume().welcome!.timeOut).toBe(0);
 });
 
-test("what a client sends after closeSession is dropped", () => {
+test("requests that a client sends after closeSession are dropped", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;

@@ -201,7 +201,7 @@ test("a client whose watch event backlog exceeds the limit is disconnected, and 
   expect(deaf.resume(LONG).welcome.timeOut).toBe(LONG.timeout);
 });
 
-test("an event backlog is kept while its client pings, and dropped when its session expires", () => {
+test("undelivered watch events are kept while their client pings, and dropped when its session expires", () => {
   const { bench, deaf, change } = deafWatcher();
   for (let i = 0; i < 20; i++) change();
   for (let passed = 0; passed < 2 * BACKLOG_UNREAD_MAX; passed += 10_000) {
@@ -232,7 +232,7 @@ test.each([
   ["wchc", 20_000],
   ["wchp", 20_000],
   ["dump", 10_000],
-])("fairness: %s is produced in slices, and lists every entry that exists throughout", (word, lines) => {
+])("fairness: %s is built over several event loop turns, and omits no lasting entry", (word, lines) => {
   const bench = new TurnBench();
   const [stays, leaves] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
   for (const [name, client] of Object.entries({ leaves, stays })) {
@@ -255,7 +255,7 @@ test.each([
   ).toBe(lines);
 });
 
-test("fairness: the watches of a closed connection are removed in slices, and no longer fire", () => {
+test("fairness: a closed connection's watches are removed over several event loop turns, and no longer fire", () => {
   const bench = new TurnBench();
   const [client, other] = [new RawClient(bench, LONG), new RawClient(bench, LONG)];
   watchMany(client, 8 * ITEMS_PER_TURN, (i) => `/${i}`);
@@ -269,7 +269,7 @@ test("fairness: the watches of a closed connection are removed in slices, and no
   expect(other.take().filter(isEvent)).toHaveLength(1);
 });
 
-test("fairness: sessions are expired in slices", () => {
+test("fairness: many sessions that expire together are closed over several event loop turns", () => {
   const bench = new TurnBench();
   for (let i = 0; i < 3 * EXPIRIES_PER_TURN; i++) new RawClient(bench, { timeout: 6000 }).peer.cut();
   bench.pass(bench.state.sessions.earliest() - bench.now - 1);
@@ -281,7 +281,7 @@ test("fairness: sessions are expired in slices", () => {
   expect(bench.state.sessions.size).toBe(0);
 });
 
-test("fairness: containers are checked in slices, while others are deleted", () => {
+test("fairness: the scan for empty containers spans event loop turns, and tolerates concurrent deletes", () => {
   const sizes = { ...SMALL_QUEUES, snapshotNodes: 2 };
   const bench = new TurnBench({ sizes, containerCheckInterval: 1000 });
   const client = new RawClient(bench, LONG);

@@ -96,7 +96,7 @@ test("watches: a read queued behind the client's own write is answered after the
   expect(watcher.take().map(isEvent)).toEqual([true, false, false]);
 });
 
-test("events arrive in the order of zxids, and inside a multi in the order of its operations", () => {
+test("watch events arrive in the order of zxids, and inside a multi in the order of its operations", () => {
   const { writer, watcher } = scene();
   watcher.addWatch("/", 1);
   const one = { type: OpCode.create, request: { path: "/m", data: null, acl: OPEN_ACL_UNSAFE, flags: 0 } } as const;
@@ -115,7 +115,7 @@ test("events arrive in the order of zxids, and inside a multi in the order of it
   expect(zxids).toEqual([4, 4, 4, 5]);
 });
 
-test("events and replies keep their order on a connection", () => {
+test("watch events and replies keep their order on a connection", () => {
   const { bench, writer, watcher } = scene();
   watcher.addWatch("/", 1);
   watcher.take();

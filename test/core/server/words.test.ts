@@ -49,13 +49,13 @@ test("four-letter words: an unknown word is read as a frame length, which is too
   for (const word of ["xxxx", "GET ", "RUOK"]) expect(ask(open(), word)).toBe("");
 });
 
-test("four-letter words: telnet's interrupt closes the connection, or is refused by name", () => {
+test("four-letter words: telnet's interrupt closes the connection, or is refused if not whitelisted", () => {
   const interrupt = new Uint8Array([0xff, 0xf4, 0xff, 0xfd]);
   expect(ask(open(), "", interrupt)).toBe("");
   expect(ask(new ServerBench(), "", interrupt)).toMatch(/^telnet close is not executed/);
 });
 
-test("four-letter words: on a connection with a session, a word is read as a frame length", () => {
+test("four-letter words: on a connection with a session, they are read as a frame length, not a command", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.peer.send(bytesOf("ruok"));
@@ -143,7 +143,7 @@ test("four-letter words: cons reports the last operation, ignoring logins", () =
   expect(ask(bench, "cons")).toMatch(/recved=3,sent=3,sid=0x\w+,lop=CREA,.*,lzxid=0x2,/);
 });
 
-test("dump lists sessions, their ephemerals and connections", () => {
+test("four-letter words: dump lists sessions, their ephemerals and connections", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.created("/mine", "", 1);
@@ -199,7 +199,7 @@ test("four-letter words: a client that disconnects while dirs waits for the disk
   expect(new TextDecoder().decode(waiting.takeBytes())).toMatch(/^datadir_size: \d+\nlogdir_size: \d+\n$/);
 });
 
-test("mntr prints every line as key, tab, value, and the basics", () => {
+test("four-letter words: mntr prints tab-separated keys and values, including the basic metrics", () => {
   const bench = open();
   const client = new RawClient(bench);
   client.created("/mine", "12345", 1);
@@ -238,7 +238,7 @@ test("four-letter words: mntr reports read, write, disk and snapshot latencies, 
   expect([metrics.get("zk_snap_count"), metrics.get("zk_avg_election_time")]).toEqual(["0", "0.0"]);
 });
 
-test("hash lists a digest for every 128th zxid", () => {
+test("four-letter words: hash lists a digest for every 128th zxid", () => {
   const bench = open();
   const client = new RawClient(bench);
   expect(ask(bench, "hash")).toBe("");

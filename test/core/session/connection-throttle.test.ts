@@ -68,7 +68,7 @@ test("connection throttle: with a drop chance of 1, every connection is refused 
   expect(admitted(bucket, "global", 100_000)).toBe(0);
 });
 
-test("the same seed refuses the same connections", () => {
+test("connection throttle: the same random seed drops the same connections", () => {
   const run = (): boolean[] => {
     const config = { tokens: 50, fillTime: 10, fillCount: 1, freezeTime: 20, dropIncrease: 0.1 };
     const bucket = throttle(config);

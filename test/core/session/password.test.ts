@@ -16,7 +16,7 @@ test.each([
   expect(hex(sessionPassword(session as SessionId))).toBe(password);
 });
 
-test("the password generator's two 24-bit halves match 48-bit arithmetic", () => {
+test("session passwords: Java's 48-bit random generator, computed in two halves, gives exact results", () => {
   const naive = (session: bigint): string => {
     let state = BigInt.asUintN(48, session ^ 0xb3415c00n ^ 0x5deece66dn);
     let text = "";

@@ -27,7 +27,7 @@ test("session tracker: no session expires on a learner", () => {
   expect(sessions.takeExpired(1_000_000)).toEqual([]);
 });
 
-test("session tracker: a learner records a touched session once per report, with its latest timeout", () => {
+test("session tracker: a learner lists an active session once per ping reply, with its latest timeout", () => {
   const sessions = tracker("learner", [7, 4000], [8, 5000], [9, 6000]);
   sessions.touch(id(8), 5000, 10);
   const held = sessions.get(id(7))!;
@@ -42,7 +42,7 @@ test("session tracker: a learner records a touched session once per report, with
   expect(sessions.takeTouched()).toEqual([{ id: 7n, timeout: 9000 }]);
 });
 
-test("session tracker: a leader records no touches to report", () => {
+test("session tracker: a leader does not collect session activity to report, as learners do", () => {
   const sessions = tracker("leader", [7, 4000]);
   sessions.touch(id(7), 4000, 10);
   expect(sessions.takeTouched()).toEqual([]);
@@ -130,7 +130,7 @@ test("session tracker: a closing or unknown session cannot be resumed", () => {
   expect(sessions.reopen(id(7), 4000, learner, 0)).toBe(false);
 });
 
-test("session tracker: ephemeral owners without a session are found", () => {
+test("session tracker: finds the owners of ephemeral nodes whose session no longer exists", () => {
   const sessions = tracker("leader", [7, 4000]);
   expect(sessions.orphans({ sessionsWithEphemerals: () => [7n, 8n, -3n] })).toEqual([8n, -3n]);
 });
@@ -149,7 +149,7 @@ test("session tracker: a learner lists its known sessions by id, with their time
   );
 });
 
-test("session tracker: a leader that tracks closed sessions forgets them after two rotations, or on a role change", () => {
+test("session tracker: a leader remembers a closed session for two cleanup periods, or until a role change", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000], [9, 4000]);
   sessions.remove(id(7));
   expect(sessions.ended.has(id(7))).toBe(false);

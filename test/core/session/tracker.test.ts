@@ -42,7 +42,7 @@ test("a session never expires early and at most one tick late", () => {
   }
 });
 
-test("session tracker: a touch sets the deadline from the connection's timeout, even to earlier, and keeps the stored timeout", () => {
+test("session tracker: a touch sets the deadline from the connection's timeout, and keeps the stored one", () => {
   const sessions = tracker();
   const session = sessions.create(40_000, 0);
   sessions.add(session, 40_000, 0);
@@ -126,7 +126,7 @@ test("session tracker: the first server to use a session owns it, and a move tra
   expect(sessions.checkOwner(7n as SessionId, one)).toBe(Code.UNKNOWNSESSION);
 });
 
-test("dump lists sessions by deadline", () => {
+test("the dump command lists sessions by their expiry time", () => {
   const sessions = tracker();
   sessions.add(0x100n as SessionId, 9000, 0);
   sessions.add(0x101n as SessionId, 4000, 0);

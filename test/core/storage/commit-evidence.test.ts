@@ -21,7 +21,7 @@ test.each([
   ["a request of a new session", [...session, txn(z(1, 8), OpCode.create, 2n)], z(1, 7)],
   ["the expiry of a new session", [...session, txn(z(1, 8), OpCode.closeSession, 2n)], z(1, 5)],
   ["a much later txn", [txn(z(1, 6)), txn(z(1, 7), OpCode.setData, 1n, 600_000)], z(1, 6)],
-])("the last zxid known to be committed is derived from a snapshot at 1:5 and %s", (_, headers, committed) => {
+])("recovery infers the last committed zxid from a snapshot at 1:5 and %s", (_, headers, committed) => {
   expect(committedAfter(headers)).toBe(committed);
 });
 

@@ -172,7 +172,7 @@ test("epoch files: an epoch is refused while a later one is being written, so th
   expect([epochs.accepted, text(disk, ACCEPTED)]).toEqual([8, "8"]);
 });
 
-test("a failed write is reported and changes nothing, and the next one may succeed", () => {
+test("epoch files: a failed write is reported and changes nothing, and the next one may succeed", () => {
   for (const verb of ["sync", "rename", "syncDirectory"] as const) {
     const storage = new SimStorage(diskWithFiles("2", "2"));
     const epochs = start(storage, packZxid(2, 1));

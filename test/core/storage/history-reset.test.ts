@@ -45,7 +45,7 @@ function reset(storage: SimStorage, zxid: Zxid, operations = Infinity, compressi
   return runJob(storage, (io) => resetHistory(io, snapshotFileName(zxid, compression)), operations) ?? "done";
 }
 
-test("history reset: only the new snapshot remains, and the next start loads it", () => {
+test("replacing a history with a snapshot leaves only that snapshot, and the next start loads it", () => {
   const zxid = packZxid(4, 3);
   const { name, bytes, zxids } = received(4, zxid);
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));
@@ -56,7 +56,7 @@ test("history reset: only the new snapshot remains, and the next start loads it"
   expect([zxidsIn(tree), lastZxid, committed]).toEqual([zxids, zxid, []]);
 });
 
-test("history reset: a crash after any disk operation leaves the new history, or the old one if that has a higher zxid", () => {
+test("a crash while a snapshot replaces the history leaves the new one, or the old if its zxid is higher", () => {
   const old = oldHistory();
   // Newer than all the server has; the first zxid of an epoch; and older, as when a leader cannot have it cut back.
   for (const zxid of [packZxid(4, 3), packZxid(3, 0), packZxid(2, 1)]) {
@@ -79,7 +79,7 @@ test("history reset: a crash after any disk operation leaves the new history, or
   }
 });
 
-test("history reset: a snapshot with the same zxid but another compression is removed too", () => {
+test("replacing a history also removes an old snapshot with the same zxid but another compression", () => {
   const history = new HistoryWriter(configWith({ snapshotCompression: "gz" }));
   history.writeMany(3);
   history.snapshot();
@@ -92,14 +92,14 @@ test("history reset: a snapshot with the same zxid but another compression is re
   expect([...storage.files().keys()]).toEqual([`${name}.gz`]);
 });
 
-test("history reset: nothing is removed if the new snapshot is missing", () => {
+test("replacing a history with a snapshot removes nothing if that snapshot is missing", () => {
   const files = oldHistory().files();
   const storage = new SimStorage(files);
   expect(reset(storage, packZxid(9, 9))).toMatchObject({ message: expect.stringContaining("is not there") });
   expect(storage.files()).toEqual(new SimStorage(files).files());
 });
 
-test("history reset: a disk error is reported, and the next start completes the reset", () => {
+test("a disk error while a snapshot replaces the history is reported, and the next start finishes the job", () => {
   const zxid = packZxid(4, 3);
   const { name, bytes, zxids } = received(4, zxid);
   const storage = new SimStorage(new Map(oldHistory().files()).set(name, bytes));

@@ -20,28 +20,28 @@ test.each([
   ["a leader that started from an earlier backup", lineage([[2, 10], 3, 33]), "other"],
   ["a leader that started from a later backup", lineage([[2, 40], 3, 33]), "unknown"],
   ["a successor of an unrecorded leader", lineage([[0, 0], 1, 11], [[1, 50], 2, 22], [[3, 5], 4, 44]), "unknown"],
-] as const)("lineage: txn 2:30 is classified against %s", (_, theirs, relation) => {
+] as const)("past leaders tell if txn 2:30 is shared, dropped or foreign for %s", (_, theirs, relation) => {
   expect(relate(mine, theirs, z(2, 30))).toBe(relation);
 });
 
-test("lineage: a standalone run in a member's directory diverges from the ensemble, seen from either side", () => {
+test("a member that ran standalone and its ensemble each detect that their histories diverged", () => {
   const branch = withSpan(mine, z(2, 30), z(2, 31), 77);
   expect(relate(branch, mine, z(2, 30))).toBe("shared");
   expect([relate(branch, mine, z(2, 31)), relate(mine, branch, z(2, 31))]).toEqual(["other", "other"]);
   expect(relate(branch, withSpan(branch, z(2, 31), z(3, 0), 33), z(2, 32))).toBe("other");
 });
 
-test("lineage: the zxid at the start of an empty epoch stands for the preceding txn, whose leaders must match too", () => {
+test("two histories agree at an empty epoch's first zxid only if the txn before it had the same leader", () => {
   expect(relate(mine, lineage([[0, 0], 1, 11], [[1, 50], 3, 33]), z(2, 0))).toBe("shared");
   expect(agreeOn(mine, lineage([[0, 0], 1, 11], [[1, 70], 2, 99]), z(2, 0))).toBe(false);
   expect([agreeOn([], [], z(2, 5)), agreeOn([], mine, z(2, 5))]).toEqual([true, false]);
 });
 
-test("lineage: a leader drops the epoch spans that its history never reached", () => {
+test("a new leader's record of past epochs drops those that its own history never reached", () => {
   expect(withSpan(mine, z(1, 40), z(3, 0), 33).map(({ id }) => id)).toEqual([11, 33]);
 });
 
-test("lineage: the newest 32 epoch spans are kept, and fit in the smallest packet", () => {
+test("the record of past epochs and their leaders keeps the newest 32, and fits in the smallest packet", () => {
   let spans: Spans = [];
   for (let epoch = 1_000_001; epoch <= 1_000_040; epoch++)
     spans = withSpan(spans, z(epoch - 1, 0xffff_ffff), z(epoch, 0), 0xffff_ffff);
@@ -50,6 +50,6 @@ test("lineage: the newest 32 epoch spans are kept, and fit in the smallest packe
   expect(parseSpans(formatSpans(spans))).toEqual(spans);
 });
 
-test("lineage: an unordered list of spans is treated as absent", () => {
+test("a record of past epochs and their leaders that is out of order is treated as absent", () => {
   expect(parseSpans(formatSpans(mine.toReversed()))).toEqual([]);
 });

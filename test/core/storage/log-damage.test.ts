@@ -139,7 +139,7 @@ function isSmallChange(entry: Uint8Array): boolean {
   return entry.at(-1) === 0x42 && ((stored & 0xffff) - (sum & 0xffff) + 65_521 + 1020) % 65_521 <= 1020 + 256;
 }
 
-test("log damage: a lost sector of random data is a torn tail, even if its checksum is close to that of zeros", () => {
+test("log damage: a lost sector is a torn tail, not corruption, even if its checksum is near that of zeros", () => {
   const prng = new Prng(1);
   const { log, diskWith } = written([Uint8Array.from({ length: 40_000 }, () => prng.below(256)), 0]);
   for (let at = 512; at < 39_000; at += 512)
@@ -189,7 +189,7 @@ test("log damage: whichever unsynced sectors survive a power loss, the server st
 });
 
 test.each([5, 20, 70])(
-  "log damage: a hole of %i MiB is reported, after a power loss only if it exceeds the limit of unsynced bytes",
+  "log damage: a %i MiB hole is reported; after power loss, only if too big to be unsynced",
   (size) => {
     const { log, ends, diskWith } = written([0, 0, 0]);
     const changed = new Uint8Array(size * MiB + log.length);
@@ -248,7 +248,7 @@ test("log damage: a learner is not sent txns across a hole in an older log", () 
   expect(runJob(disk, (io) => tail.next(io))).toMatchObject({ message: DAMAGED.fatal });
 });
 
-test("runs of zeros are measured exactly, at any alignment", () => {
+test("log damage: the length of a run of zero bytes is measured exactly, at any alignment", () => {
   fc.assert(
     fc.property(value, fc.nat(9), fc.nat(99), (whole, skipped, from) => {
       const bytes = whole.subarray(skipped);

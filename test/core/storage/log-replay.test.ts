@@ -23,7 +23,7 @@ test("log replay: digests that differ only within the range of a leader's fuzzy 
   expect(recovered(new SimStorage(afterSnap().files()))).toMatchObject({ txnsReplayed: 6, digestMismatches: 0 });
 });
 
-test("a digest that differs after the first match is a mismatch, even if later ones match", () => {
+test("log replay: once a digest has matched, a differing one is reported, even if later ones match", () => {
   const history = afterSnap();
   history.tree.treeDigest.add(1);
   history.write();
@@ -50,7 +50,7 @@ function fuzzyOverAnEpoch(fuzzyEnd: "recorded" | "unknown" | "unrecorded") {
 }
 
 describe.each(["recorded", "unknown", "unrecorded"] as const)(
-  "a received snapshot whose fuzzy end is %s",
+  "after a fuzzy snapshot from the leader, whose last included zxid is %s",
   (fuzzyEnd) => {
     test("recovery reports neither damage nor a digest mismatch", () => {
       const history = fuzzyOverAnEpoch(fuzzyEnd);
@@ -73,7 +73,7 @@ describe.each(["recorded", "unknown", "unrecorded"] as const)(
   },
 );
 
-test("a digest that differs right after an exact snapshot is a mismatch, even if later ones match", () => {
+test("log replay: a wrong digest right after a non-fuzzy snapshot is reported, even if later ones match", () => {
   const history = new HistoryWriter();
   history.writeMany(2);
   history.snapshot();

@@ -121,7 +121,7 @@ test("an empty directory becomes an empty tree with a durable snapshot.0 of 478 
   expect(recovered(disk).snapshot).toBe(SNAPSHOT_0);
 });
 
-test("recovery: without the third section, snapshot.0 is byte-identical to Apache 3.8's", () => {
+test("recovery: without Vivarium's extra section, snapshot.0 is byte-identical to Apache 3.8's", () => {
   const disk = new MemoryDisk();
   recovered(disk, configWith({ serializeLastProcessedZxid: false }));
   expect(disk.read(SNAPSHOT_0).length).toBe(457);
@@ -204,7 +204,7 @@ test("recovery: the server starts after a crash at any point while the first log
   }
 });
 
-test("a snapshot replaces the logs before it, and later logs are replayed on it", () => {
+test("recovery: starts from the snapshot without the logs before it, and replays the later logs", () => {
   const keeper = withSomeData();
   const writer = keeper.snapshot();
   expect(writer.file).toBe("data/version-2/snapshot.4");
@@ -399,7 +399,7 @@ test("recovery: a damaged entry is skipped if the next log reuses its zxid", () 
   expect(again.lastZxid).toBe(2);
 });
 
-test("a txn of an unknown kind is fatal", () => {
+test("recovery: a logged txn of an unknown type is fatal", () => {
   const keeper = start();
   const w = new Writer();
   w.int64(SESSION);
@@ -640,7 +640,7 @@ test("recovery: a snapshot that runs out of space is removed, and the server con
   expect(recovered(keeper.disk).tree.find("/c")).not.toBe(NO_NODE);
 });
 
-test("recovery: replay does not apply a failed multi, unless the planted bug for that is on", () => {
+test("recovery: replay does not apply a failed multi, except with the planted bug that makes it do so", () => {
   const keeper = withSomeData();
   keeper.write({
     type: OpCode.multi,

@@ -31,23 +31,20 @@ const hex = (files: ReadonlyMap<string, Uint8Array>): string[] =>
 test.each([
   ["a log", { "log.4": 160 }, [1, 2, 3, 4]],
   ["a snapshot and the log before it", { "snapshot.3": 100, "log.1": 160 }, [1]],
-])(
-  "salvage: with damage in %s, it can be repeated after a power loss at any operation, and keeps every file",
-  (_what, offsets, kept) => {
-    const files = damaged(offsets);
-    for (let operations = 0, isDone = false; !isDone; operations++) {
-      const disk = new SimStorage(files, operations);
-      isDone = run(disk, 1, operations) !== "unfinished";
-      disk.crash("mixed", operations);
-      if (isDone || !("fatal" in recover(disk))) expect(disk.files().has(CURRENT_EPOCH)).toBe(false);
-      run(disk, 2);
-      expect(zxidsIn(recovered(disk).tree)).toEqual(kept);
-      expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
-    }
-  },
-);
+])("offline repair of %s can be rerun after a power loss at any step, and loses no file", (_what, offsets, kept) => {
+  const files = damaged(offsets);
+  for (let operations = 0, isDone = false; !isDone; operations++) {
+    const disk = new SimStorage(files, operations);
+    isDone = run(disk, 1, operations) !== "unfinished";
+    disk.crash("mixed", operations);
+    if (isDone || !("fatal" in recover(disk))) expect(disk.files().has(CURRENT_EPOCH)).toBe(false);
+    run(disk, 2);
+    expect(zxidsIn(recovered(disk).tree)).toEqual(kept);
+    expect(hex(disk.files())).toEqual(expect.arrayContaining(hex(files)));
+  }
+});
 
-test("salvage: a history without a usable snapshot is set aside entirely", () => {
+test("offline repair moves every file out of the way, and deletes none, if there is no usable snapshot", () => {
   const files = damaged({ "snapshot.0": 100, "snapshot.3": 100 });
   const disk = new SimStorage(files);
   expect(run(disk, 1)).toEqual({ removed: new Set(files.keys()), lengths: new Map(), recovered: undefined });

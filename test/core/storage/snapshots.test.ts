@@ -133,7 +133,7 @@ test("snapshots: the writer has at most two chunks in flight, however slow the d
   expect(disk.unsyncedBytesMax).toBeLessThan(9.5 * 1024 * 1024);
 });
 
-test("the buffers of a writer and a reader do not grow with the tree", () => {
+test("snapshots: the writer's and the reader's buffers do not grow with the tree", () => {
   const tree = newTree();
   for (let i = 0; i < 80; i++) create(tree, `/n${i}`, new Uint8Array(100_000).fill(i));
   const buffers = new Set<ArrayBufferLike>();

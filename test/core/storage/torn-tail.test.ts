@@ -57,7 +57,7 @@ test("torn tail: a hole is damage if there was no power loss, or if much of the 
   expect(recover(history([10, 1100, 0, 0], 6000).changed(hole), AFTER_POWER_LOSS)).toEqual(damaged);
 });
 
-test("torn tail: a flipped bit is never mistaken for one, even in the last entry after a power loss", () => {
+test("a flipped bit is never mistaken for a torn write, even in the last log entry after a power loss", () => {
   const { changed, ends } = history([0, 270, 0]);
   const frames = [16, ...ends.slice(0, -1)].flatMap((start) => [...Array(14).keys()].map((i) => start + i));
   for (const at of [0, 511, 512, ...frames, ...ends.map((end) => end - 1)]) {
@@ -71,7 +71,7 @@ test("torn tail: a flipped bit is never mistaken for one, even in the last entry
   }
 });
 
-test("torn tail: a last entry with both damaged framing and damaged contents is not mistaken for one", () => {
+test("a last log entry with both damaged framing and damaged contents is not mistaken for a torn write", () => {
   const { changed, ends } = history([0, 270]);
   const [start, end] = ends as [number, number];
   for (const frame of [start + 10, start + 11, end - 1]) {

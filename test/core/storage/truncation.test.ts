@@ -146,7 +146,7 @@ test("truncation: truncating to the unlogged first zxid of an epoch keeps the tx
   expect(recovered(same).lastZxid).toBe(packZxid(1, 5));
 });
 
-test("truncation: an unreachable zxid changes nothing, and the reason is reported", () => {
+test("truncation: a zxid that the files cannot be cut back to changes nothing, and the reason is reported", () => {
   const history = threeEpochs();
   const complete = history.files();
   const without = (...names: string[]): Files => new Map([...complete].filter(([name]) => !names.includes(name)));
@@ -164,7 +164,7 @@ test("truncation: an unreachable zxid changes nothing, and the reason is reporte
   }
 });
 
-test("truncation: a snapshot with an unknown fuzzy end is not used as the base", () => {
+test("truncation: a fuzzy snapshot whose last included zxid is unknown is not used to rebuild the tree", () => {
   const history = new HistoryWriter(configWith({ digestEnabled: false }));
   history.writeMany(3);
   const storage = new SimStorage(history.files());
@@ -236,7 +236,7 @@ test("truncation: unreadable bytes after the zxid are removed with the rest", ()
   expect(zxidsIn(recovered(storage).tree)).toEqual([1, 2, 3, 4]);
 });
 
-test("truncation: an unreadable or unusable marker file prevents the start", () => {
+test("truncation: the server does not start if an interrupted truncation's marker file is unusable", () => {
   const files = threeEpochs().files();
   const cases: readonly (readonly [note: string, why: RegExp])[] = [
     ["shuffle 5", /rewriting cannot be finished: it cannot be understood.*data repair/],

@@ -77,7 +77,7 @@ test("txn log: a file is preallocated to its header plus preAllocSize, then in s
   expect(entriesOf(disk.read(LOG_1)).zxids).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("txn log: one fsync commits a whole batch, and a file's first commit also syncs its directory and then its mark", () => {
+test("txn log: one fsync commits a batch; a new file also syncs its directory, then the newestLog marker", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1, 2, 3);
@@ -102,7 +102,7 @@ test("txn log: one fsync commits a whole batch, and a file's first commit also s
   ]);
 });
 
-test("after a roll the old file is synced before the new one receives its first entry", () => {
+test("txn log: after a roll the old file is synced before the new one receives its first entry", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1, 2);
@@ -125,7 +125,7 @@ test("after a roll the old file is synced before the new one receives its first 
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3, 4, 5]);
 });
 
-test("a roll while a commit is under way loses nothing and keeps the order", () => {
+test("txn log: a roll while a commit is under way loses nothing and keeps the order", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   append(disk, log, 1);
@@ -198,7 +198,7 @@ test("txn log: a full disk is reported, the unsynced tail can be dropped, and lo
   expect(entriesOf(disk.read("log/version-2/log.3")).zxids).toEqual([3]);
 });
 
-test("a file whose first commit failed is removed, because its name will be used again", () => {
+test("txn log: a file whose first commit failed is removed, because its name will be used again", () => {
   const disk = new MemoryDisk();
   const log = newLog();
   disk.capacity = 50;
@@ -325,7 +325,7 @@ test("txn log: a header truncated by a crash means an empty file, and a wrong he
   expect(entriesOf(Uint8Array.of(1, 2, 3))).toMatchObject({ end: "damaged" });
 });
 
-test("txn log: log.file names the file being written", () => {
+test("txn log: the property log.file is the name of the file being written", () => {
   const disk = new MemoryDisk();
   const log = newLog({}, 0x1_0000_0000);
   expect(log.file).toBe(undefined);

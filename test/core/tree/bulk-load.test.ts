@@ -54,7 +54,7 @@ test("bulk load: the result equals a node-by-node load, in any order and with du
   expect(outcomes.size).toBe(2);
 });
 
-test.each([7, 8, 9, 8191, 8192])("bulk load: an index sized for %i nodes can still grow", (count) => {
+test.each([7, 8, 9, 8191, 8192])("bulk load: a path index presized for %i nodes can still grow", (count) => {
   const names = (length: number, parent: string) => Array.from({ length }, (_, i) => `${parent}/${i}`);
   const paths = [...names(count, ""), ...names(40, "/0")];
   const tree = load(new DataTree(TREE_OPTIONS), paths)!;

@@ -23,7 +23,7 @@ test("data tree: any txns produce the same error codes, events, nodes and digest
   );
 });
 
-test("without a listener the same transactions give the same tree", () => {
+test("data tree: the same txns give the same tree with or without a change listener", () => {
   fc.assert(
     fc.property(anyEntries(150), (entries) => {
       const tree = new DataTree(TREE_OPTIONS);

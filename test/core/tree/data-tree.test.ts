@@ -48,7 +48,7 @@ test("an empty tree holds the root and ZooKeeper's own nodes", () => {
   expect(tree.aclEntries()).toEqual([[1, READ_ACL_UNSAFE]]);
 });
 
-test("a cursor over an empty tree visits nodes in the order of ZooKeeper's own empty snapshot", () => {
+test("iterating an empty tree visits its nodes in the order of ZooKeeper's own empty snapshot", () => {
   const { tree } = freshTree();
   const cursor = new PreorderCursor(tree);
   const paths: string[] = [];
@@ -57,7 +57,7 @@ test("a cursor over an empty tree visits nodes in the order of ZooKeeper's own e
   expect(tree.cursors.size).toBe(0);
 });
 
-test("data tree: a cursor tolerates removal of its next node, and skips new nodes under visited parents", () => {
+test("data tree: an iterator tolerates removal of its next node, and skips new nodes under visited parents", () => {
   const { tree, apply } = freshTree();
   for (const path of ["/a", "/b", "/c"]) apply(create(path));
   const cursor = new PreorderCursor(tree);

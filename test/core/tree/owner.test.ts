@@ -23,7 +23,7 @@ function kind(owner: bigint, options: typeof PLAIN): OwnerKind {
   return ownerKindOf(ownerHigh(owner), ownerLow(owner), options);
 }
 
-test("ephemeralOwner: the value means no owner, a session, a container or a TTL", () => {
+test("ephemeralOwner: the value is decoded as no owner, a session, a container or a TTL", () => {
   expect(kind(0n, EXTENDED)).toBe(OwnerKind.none);
   expect(kind(0x0100_0000_0000_0001n, EXTENDED)).toBe(OwnerKind.session);
   expect(kind(-5n << 40n, PLAIN)).toBe(OwnerKind.session);

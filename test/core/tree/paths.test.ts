@@ -15,7 +15,7 @@ test("a sequence suffix has ten characters including the sign, and eleven near t
   ]);
 });
 
-test("the root and the three nodes of ZooKeeper itself are reserved", () => {
+test("the root, /zookeeper and its quota and config nodes are reserved paths", () => {
   expect(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"].every(isReserved)).toBe(true);
   expect(["/zookeeper/quota/a", "/a", "/zookeeperx"].some(isReserved)).toBe(false);
 });

@@ -5,7 +5,7 @@ import { type BlockRef, Slab } from "../../../core/tree/slab.ts";
 
 const LENGTHS = [1, 7, 8, 9, 30, 30, 100, 100, 128, 129, 160, 161, 1024, 16384, 16385];
 
-test("slab: a block keeps its bytes while other blocks are allocated and freed", () => {
+test("slab allocator: a block keeps its bytes while other blocks are allocated and freed", () => {
   const step = fc.record({ length: fc.constantFrom(...LENGTHS), pick: fc.nat(), isFree: fc.boolean() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: "max" }), (steps) => {
@@ -28,7 +28,7 @@ test("slab: a block keeps its bytes while other blocks are allocated and freed",
   );
 });
 
-test("slab: freed blocks are reused, and empty pages are released", () => {
+test("slab allocator: freed blocks are reused, and empty pages are released", () => {
   const slab = new Slab();
   const fill = (length: number): BlockRef[] => Array.from({ length: 5000 }, () => slab.allocate(length));
   const first = fill(100);
@@ -44,7 +44,7 @@ test("slab: freed blocks are reused, and empty pages are released", () => {
   expect(slab.reservedBytes).toBe(before);
 });
 
-test("slab: a value is updated in place exactly when it needs the same block size", () => {
+test("slab allocator: a value is updated in place exactly when it needs the same block size", () => {
   const slab = new Slab();
   expect(slab.fits(97, 104)).toBe(true);
   expect(slab.fits(104, 105)).toBe(false);

@@ -67,7 +67,7 @@ test("setWatches: persistent watches are re-registered without an event, whether
   expect(watches.count).toBe(5);
 });
 
-test("one path in two lists gives two events, in the order of the lists", () => {
+test("setWatches: a path in two watch lists gets two missed events, in the order of the lists", () => {
   const { alice } = reconnected({ dataWatches: ["/gone"], existWatches: ["/new"], childWatches: ["/gone"] });
   expect(alice.events).toEqual([
     [nodeDeleted, "/gone", -1],

@@ -45,7 +45,7 @@ test("watch table: a watch on a missing node fires on its creation, before the p
   ]);
 });
 
-test("the parent of a top level node is reported as /", () => {
+test("watch table: a change of a top-level node fires the child watch with the path /", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addChild("/", alice);
@@ -87,7 +87,7 @@ test("watch table: two consecutive deletes fire two events, even with no data wa
   expect(alice.events).toHaveLength(3);
 });
 
-test("setting a child's data fires nothing at its parent", () => {
+test("watch table: setting a child's data fires no watch on its parent", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addChild("/a", alice);
@@ -146,7 +146,7 @@ test("watch table: a recursive watch fires for its path and all descendants, but
   ]);
 });
 
-test("a recursive watch on / covers everything, / included", () => {
+test("watch table: a recursive watch on / fires for every path, including / itself", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/", alice, true);
@@ -220,7 +220,7 @@ test("watch table: checkWatches ignores the watches of other connections", () =>
   for (const type of Object.values(WatcherType)) expect(watches.has("/a", bob, type)).toBe(false);
 });
 
-test("a persistent watch is removed from both tables", () => {
+test("watch table: removing a persistent watch stops both its data and its child events", () => {
   const watches = open();
   const alice = new Listener("alice");
   watches.addPersistent("/a", alice, false);
@@ -342,7 +342,7 @@ test("watch table: only the five defined watcher types are valid for removal", (
   expect([0, 1, 2, 3, 4, 5, 6, -1, 1.5].filter(isWatcherType)).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("watch table: a thousand watchers of a path share one string, and can fire and re-register repeatedly", () => {
+test("watch table: 1,000 watchers of a path share one path string, and can fire and re-register repeatedly", () => {
   const watches = open();
   const all = Array.from({ length: 1000 }, (_, i) => new Listener(String(i)));
   for (let round = 0; round < 3; round++) {

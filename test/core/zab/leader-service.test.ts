@@ -233,7 +233,7 @@ describe("timeouts", () => {
     expect(bench.left).toBe("a quorum no longer supports this leader");
   });
 
-  test("a leader that times out while writing its snapshot waits only for that write", () => {
+  test("a leader that times out while writing its snapshot steps down as soon as that write ends", () => {
     const bench = new LeaderBench({ history: stretch(1, 1, 2) });
     // As with an observer that kept no log.
     bench.committedLog.add(z("1:3"), new Uint8Array(0));
@@ -319,7 +319,7 @@ describe("timeouts", () => {
     expect(bench.left).toBe("the leader's own disk is too far behind");
   });
 
-  test("packets for one learner stay in order after broadcast packets, even within one event", () => {
+  test("a learner receives its own packets and broadcast packets in the order in which they were sent", () => {
     const { bench, one } = ensemble();
     const late = bench.join(9, { until: "promised" });
     late.takeHeard();

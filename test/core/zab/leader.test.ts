@@ -136,7 +136,7 @@ describe("discovery", () => {
       "no quorum acknowledged this leader's history in time",
       (bench: LeaderBench) => void bench.join(1, { until: "promised" }),
     ],
-  ])("%s: the leader gives up after initLimit ticks", (reason, prepare) => {
+  ])("the leader steps down after initLimit ticks if %s", (reason, prepare) => {
     const bench = new LeaderBench().lead();
     prepare(bench);
     bench.pass(9 * TICK);
@@ -184,7 +184,7 @@ describe("becoming established", () => {
     expect(learner.takeHeard()).toEqual([]);
   });
 
-  test("acknowledgements that come before the leader's own epoch is durable count once it is", () => {
+  test("NEWLEADER ACKs that arrive before the leader's own epoch is durable count as soon as it is", () => {
     const bench = new LeaderBench().lead();
     const learner = bench.join(1, { until: "announced" });
     bench.diskHeld = true;
@@ -219,7 +219,7 @@ describe("becoming established", () => {
     ]);
   });
 
-  test("the new epoch exceeds that of a configuration left from deleted data, so that later reconfigs are newer", () => {
+  test("the new epoch exceeds the epoch in the config's version, even if the data was wiped", () => {
     const bench = new LeaderBench({ config: { reconfigEnabled: true } });
     bench.view.current = bench.view.lastSeen = bench.view.current.withVersion(z("3:2"));
     bench.lead().join(1, { until: "promised" });
@@ -375,7 +375,7 @@ describe("an established leader", () => {
     expect(bench.unapplied.map(({ request }) => show(request.zxid))).toEqual([show(packZxid(1, 0xffff_fffe))]);
   });
 
-  test("uncommitted proposals are returned to the server when the leader steps down", () => {
+  test("a leader that steps down hands its uncommitted proposals back to its server's next role", () => {
     const { bench, one, two } = established();
     bench.diskHeld = true;
     bench.create("/a");

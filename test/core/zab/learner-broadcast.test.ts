@@ -196,7 +196,7 @@ test("ZOOKEEPER-1863: a commit with the same session but another cxid does not c
   expect(client.replies).toEqual([5]);
 });
 
-test("learner: blocked connections are resumed once per event that delivers a result", () => {
+test("learner: client connections that wait for the leader are resumed once per batch of results", () => {
   const { bench, history } = follower();
   const client = new Client(SESSION);
   for (const xid of [1, 2]) write(bench, client.request(xid));
@@ -224,7 +224,7 @@ test("learner: createSession is forwarded with its timeout, and is not confused 
   expect(bench.state.sessions.get(session as SessionId)?.timeout).toBe(8000);
 });
 
-test("learner: when the role ends, requests that were only forwarded are dropped, and logged ones are returned", () => {
+test("learner: when it stops following, forwarded requests are dropped, and logged txns are kept", () => {
   const { bench, history } = follower();
   const client = new Client(SESSION);
   for (const xid of [1, 2]) write(bench, client.request(xid));

@@ -46,7 +46,7 @@ test("zxid gaps: a txn after a missing change is not logged, and the learner's r
   expect([bench.left, bench.log.appendedZxid, bench.unapplied]).toEqual([bench.otherHistory, a!.zxid, []]);
 });
 
-test("zxid gaps: without digests, a gap in a DIFF ends the role, and the next sync requests a snapshot", () => {
+test("zxid gaps: without digests, a learner disconnects at a gap in a DIFF, and then requests a snapshot", () => {
   const [a, , b] = withUnusedZxid();
   const bench = inDiff(new LearnerBench({ config: { digestEnabled: false } }), 1);
   bench.say(...pair(a), ...pair(b));
@@ -89,7 +89,7 @@ test("diverged history: a DIFF with matching zxids is detected by its first dige
   expect(bench.log.appendedZxid).toBe(mine.last);
 });
 
-test("diverged history: a TRUNC of committed txns is refused, and the following SNAP sets the old files aside", () => {
+test("diverged history: a learner refuses to TRUNC committed txns, and archives its files at the next SNAP", () => {
   const mine = new History(1).fill(5);
   const theirs = mine.forkAt(packZxid(1, 2));
   const bench = withHistory(mine);
@@ -115,7 +115,7 @@ function continued(history: History, go: (history: History) => unknown): History
   return history;
 }
 
-test.each(LATER_TREES)("SNAP: when the snapshot has %s, the old files are kept: %s", (_, isKept, make) => {
+test.each(LATER_TREES)("SNAP with %s: the old files are archived only if needed: %s", (_, isKept, make) => {
   const mine = new History(1).fill(4);
   setData(mine, "/n0", 1);
   const bench = withHistory(mine);
@@ -125,7 +125,7 @@ test.each(LATER_TREES)("SNAP: when the snapshot has %s, the old files are kept: 
 });
 
 test.each([false, true])(
-  "SNAP: a crash at any step of setting old files aside keeps both histories (power loss: %s)",
+  "SNAP: a crash while old files are archived loses neither history (power loss: %s)",
   (power) => {
     const mine = new History(1).fill(3, "/mine");
     const theirs = new History(1).fill(3, "/theirs");
@@ -170,7 +170,7 @@ test("SNAP: a fuzzy snapshot and the txns after it recover without damage or a d
   expect(recovered()).toMatchObject({ lastZxid: theirs.last, digestMismatches: 0 });
 });
 
-test("diverged history: an observer that sets its files aside also drops its later epoch", () => {
+test("an observer that takes a SNAP of another history archives its files and adopts the lower epoch", () => {
   const bench = new LearnerBench({ observer: true });
   asked(bench, 6).say(new History(6).fill(2, "/mine").snap(), newLeader(6));
   bench.run();

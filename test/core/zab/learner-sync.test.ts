@@ -119,7 +119,7 @@ test("ZOOKEEPER-3642: an incomplete snapshot transfer changes nothing", () => {
   }
 });
 
-test("learner sync: a damaged snapshot ends the role and changes nothing", () => {
+test("learner sync: a damaged snapshot sends the learner back to election, and changes nothing", () => {
   const mine = new History(1).fill(2, "/mine");
   const snap = new History(1).fill(5).snap();
   snap[snap.length - 3]! ^= 1;
@@ -161,7 +161,7 @@ test("learner sync: a large tree is freed when a snapshot starts, and reloaded i
 });
 
 test.each(BENCHES)(
-  "learner sync: a role that ends at any step of a snapshot leaves the old or the new history (old tree %s)",
+  "learner sync: stopping at any step of a snapshot transfer leaves the old or the new history (old tree %s)",
   (_, newBench) => {
     const mine = new History(1).fill(2, "/mine");
     const theirs = new History(1).fill(5);

@@ -19,7 +19,7 @@ import {
   upToDate,
 } from "./scripted-leader.ts";
 
-test("learner: FOLLOWERINFO matches Java's, plus eight extra bytes", () => {
+test("learner: its FOLLOWERINFO packet is the same as Java's, plus eight extra bytes", () => {
   const bench = new LearnerBench();
   bench.begin();
   expect(bench.dialled).toEqual(["10.0.0.3:2888"]);
@@ -64,7 +64,7 @@ test("learner: the accepted epoch is durable before ACKEPOCH is sent", () => {
   expect(bench.epochs.accepted).toBe(4);
 });
 
-test("learner: an already accepted epoch is answered with -1, and an earlier one ends the role", () => {
+test("learner: an already accepted epoch is answered with -1, and an earlier one sends it back to election", () => {
   const bench = new LearnerBench();
   inDiff(bench, 4);
   bench.cut();
@@ -104,7 +104,7 @@ test("learner: a leader with another protocol version is refused", () => {
   expect(bench.left).toContain("the leader speaks version 69632 of the protocol");
 });
 
-test("learner: the leader is dialed ten times with pauses, and then the role ends", () => {
+test("learner: dials an unreachable leader ten times with pauses, then returns to election", () => {
   const bench = new LearnerBench();
   bench.begin();
   const times: number[] = [];
@@ -133,7 +133,7 @@ test("learner: a connection that closes before the leader sends anything counts 
   expect(bench.heardLines()).toEqual(["FOLLOWERINFO 0x0"]);
 });
 
-test("learner: a connection that stays open for a second and closes without data uses up all attempts", () => {
+test("learner: stops redialing a leader whose connection stays open for a second and closes without data", () => {
   const bench = new LearnerBench();
   bench.begin();
   bench.connected();
@@ -265,7 +265,7 @@ test("ZOOKEEPER-4394: a proposal from before NEWLEADER may be committed between 
   expect(bench.left).toBeUndefined();
 });
 
-test("NEWLEADER of another epoch ends the role", () => {
+test("learner: a NEWLEADER of another epoch sends it back to election", () => {
   const bench = inDiff(new LearnerBench(), 2);
   bench.say(newLeader(1));
   expect(bench.left).toBe("the leader said NEWLEADER of 0x100000000 in epoch 2");
@@ -279,7 +279,7 @@ test("learner: proposals that are already logged are skipped, and so are their c
   expect(bench.committed.length).toBe(3);
 });
 
-test("learner: a COMMIT that is out of order or has no proposal ends the role", () => {
+test("learner: a COMMIT that is out of order or has no proposal sends it back to election", () => {
   const [a, b] = new History(1).fill(2).txns;
   const unknown = inDiff(new LearnerBench(), 1);
   unknown.say(commit(a!));
@@ -290,7 +290,7 @@ test("learner: a COMMIT that is out of order or has no proposal ends the role", 
   expect(early.unapplied.map(({ request }) => request.zxid)).toEqual([a!.zxid, b!.zxid]);
 });
 
-test("learner: a proposal with an undecodable txn or a mismatched zxid ends the role and is not logged", () => {
+test("learner: a proposal with an undecodable txn or a wrong zxid is not logged, and it leaves the leader", () => {
   const [a, b] = new History(1).fill(2).txns;
   const garbage = inDiff(new LearnerBench(), 1);
   garbage.say(proposal({ zxid: a!.zxid, payload: a!.payload.slice(0, 40) }));
@@ -304,14 +304,14 @@ test("learner: a proposal with an undecodable txn or a mismatched zxid ends the 
   }
 });
 
-test("learner: a malformed packet ends the role", () => {
+test("learner: a malformed packet sends it back to election", () => {
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(new Uint8Array(20).fill(0x7f));
   expect(bench.left).toBe("the leader sent a malformed packet");
   expect(bench.closed).toBe(true);
 });
 
-test("learner: an unexpected packet ends the role, and the log names the packet and the phase", () => {
+test("learner: an unexpected packet sends it back to election, and the log names the packet and the phase", () => {
   const zxid = packZxid(1, 1);
   const known = Object.values(PacketType);
   const expected = new Map<string, readonly number[]>([
@@ -346,7 +346,7 @@ test("learner: an unknown packet type and a repeated UPTODATE are ignored", () =
   expect(bench.trace.at(-2)).toBe("error: the leader said UPTODATE again");
 });
 
-test("pings before UPTODATE are not answered", () => {
+test("learner: pings before UPTODATE are not answered", () => {
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(ping(0 as Zxid), newLeader(1), ping(0 as Zxid));
   bench.run();
@@ -378,7 +378,7 @@ test("learner: the result does not depend on how the stream is split", () => {
   }
 });
 
-test("ZOOKEEPER-2845: logged but uncommitted txns are returned when the role ends, so that memory matches the log", () => {
+test("ZOOKEEPER-2845: a learner that leaves its leader keeps uncommitted txns, so memory matches the log", () => {
   const history = new History(1).fill(2);
   const bench = serving(new LearnerBench(), history, 1);
   const [c, d] = [history.create("/c"), history.create("/d")];
@@ -398,7 +398,7 @@ test("ZOOKEEPER-2845: logged but uncommitted txns are returned when the role end
   expect(bench.tree.treeDigest.equals(history.tree.treeDigest)).toBe(true);
 });
 
-test("learner: the leader's configuration is ignored with reconfig off, and otherwise used at once and activated at UPTODATE", () => {
+test("learner: the leader's config is ignored with reconfig off; else used at once, activated at UPTODATE", () => {
   const text = `${MEMBERS}\nversion=100000000`;
   const off = inDiff(new LearnerBench(), 1);
   off.say(newLeader(1, text));

@@ -51,7 +51,7 @@ test("reconfig: removals are applied before additions, and an entry with the sam
   ]);
 });
 
-test("reconfig: an empty request keeps the members and gets a new version", () => {
+test("reconfig: an empty request keeps the members, and gives the configuration a new version", () => {
   const next = asked({ joiningServers: "", leavingServers: " , " });
   expect(next).toBeInstanceOf(QuorumConfig);
   expect([(next as QuorumConfig).sameMembers(servers(3)), (next as QuorumConfig).version]).toEqual([true, ZXID]);
@@ -208,7 +208,7 @@ test("reconfig: the designated leader is the old leader, or a voter of the new c
   );
 });
 
-test("reconfig: a server's role ends if its role or the leader changes", () => {
+test("reconfig: a server stops leading or following if the reconfig changes its role or the leader", () => {
   const before = servers(4, 1, 4);
   const after = servers(4, 2, 3);
   expect(roleAfterReconfig(2, "following", 1, before, after, 1)).toEqual({
@@ -251,7 +251,7 @@ test("reconfig: a removed server continues as a non-voter, and an added one take
   });
 });
 
-test("reconfig: a configuration received without a commit ends the role only if the leader was removed or moved", () => {
+test("reconfig: an uncommitted config makes a learner leave only if its leader was removed or moved", () => {
   const before = servers(3, 1);
   const moved = parsed("server.1=a:2999:3888,server.2=b:2888:3888,version=2");
   expect(roleAfterReconfig(2, "following", 1, before, servers(5, 2), undefined)).toMatchObject({

@@ -65,7 +65,7 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
     expect(plan("2:2", log)).toBe("disk after 2:2");
     expect(plan("2:2", log, { disk: false })).toBe("snap");
   });
-  test("a committed log that starts at an epoch's first zxid is not joined to the log on disk", () => {
+  test("a learner from an older epoch gets a snapshot if the leader's in-memory log begins at an epoch's start", () => {
     expect(plan("2:2", leader(z("3:0"), stretch(3, 1, 4)))).toBe("snap");
     expect(plan("2:2", leader(z("3:0"), []), { last: z("4:0") })).toBe("snap");
   });
@@ -81,7 +81,7 @@ describe("choosing between DIFF, TRUNC and SNAP", () => {
     expect(plan("4:11", empty, { last: z("5:0") })).toBe("trunc after 4:9");
     expect(plan("4:7", empty, { last: z("5:0") })).toBe("disk after 4:7");
   });
-  test("the zxid before a recovered committed log is treated as unknown", () => {
+  test("after recovery, the zxid that precedes the in-memory committed log is not assumed to be known", () => {
     const recovered = new CommittedLog(
       500,
       stretch(2, 5, 9).map((zxid) => ({ zxid, payload: PAYLOAD })),

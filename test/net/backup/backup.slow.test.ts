@@ -75,7 +75,7 @@ test("a backup taken under load restores, on every member, the tree as of its zx
   }
 });
 
-test("a restore survives a kill, keeps the old files and is rate limited", async () => {
+test("a restore from backup survives a kill, keeps the old files and is rate limited", async () => {
   const site = await new Site(...ADMIN, "dataLogDir=./log").start();
   const zk = await site.connect({ retry: true });
   await zk.create("/kept", "");
@@ -138,7 +138,7 @@ test("an open ACL on / does not let the AdminServer bypass enforced client authe
   await backup(site);
 });
 
-test("streaming=false writes a snapshot into the data directory", async () => {
+test("the snapshot command with streaming=false writes the snapshot into the data directory", async () => {
   const site = await new Site(...ADMIN).start();
   await (await site.connect()).create("/a", "");
   const response = await site.http("snapshot?streaming=false", { headers });

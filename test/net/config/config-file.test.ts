@@ -34,7 +34,7 @@ test("ZooKeeper's sample file is accepted", () => {
   expect(config.notes.length).toBe(2);
 });
 
-test("defaults are ZooKeeper's", () => {
+test("keys that zoo.cfg omits get ZooKeeper's defaults", () => {
   const { server, forceSync, portUnification, tls } = parseConfig(MINIMAL, "zoo.cfg");
   expect(server).toMatchObject({
     tickTime: 3000,
@@ -49,7 +49,7 @@ test("defaults are ZooKeeper's", () => {
   expect(tls).toBeUndefined();
 });
 
-test("property syntax: comments, separators, escapes, continuations, the last of several", () => {
+test("zoo.cfg is parsed as Java properties: comments, separators, escapes, continuations, duplicates", () => {
   const text = [
     "! a comment",
     "  # another",
@@ -70,7 +70,7 @@ test("property syntax: comments, separators, escapes, continuations, the last of
   expect(server.fourLetterWords).toEqual(["stat", "ruok", "mntr", "srvr"]);
 });
 
-test("keys may have the prefix that makes them system properties", () => {
+test("zoo.cfg keys may have the zookeeper. prefix of their system properties", () => {
   const { server } = parseConfig(
     `${MINIMAL}zookeeper.snapCount=500\nzookeeper.DigestAuthenticationProvider.superDigest=super:x=\njute.maxbuffer=4096`,
     "zoo.cfg",
@@ -87,7 +87,7 @@ test("an IPv6 address to listen at may have brackets", () => {
   expect(complaint("clientPortAddress=")).toMatch(/^zoo\.cfg:1: clientPortAddress: "" is not a host/);
 });
 
-test("units become milliseconds and bytes", () => {
+test("configured times and sizes are converted to milliseconds and bytes", () => {
   const { server } = parseConfig(
     `${MINIMAL}preAllocSize=100\nsnapSizeLimitInKb=-1\ntxnLogSizeLimitInKb=8\nautopurge.purgeInterval=2\nautopurge.snapRetainCount=1`,
     "zoo.cfg",
@@ -96,13 +96,13 @@ test("units become milliseconds and bytes", () => {
   expect(server).toMatchObject({ purgeInterval: 7_200_000, snapRetainCount: 3 });
 });
 
-test("-1 means no limit or never, as for Apache's server", () => {
+test("a configured value of -1 means no limit or never, as in Apache's server", () => {
   const { server } = parseConfig(`${MINIMAL}maxClientCnxns=-1\nautopurge.purgeInterval=-1`, "zoo.cfg");
   expect(server.maxClientCnxns).toBeLessThanOrEqual(0);
   expect(server.purgeInterval).toBeLessThanOrEqual(0);
 });
 
-test("records on disk may be twice as large as requests, or larger if the file says so, never smaller", () => {
+test("the size limit of records on disk is twice the request limit, and can be raised but not lowered", () => {
   const extra = (text: string): number => parseConfig(MINIMAL + text, "zoo.cfg").server.juteMaxBufferExtra;
   expect(extra("")).toBe(1_048_575);
   expect(extra("jute.maxbuffer=8000000")).toBe(8_000_000);
@@ -111,7 +111,7 @@ test("records on disk may be twice as large as requests, or larger if the file s
   expect(extra("jute.maxbuffer=8000000\njute.maxbuffer.extrasize=2000")).toBe(8_000_000);
 });
 
-test("the authentication keys are collected into one setting", () => {
+test("the authentication keys of zoo.cfg are parsed into one auth configuration", () => {
   const text = `${MINIMAL}enforce.auth.enabled=true\nenforce.auth.schemes=digest, ip\nensembleAuthName=x,y`;
   const { auth } = parseConfig(text, "zoo.cfg").server;
   expect(auth.enforcedSchemes).toEqual(["digest", "ip"]);
@@ -119,7 +119,7 @@ test("the authentication keys are collected into one setting", () => {
   expect(parseConfig(`${MINIMAL}enforce.auth.schemes=nonsense`, "zoo.cfg").server.auth.enforcedSchemes).toEqual([]);
 });
 
-test("a super user's password in place of its hash admits no client, and is warned of without being logged", () => {
+test("a plain password as superDigest admits no client, and gets a warning that does not reveal it", () => {
   const key = "DigestAuthenticationProvider.superDigest";
   const warnings = (lines: string): readonly string[] => parseConfig(`${MINIMAL}${key}=${lines}`, "zoo.cfg").warnings;
   expect(warnings("root:secret")).toEqual([
@@ -179,7 +179,7 @@ test("schemes other than ip and digest are enabled by TLS, or by naming a provid
   expect(schemes(`${provider}.EnsembleAuthenticationProvider`)).toEqual(["ensemble"]);
 });
 
-test("a wrong value names file, line, and key", () => {
+test("the error for an invalid value names the file, the line and the key", () => {
   expect(complaint("dataDir=/d\nclientPort=2181\n\ntickTime=abc")).toBe(
     'zoo.cfg:4: tickTime: "abc" is not a whole number of milliseconds of at least 1',
   );
@@ -189,7 +189,7 @@ test("a wrong value names file, line, and key", () => {
   expect(complaint("dataDir=\\u12")).toMatch(/^zoo\.cfg:1: \\u is not followed by four hexadecimal digits$/);
 });
 
-test("an unknown key is refused in strict mode, with the nearest known one", () => {
+test("an unknown key is refused in strict mode, and the closest known key is suggested", () => {
   expect(complaint("tickTme=2000")).toBe("zoo.cfg:1: tickTme: unknown key; did you mean tickTime?");
   expect(complaint("zookeeper.snapcount=2000")).toMatch(/did you mean snapCount\?$/);
   expect(complaint("somethingElseAltogether=1")).toMatch(/unknown key$/);
@@ -240,7 +240,7 @@ test("strict mode refuses features that are not implemented", () => {
   expect(complaint(`${MINIMAL}authProvider.1=com.example.Mine`)).toMatch(/is Java code/);
 });
 
-test("keys that depend on each other are checked together", () => {
+test("a configuration is refused if a key that it needs is missing, or two keys contradict each other", () => {
   expect(complaint("clientPort=2181")).toBe(
     "zoo.cfg: dataDir: is missing; it names the directory for this server's data",
   );
@@ -258,7 +258,7 @@ test("keys that depend on each other are checked together", () => {
   ).toMatch(/the same as clientPort/);
 });
 
-test("an object takes the same keys as a file", () => {
+test("a configuration given as an object accepts the same keys as zoo.cfg", () => {
   const settings = { clientPort: 0, dataDir: "/d", tickTime: 100, forceSync: "no" };
   const { server, clientPort, forceSync } = configFromSettings(settings);
   expect([clientPort, forceSync]).toEqual([0, false]);

@@ -46,7 +46,7 @@ test.each([
     ["dataLogDir=./log"],
   ],
   ["dataDir names version-2", "true", ["dataDir=./data/version-2"]],
-])("%s: the start is refused, and the advice brings the data back", async (_, mishap, lines) => {
+])("if %s, the start fails with advice that restores the data", async (_, mishap, lines) => {
   const site = (await withData()).add(...lines);
   execSync(mishap, { cwd: site.root });
   expect((await diagnose(site.file, {})).ok).toBe(false);
@@ -66,7 +66,7 @@ test("a backup copy or a rotated text log beside version-2 does not prevent a st
   expect((await site.start()).log).toMatch(/warn .*holds log\.1 in/);
 });
 
-test("a new dataLogDir beside old snapshots is refused, or warned of where no mark shows a loss", async () => {
+test("a new dataLogDir with old snapshots fails the start if txns are provably lost, and else warns", async () => {
   const site = (await withData("dataLogDir=./log")).add("dataLogDir=./other");
   await expect(site.start()).rejects.toThrow("transactions are missing");
   for (const name of fs.readdirSync(site.path("data/version-2")))
@@ -75,7 +75,7 @@ test("a new dataLogDir beside old snapshots is refused, or warned of where no ma
   expect((await site.start()).log).toContain("dataLogDir: is new, but dataDir has snapshots");
 });
 
-test("the advice for an incomplete ensemble file leads to a running member", async () => {
+test("following the error's advice for an incomplete ensemble zoo.cfg gives a running member", async () => {
   const addresses = [];
   for (let i = 0; i < 2; i++) addresses.push(`127.0.0.1:${await freePort()}:${await freePort()}`);
   const site = new Site("standaloneEnabled=false", `server.1=${addresses.join("|")}`);
@@ -88,7 +88,7 @@ test("the advice for an incomplete ensemble file leads to a running member", asy
   await leaderFirst([await site.start()]);
 });
 
-test("the advice for a plain superDigest makes the password work", async () => {
+test("following the warning's advice for a plain-text superDigest makes the password work", async () => {
   const site = new Site("DigestAuthenticationProvider.superDigest=root:PASSWORD");
   const hash = execSync(readConfigFile(site.file).warnings[0]!.split("prints: ")[1]!).toString();
   await site.add(`DigestAuthenticationProvider.superDigest=root:${hash}`).start();
@@ -106,7 +106,7 @@ test.each([
   ["jaasLoginRenew=3600000\nrequireClientAuthScheme=sasl", /jaasLoginRenew.*\n.*requireClientAuthScheme/, "NOAUTH"],
   ["preAllocSize=64M\njute.maxbuffer=0x400000", /"64M" is not .*default: 65536/, "NOAUTH"],
   ["observerMasterPort=2191\njvm.pause.monitor=true\nssl.keyStore.password=", /not supported/, "NOAUTH"],
-])("%j starts with a warning, and fails --strict and doctor", async (lines, warning, read) => {
+])("zoo.cfg with %j starts with a warning, but fails --strict and doctor", async (lines, warning, read) => {
   const site = new Site(lines);
   expect((await diagnose(site.file, {})).ok).toBe(false);
   await expect(site.start({ strict: true })).rejects.toMatchObject({ exitCode: 2 });
@@ -121,7 +121,7 @@ test.each([
   ).toBe(read);
 });
 
-test("security settings that cannot be met are refused together, without advice to drop them", async () => {
+test("security settings that cannot be honoured fail the start in one error, with no advice to drop them", async () => {
   const message = await refusal(
     new Site("ssl.crl=true", "ssl.clientAuth=required", "authProvider.1=com.example.Mine", "sslQuorum=yes"),
   );
@@ -155,7 +155,7 @@ test.each(["data", "log"])("an initialize marker in %s allows one empty start", 
   expect(fs.readdirSync(site.root, { recursive: true }).join()).not.toContain("initialize");
 });
 
-test("the parent of each new directory is synced", async () => {
+test("the server fsyncs the parent of each directory that it creates", async () => {
   const synced: number[] = [];
   vi.spyOn(fs, "fsyncSync").mockImplementation((fd) => void synced.push(fs.fstatSync(fd).ino));
   const site = await new Site().start();
@@ -199,7 +199,7 @@ test("a member answers ruok before its name resolves, then binds the IPv4 addres
   await eventually(async () => expect(await isFree(port)).toBe(false));
 });
 
-test("doctor replays the data without changing it, and finds damage", async () => {
+test("vivarium doctor replays the data without changing it, and finds damage", async () => {
   const site = await withData();
   const listing = () =>
     fs.readdirSync(site.root, { recursive: true }).map((name) => [name, fs.statSync(site.path(String(name))).mtimeMs]);

@@ -113,7 +113,7 @@ test("groups and weights reach the ensemble's configuration", () => {
   expect(server.ensemble!.members).toMatch(/weight\.3=2/);
 });
 
-test("the member line sets the client address, and zoo.cfg may only repeat it", () => {
+test("a server.N line sets the client address, and a different clientPort in zoo.cfg is refused", () => {
   const members = ["server.2=b:2888:3888;127.0.0.1:2182", "server.3=c:2888:3888;2183"];
   expect(read([...LIMITS, ...members])).toMatchObject({ clientPort: 2182, clientPortAddress: "127.0.0.1" });
   const third = read([...LIMITS, ...members], { myid: "3" });
@@ -176,7 +176,7 @@ test("an ensemble size that adds no fault tolerance gets a warning", () => {
   ]);
 });
 
-test("the member line decides whether a server observes; a different peerType gets a warning", () => {
+test("the server.N line decides whether a server observes; a different peerType gets a warning", () => {
   const members = [...THREE, "server.4=d:2888:3888:observer"];
   const observer = read([...LIMITS, ...members], { myid: "4" });
   expect([observer.server.ensemble!.peerType, observer.warnings]).toEqual(["observer", []]);
@@ -203,7 +203,7 @@ test("members may be in a dynamic configuration file, whose name ends in its ver
   );
 });
 
-test("a dynamic configuration file holds only members, and zoo.cfg then holds none", () => {
+test("a dynamic configuration file may list only members, and zoo.cfg may then list none", () => {
   const dynamic = "dynamicConfigFile=zoo.cfg.dynamic";
   const refused = (text: string, ...more: string[]): string =>
     complaint([...LIMITS, dynamic, ...more], { files: { "zoo.cfg.dynamic": text } });

@@ -32,7 +32,7 @@ function find(name: string): Promise<unknown> {
   return new Promise((resolve) => book.lookup(name, {}, (error, address) => resolve(error?.message ?? address)));
 }
 
-test("a name that was never dialled is known when DNS fails, and the failure is logged once", async () => {
+test("when DNS fails, a peer's cached address is used, even if never dialled, and one line is logged", async () => {
   expect(asked).toEqual(["zk1", "zk2"]);
   zone.clear();
   expect([await find("zk1"), await find("zk1"), await find("zk2")]).toEqual(["10.0.0.1", "10.0.0.1", "ENOTFOUND"]);
@@ -42,7 +42,7 @@ test("a name that was never dialled is known when DNS fails, and the failure is 
   expect(lines.at(-1)).toBe("info zk1 10.0.0.9");
 });
 
-test("names that resolve, move or join later are looked up without a connection", async () => {
+test("peers' addresses are refreshed in the background, also for new, moved or once unresolvable names", async () => {
   zone.set("zk2", "10.0.0.2").set("zk1", "10.0.0.9").set("zk4", "10.0.0.4");
   await vi.advanceTimersByTimeAsync(UNKNOWN_INTERVAL);
   zone.delete("zk2");

@@ -10,11 +10,11 @@ test.each([
   [256, [176, 192, 224]],
   [1024, [800, 832, 960]],
   [65_536, [65_120, 65_152, 65_472]],
-])("of %i descriptors, shares are reserved for HTTP, then for peers, then for files", (max, ceilings) => {
+])("of %i file descriptors, clients run out first, then HTTP, then peers", (max, ceilings) => {
   expect((["client", "http", "peer"] as const).map((kind) => descriptorCeiling(max, kind))).toEqual(ceilings);
 });
 
-test("too many handshakes refuse the newest client, and close the oldest on a port for peers", () => {
+test("with too many pending handshakes, a client port refuses the newest and a peer port closes the oldest", () => {
   const handshakes = new Handshakes();
   const clients = Array.from({ length: CLIENT_HANDSHAKES_MAX + 1 }, (_, i) => socketFrom(i));
   expect(clients.filter((socket) => !handshakes.begin(socket, false))).toEqual([clients.at(-1)]);

@@ -32,7 +32,7 @@ describe.each([
   ["sim, another seed", () => new SimWorld(2)],
   ["net", () => new NetWorld()],
   ["net, with TLS", () => new NetWorld(TLS)],
-] as [string, () => World][])("on %s", (_name, make) => {
+] as [string, () => World][])("the I/O host contract on %s", (_name, make) => {
   let world: World;
   const all: Running[] = [];
   beforeEach(() => void (world = make()));
@@ -59,7 +59,7 @@ describe.each([
   }
 
   describe("events", () => {
-    test("onStarted is the first event, and each call by the host's owner is a separate event", async () => {
+    test("onStarted is an actor's first event, and each call into it from outside is a separate event", async () => {
       const called: string[] = [];
       const one = await start();
       one.run((cx) => {
@@ -86,7 +86,7 @@ describe.each([
       expect(waited.every((late) => late >= 0)).toBe(true);
     });
 
-    test("a past deadline fires after the current event, and again until the actor moves it", async () => {
+    test("a deadline in the past fires after the current event, and repeatedly until the actor moves it", async () => {
       const order: string[] = [];
       const one = await start({
         onDeadline() {
@@ -128,7 +128,7 @@ describe.each([
   });
 
   describe("connections", () => {
-    test("both sides learn of a connection, once", async () => {
+    test("both sides of a new connection are notified exactly once", async () => {
       const server = await start();
       const client = await dial(server.address);
       await world.until(() => client.probe.count("connected") > 0 && server.probe.count("accepted") > 0);
@@ -163,13 +163,13 @@ describe.each([
       await world.until(() => server.probe.text(FIRST) === "early");
     });
 
-    test("connecting to an address with no listener closes once, as refused", async () => {
+    test("connecting to an address with no listener gives one close event, with the reason refused", async () => {
       const client = await dial(await world.unusedAddress());
       await world.until(() => client.probe.count("closed") > 0);
       expect(client.probe.log).toEqual(["started", "closed 1 refused"]);
     });
 
-    test("a connection that is closed while connecting closes once, as local", async () => {
+    test("closing a connection that is still connecting gives one close event, with the reason local", async () => {
       const server = await start();
       const client = await start({ onStarted: (cx) => cx.close(cx.connect(server.address)) });
       const other = await dial(server.address);
@@ -177,7 +177,7 @@ describe.each([
       expect(client.probe.log).toEqual(["started", "closed 1 local"]);
     });
 
-    test("close delivers what was sent before, nothing of what is sent after, and ends in one event on each side", async () => {
+    test("close() delivers earlier sends, drops later ones, and gives each side one close event", async () => {
       const server = await start({
         onReceived(cx, conn) {
           cx.send(conn, bytes("bye"));
@@ -241,7 +241,7 @@ describe.each([
       expect(new Set(names).size).toBe(names.length);
     });
 
-    test("effects on a closed connection are ignored", async () => {
+    test("sends and other operations on a closed connection are ignored", async () => {
       const server = await start({ onAccepted: (cx, conn) => cx.close(conn) });
       let after = false;
       const client = await dial(server.address, {
@@ -262,7 +262,7 @@ describe.each([
   });
 
   describe("backpressure", () => {
-    test("queued counts what this event has sent", async () => {
+    test("queued() includes the bytes sent during the current event", async () => {
       const server = await start();
       const seen: number[] = [];
       await dial(server.address, {
@@ -313,7 +313,7 @@ describe.each([
       expect(server.probe.text(FIRST)).toBe("abcd!e");
     });
 
-    test("the end of a paused connection comes after its bytes", async () => {
+    test("a paused connection's close event is delivered only after its remaining bytes", async () => {
       const server = await start({ onAccepted: (cx, conn) => cx.pause(conn) });
       const client = await dial(server.address, {
         onConnected(cx, conn) {
@@ -484,7 +484,7 @@ describe.each([
       expect(nothing).toEqual({ kind: "listed", files: [] });
     });
 
-    test("reserve adds zeros and does not move the append position", async () => {
+    test("reserve() preallocates zeros and does not move the append position", async () => {
       const one = await start();
       const [read, listed] = await disk(one, (cx) => {
         cx.append(A, bytes("ab"));
@@ -531,7 +531,7 @@ describe.each([
       });
     });
 
-    test("a removed file starts again empty", async () => {
+    test("appending to a removed file starts a new, empty file", async () => {
       const one = await start();
       const [, read] = await disk(one, (cx) => {
         cx.append(A, bytes("old"));
@@ -543,7 +543,7 @@ describe.each([
       expect(textOf(read)).toBe("new");
     });
 
-    test("the bytes of a read belong to the actor", async () => {
+    test("the buffer that a read returns is the caller's own, and may be changed", async () => {
       const one = await start();
       const [first] = await disk(one, (cx) => {
         cx.append(A, bytes("abc"));
@@ -554,7 +554,7 @@ describe.each([
       expect([textOf(first), textOf(second)]).toEqual(["zzz", "abc"]);
     });
 
-    test("files outlive their actor, and the next one appends at their end", async () => {
+    test("files survive a restart of their process, which then appends at their end", async () => {
       const first = await start({}, "kept");
       await disk(first, (cx) => {
         cx.append(A, bytes("one"));
@@ -611,7 +611,7 @@ describe.each([
         -1,
       ],
     ] as [string, (cx: Context) => void, number][])(
-      "%s is a crash: that event's effects are dropped",
+      "%s counts as a crash, and the I/O of that event is dropped",
       async (_, end, code) => {
         const server = await start(
           {

@@ -104,7 +104,7 @@ test("a new file is created with its first bytes, so it is never seen empty", as
   expect(sizes.has(0)).toBe(false);
 });
 
-test("reserve extends the file and does not move the append position", async () => {
+test("reserve() extends the file and does not move the append position", async () => {
   const bench = start();
   bench.append(A, "x");
   bench.disk.reserve(A, 8);
@@ -147,7 +147,7 @@ test.each([
   ["EINVAL", "synced"],
   ["ENOSPC", "failed full"],
   ["EIO", "failed io"],
-])("a large append whose writes of whole blocks fail with %s is %s", async (code, outcome) => {
+])("a large append whose block-aligned writes fail with %s ends as: %s", async (code, outcome) => {
   const bench = start();
   bench.disk.reserve(A, 100_000);
   const first = appendSome(bench, 10);
@@ -186,7 +186,7 @@ test("a listing sees what was appended before it, sorted by code unit", async ()
   expect((await bench.settle()).sort()).toEqual(["1 listed B:0 a:1 b:2", "2 listed "]);
 });
 
-test("names are made durable after the files they name exist", async () => {
+test("a directory is synced only after the pending creation of its files", async () => {
   const bench = start();
   bench.append(A, "a");
   bench.disk.syncDirectory(bench.op(), HERE);
@@ -340,7 +340,7 @@ test("with forceSync off a log counts as synced once the OS has its bytes, and o
   sync.mockRestore();
 });
 
-test("a large append arrives whole", async () => {
+test("a large append is written to the file completely", async () => {
   const bench = start();
   bench.append(A, "x".repeat(3_000_000));
   bench.append(A, "y");
@@ -369,7 +369,7 @@ test("appends queued behind a failed one are dropped, and no sync claims to cove
   expect(bench.text(A)).toBe("third");
 });
 
-test("the conf volume is the configuration file's directory", async () => {
+test("files of the conf volume are stored in the configuration file's directory", async () => {
   const bench = start();
   const next = "conf/zoo.cfg.dynamic.next" as FileName;
   bench.append(next, "server.1=a:2888:3888");

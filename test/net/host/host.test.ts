@@ -52,7 +52,7 @@ class Peer {
   }
 }
 
-test("a byte is echoed when it is durable, and is there after a restart", async () => {
+test("an echo server on the Node host replies once a byte is durable, and still has it after a restart", async () => {
   const volumes = makeVolumes();
   const first = await start(new JournalActor(), volumes);
   const peer = new Peer(first);
@@ -88,7 +88,7 @@ test("a stop flushes queued bytes and then closes every connection", async () =>
   expect(await host.halted).toEqual({ code: 0, reason: "asked to" });
 });
 
-test("a handler that throws ends the actor, and nothing of its event is sent", async () => {
+test("an event handler that throws stops its actor, and none of that event's output is sent", async () => {
   const host = await start({
     ...idle,
     onReceived(cx, conn) {
@@ -144,7 +144,7 @@ test.each([
   expect(causes).toEqual([ends ? "peer" : "local"]);
 });
 
-test("a closed connection gets what was sent before, even with unread bytes behind", async () => {
+test("the peer of a closed connection gets all bytes sent before, even if its own input is unread", async () => {
   const causes: string[] = [];
   const host = await start({
     ...idle,
@@ -254,7 +254,7 @@ test("a deadline in the future comes at or after its instant", async () => {
   expect(seen[0]).toBeGreaterThanOrEqual(0);
 });
 
-test("connecting: no listener is refused, an unknown name is unreachable, a listener accepts", async () => {
+test("connecting is refused without a listener, unreachable for an unknown name, and otherwise succeeds", async () => {
   const server = await start(idle);
   const got = new Map<ConnId, string>();
   const conns: ConnId[] = [];
@@ -276,7 +276,7 @@ test("connecting: no listener is refused, an unknown name is unreachable, a list
   await host.kill();
 });
 
-test("calls by the host's owner run in order, without waiting for another event", async () => {
+test("calls into an actor from outside run in order, without waiting for another event", async () => {
   const order: string[] = [];
   let wanted = Infinity;
   const host: NetHost = await start({
@@ -298,13 +298,13 @@ test("calls by the host's owner run in order, without waiting for another event"
   expect(order).toEqual(["during an event", "after it", "during a call during a deadline"]);
 });
 
-test("a stop may be requested during an event, such as by a fact listener", async () => {
+test("an actor can be asked to stop in the middle of an event, such as by a listener", async () => {
   const host: NetHost = await start({ ...idle, onReceived: () => host.requestStop() });
   new Peer(host).socket.write("x");
   expect(await host.halted).toEqual({ code: 0, reason: "asked to" });
 });
 
-test("an actor that is killed during an event leaves none of that event's effects", async () => {
+test("none of the I/O of an event is performed if its actor is killed during that event", async () => {
   let accepted = 0;
   const server = await start({ ...idle, onAccepted: () => void accepted++ });
   const host: NetHost = await start({

@@ -69,7 +69,7 @@ describe("with an open ACL on /", () => {
     ["the caller's own hash", [bob(Perms.READ)], BOB, 200, 403],
     ["a node for the caller's address", [address("127.0.0.1")], BOB, 200, 200],
     ["a node for another address", [address("192.0.2.1")], ANONYMOUS, 403, 403],
-  ])("%s", async (_, acl, headers, snapshot, restore) => {
+  ])("snapshot and restore obey the ACL of every node: %s", async (_, acl, headers, snapshot, restore) => {
     const site = await newSite().start();
     const empty = await backup(site);
     await (await site.connect()).create("/vault", "protected value", { acl });
@@ -80,7 +80,7 @@ describe("with an open ACL on /", () => {
     expect((await (await site.connect()).getChildren("/")).includes("vault")).toBe(restore === 403);
   });
 
-  test("ACLs count after a restart, and stop counting when their node is gone", async () => {
+  test("snapshot and restore still obey a node's ACL after a restart, until the node is deleted", async () => {
     const site = await newSite().start();
     await (await site.connect()).create("/a", "", { acl: READ_ACL_UNSAFE });
     const bytes = await backup(site);
@@ -92,7 +92,7 @@ describe("with an open ACL on /", () => {
     expect(await statusOf(site, "restore", ANONYMOUS, bytes)).toBe(200);
   });
 
-  test("one restrictive ACL among thousands is found", async () => {
+  test("one restrictive ACL among thousands of nodes is enough to refuse access", async () => {
     const site = await newSite().start();
     const [zk, empty] = [await site.connect(), await backup(site)];
     await Promise.all(
@@ -107,7 +107,7 @@ describe("with an open ACL on /", () => {
     ]);
   });
 
-  test("a node that is protected during the copy is not sent", async () => {
+  test("a node that gets a restrictive ACL while a snapshot is streamed is not sent", async () => {
     const site = await newSite().start();
     const zk = await site.connect();
     await Promise.all(Array.from({ length: 30 }, (_, i) => zk.create(`/${i}`, new Uint8Array(500_000))));
@@ -146,7 +146,7 @@ describe("with an open ACL on /", () => {
     expect(await statusOf(site, "restore", SUPER, bytes)).toBe(200);
   });
 
-  test("streaming=false sends no node, so it needs only /", async () => {
+  test("a snapshot with streaming=false sends no node, so it needs permission only on /", async () => {
     const site = await newSite().start();
     await (await site.connect()).create("/vault", "", { acl: [bob(Perms.ALL)] });
     expect(await statusOf(site, "snapshot?streaming=false", ANONYMOUS)).toBe(200);
@@ -156,7 +156,7 @@ describe("with an open ACL on /", () => {
 test.each([
   ["a restricted root", "skipACL=no", [world(NO_ADMIN), bob(Perms.ADMIN)], BOB],
   ["skipACL", "skipACL=yes", OPEN_ACL_UNSAFE, ANONYMOUS],
-])("with %s, the ACLs of other nodes do not count", async (_, line, acl, headers) => {
+])("with %s, snapshot and restore ignore the other nodes' ACLs", async (_, line, acl, headers) => {
   const site = await newSite(line).start();
   const zk = await site.connect();
   await zk.create("/vault", "protected value", { acl: [{ perms: Perms.ALL, scheme: "digest", id: "ann:hash" }] });
@@ -172,7 +172,7 @@ describe("the warning about an open ACL on /", () => {
   const inDoctor = async (site: Site) =>
     (await diagnose(site.file, {})).findings.filter(({ message }) => message.match(WARNING)).map((f) => f.severity);
 
-  test("follows the ADMIN permission on /", async () => {
+  test("is given only while everyone has the ADMIN permission on /", async () => {
     const site = await newSite().start();
     expect([inLog(site).length, await inDoctor(site)]).toEqual([1, ["warning"]]);
     await (await site.connect()).setACL("/", [world(NO_ADMIN), bob(Perms.ADMIN)]);
@@ -183,12 +183,12 @@ describe("the warning about an open ACL on /", () => {
     await eventually(() => expect(inLog(site)).toHaveLength(1));
   });
 
-  test("is given by doctor for a member of an ensemble", async () => {
+  test("is also given by vivarium doctor for a member of an ensemble", async () => {
     const [site] = await threeSites(ADMIN);
     expect(await inDoctor(site!)).toEqual(["warning"]);
   });
 
-  test("names the settings that end it", async () => {
+  test("names the settings that remove the risk, and stops once they are set", async () => {
     const site = await newSite("admin.snapshot.enabled=false").start();
     const advice = inLog(site)[0]!.match(/admin\.\S+=false/g)!;
     expect(advice).toEqual(["admin.restore.enabled=false"]);
@@ -197,7 +197,7 @@ describe("the warning about an open ACL on /", () => {
   });
 });
 
-describe("a loopback port", () => {
+describe("an AdminServer on a loopback address", () => {
   const READS = ["/", "/ready", "/commands", "ruok", "status", "dump"];
   const PRIVILEGED = ["snapshot", "snap", "srst", "crst", "orst", "set_trace_mask?traceMask=4"];
   /** The distinct statuses of the reading and of the privileged commands. */
@@ -211,7 +211,7 @@ describe("a loopback port", () => {
     return result;
   }
 
-  test.each(["127.0.0.1", "localhost"])("on %s refuses other sites and serves scripts and probes", async (address) => {
+  test.each(["127.0.0.1", "localhost"])("on %s refuses cross-site requests, but not scripts", async (address) => {
     const site = await newSite(`admin.serverAddress=${address}`).start();
     const port = site.server.adminPort!;
     for (const [headers, ...expected] of [
@@ -235,7 +235,7 @@ describe("a loopback port", () => {
       expect(await statuses(site, headers), JSON.stringify(headers)).toEqual(expected);
   });
 
-  test("changes nothing for a foreign Host, and names the setting", async () => {
+  test("refuses commands with a foreign Host header, and its error names admin.allowedHosts", async () => {
     const site = await newSite().start();
     const [empty, mask] = [await backup(site), await send(site, "gtmk", {})];
     await (await site.connect()).create("/a", "");
@@ -250,7 +250,7 @@ describe("a loopback port", () => {
     expect(await (await site.connect()).getChildren("/")).toContain("a");
   });
 
-  test("admits the names in admin.allowedHosts", async () => {
+  test("accepts the Host headers that admin.allowedHosts lists", async () => {
     const site = await newSite("admin.allowedHosts=Proxy.example, 2001:db8:0::1").start();
     expect(await statuses(site, { host: "proxy.example:8443" })).toEqual([200, 200]);
     expect(await statuses(site, { host: "[2001:db8::1]" })).toEqual([200, 200]);
@@ -260,7 +260,7 @@ describe("a loopback port", () => {
   });
 });
 
-test.each([undefined, "0.0.0.0", "192.0.2.1"])("a port on %s is checked only with admin.allowedHosts", (address) => {
+test.each([undefined, "0.0.0.0", "192.0.2.1"])("on %s instead checks Host only by admin.allowedHosts", (address) => {
   const refuses = (allowedHosts: string[], host: string) => {
     const request = { headers: { host }, socket: { localAddress: "192.0.2.1" } } as http.IncomingMessage;
     return crossOriginCheck({ ...ADMIN_DEFAULTS, allowedHosts }, address)(request, true) !== undefined;
@@ -313,13 +313,13 @@ describe("an admin setting that has no effect", () => {
     [["admin.allowedHosts=proxy:443"], 'admin.allowedHosts: "proxy:443" is not a comma-separated list of host names'],
     [["admin.allowedHosts=*"], 'admin.allowedHosts: "*" is not'],
     [["admin.enableServer=false"], "admin.serverPort has no effect: the AdminServer is off"],
-  ])("is named by the server and by doctor: %j", async (lines, message) => {
+  ])("gets a warning from the server and from vivarium doctor: %j", async (lines, message) => {
     const site = await newSite(...STORES, ...lines).start();
     expect(site.log).toContain(message);
     expect((await diagnose(site.file, {})).findings.map((each) => each.message).join("\n")).toContain(message);
   });
 
-  test("is not reported when it takes effect", () => {
+  test("gets no warning in a configuration where it does have an effect", () => {
     const site = newSite(...STORES, "admin.needClientAuth=true", "admin.forceHttps=true", "admin.httpVersion=11");
     expect(readConfigFile(site.file).warnings).toEqual([]);
   });

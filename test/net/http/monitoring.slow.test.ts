@@ -10,7 +10,7 @@ import { ADMIN, certificate, eventually, PROMETHEUS, Site, startThree } from "..
 
 const scrape = async (site: Site) => (await fetch(`http://127.0.0.1:${site.server.metricsPort}/metrics`)).text();
 
-test("every command answers, and no secret appears in a reply, a metric or the log", async () => {
+test("every AdminServer command answers, and no secret appears in a reply, a metric or the log", async () => {
   const hash = digestId("root:hunter2", "SHA1");
   const site = new Site(
     ...ADMIN,
@@ -48,7 +48,7 @@ test("a long reply is complete, also if the caller half-closes after the request
   expect(Object.keys(JSON.parse(text.slice(text.indexOf("{"))).path_to_session_ids)).toEqual(paths);
 });
 
-test("HTTP is off unless asked for, and a busy port is a warning", async () => {
+test("no HTTP port is opened unless configured, and a busy HTTP port only gets a warning", async () => {
   expect((await new Site().start()).server.adminPort).toBeUndefined();
   expect((await new Site(...ADMIN, "admin.enableServer=false").start()).server.adminPort).toBeUndefined();
   const { adminPort } = (await new Site(...ADMIN).start()).server;
@@ -76,7 +76,7 @@ test("oversized, slow and surplus HTTP requests are refused while others are ser
   clearInterval(drip);
 });
 
-test.each(["forceHttps", "portUnification"])("admin.%s, with x509 authentication", async (key) => {
+test.each(["forceHttps", "portUnification"])("admin.%s serves HTTPS with x509 auth", async (key) => {
   const stores = [
     `ssl.quorum.keyStore.location=${certificate("server.pem")}`,
     `ssl.quorum.trustStore.location=${certificate("ca.pem")}`,
@@ -112,7 +112,7 @@ test.each(["forceHttps", "portUnification"])("admin.%s, with x509 authentication
   ).toBe(key === "portUnification");
 });
 
-test("metrics count what happened, and follow the server's role", async () => {
+test("Prometheus metrics count the server's activity, and reflect its current role", async () => {
   const [leader, follower, third] = (await startThree(...ADMIN, ...PROMETHEUS)) as [Site, Site, Site];
   const zk = await follower.connect();
   await zk.getData(await zk.create('/a "b', "xyz"), { watch() {} });

@@ -28,7 +28,7 @@ test("JAAS values have escapes and properties, and errors name the line but not 
   expect(() => parseJaas("A {\nm required p=my secret; };", "f")).toThrow(/^f:2: expected "="$/);
 });
 
-test("principals are shortened only in the default realm or by a rule", () => {
+test("Kerberos principals are shortened only in the default realm or by an auth_to_local rule", () => {
   const short = { removeHost: true, removeRealm: true };
   const rules = parseNameRules("RULE:[2:$1@$0](.*@B)s/@.*/-b/ DEFAULT")!;
   expect([
@@ -39,7 +39,7 @@ test("principals are shortened only in the default realm or by a rule", () => {
   ]).toEqual(["k/h@A", "k", "k/h@B", "k-b"]);
 });
 
-test("quantiles are exact below 64 and within 3.2 % above", () => {
+test("metric quantiles are exact for values below 64, and within 3.2 % for larger ones", () => {
   const summary = new Summary();
   for (let value = 1; value <= 10_000; value++) summary.add(value);
   expect([0.005, 0.5, 0.99].map((q) => quantile(summary.buckets, q))).toEqual([50, 4992, 9728]);

@@ -13,7 +13,7 @@ import { eventually, JAAS, QUORUM_SASL, SASL_PROVIDER, shell, Site, startThree }
 const BOB = { username: "bob", password: "hunter2é" };
 const jaas = () => `java.security.auth.login.config=${new Site().write("jaas.conf", JAAS)}`;
 
-test("logins decide ACLs, through a follower of an ensemble that requires SASL", async () => {
+test("ACLs are enforced by SASL identity, through a follower of an ensemble that requires SASL", async () => {
   const site = (await startThree(jaas(), SASL_PROVIDER, "superUser=admin", ...QUORUM_SASL))[1]!;
   const bob = await site.connect({ sasl: BOB });
   await bob.create("/a", "private", { acl: CREATOR_ALL_ACL });
@@ -31,7 +31,7 @@ test("logins decide ACLs, through a follower of an ensemble that requires SASL",
   expect(site.log).not.toContain("hunter");
 });
 
-test("a recorded response is refused on another connection", async () => {
+test("a SASL response recorded on one connection is refused when replayed on another", async () => {
   const site = await new Site(jaas()).start();
   let recorded: Uint8Array | undefined;
   const login = () =>
@@ -49,7 +49,7 @@ test("a recorded response is refused on another connection", async () => {
   expect(await zk.getChildren("/")).toEqual(["zookeeper"]);
 });
 
-test("requests wait behind a pending login step, and a closed connection releases it", async () => {
+test("requests wait behind a pending SASL step, and closing the connection frees that step", async () => {
   const logins: { ready: boolean; released: boolean }[] = [];
   function* sasl(): SaslExchange {
     const login = { ready: false, released: false };
@@ -90,7 +90,7 @@ test("sessionRequireClientSASLAuth serves only clients that log in", async () =>
   await (await site.connect({ sasl: BOB })).getData("/");
 });
 
-test("without a JAAS file the provider is a warning, and a demand for SASL is refused", async () => {
+test("without a JAAS file, a SASL provider gets a warning, and requiring SASL fails the start", async () => {
   const site = await new Site(SASL_PROVIDER).start();
   expect(site.log).toContain("no client can log in with SASL");
   await expect(site.connect({ sasl: BOB })).rejects.toThrow("does not offer DIGEST-MD5");

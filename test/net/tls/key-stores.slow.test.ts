@@ -34,7 +34,7 @@ test.each([
   ["server.jks", "trust.jks"],
   ["server.p12", "trust.p12"],
   ["rc2.p12", "ca.pem"],
-])("%s and %s are read under any name", async (keys, trust) => {
+])("key store %s and trust store %s load whatever their file names", async (keys, trust) => {
   const site = await secureSite(keys, trust).start();
   expect([await isServed(site, "client.pem"), await isServed(site, "stranger.pem")]).toEqual([true, false]);
   await expect(secureSite(keys, trust, "ssl.keyStore.password=wrong").start()).rejects.toThrow("cannot be decrypted");
@@ -43,7 +43,7 @@ test.each([
 test.each([
   ["intermediate.pem", "below-intermediate.pem"],
   ["client.pem", "client.pem"],
-])("%s alone is a trust anchor", async (anchor, client) => {
+])("a trust store with only %s admits the client that it vouches for", async (anchor, client) => {
   const site = await secureSite("server.pem", anchor).start();
   expect([await isServed(site, client, "server.pem"), await isServed(site, "server.pem")]).toEqual([true, false]);
 });

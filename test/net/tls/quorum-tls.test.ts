@@ -79,7 +79,7 @@ function dial(
   });
 }
 
-test("servers that name their hosts and trust each other talk, in both versions of TLS", async () => {
+test("servers with trusted certificates for their host names connect, over TLS 1.2 and 1.3", async () => {
   for (const protocol of ["TLSv1.2", "TLSv1.3"]) {
     const port = await accepting(between({ ...SERVER, protocol }));
     expect(await dial(between(SERVER), `127.0.0.1:${port}`)).toBe("echo");
@@ -87,7 +87,7 @@ test("servers that name their hosts and trust each other talk, in both versions 
   }
 });
 
-test("what was sent before a close arrives", async () => {
+test("bytes sent over quorum TLS just before a close still arrive", async () => {
   const length = 1_000_000;
   const tls = between(SERVER);
   let got = 0;
@@ -147,7 +147,7 @@ test.runIf(/^localhost(\.localdomain)?$/.test(LOCAL))(
   },
 );
 
-test("a certificate may name an address as its subject, if it has no other names", async () => {
+test("a certificate without alternative names may have the peer's IP address as its subject", async () => {
   const byAddress = between({ keyStore: file("address.pem"), trustStore: file("address.pem") });
   const port = await accepting(byAddress);
   expect(await dial(byAddress, `127.0.0.1:${port}`)).toBe("echo");

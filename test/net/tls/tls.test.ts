@@ -70,7 +70,7 @@ function talk(host: NetHost, options: tls.ConnectionOptions | undefined, bytes: 
 
 const SERVER: TlsSettings = { keyStore: file("server.pem"), trustStore: file("ca.pem") };
 
-test("a client with a trusted certificate is known by its subject", async () => {
+test("a client with a trusted certificate gets the certificate's subject as its x509 id", async () => {
   const host = await start(SERVER);
   const client = { cert: read("client.pem"), key: read("client.pem") };
   expect(await talk(host, client, "x".repeat(100_000))).toBe(`secureClient ${CLIENT_SUBJECT}\n${"x".repeat(100_000)}`);
@@ -117,13 +117,13 @@ test("clientAuth=want takes clients without a certificate, but no wrong one", as
   expect(await talk(host, stranger, "x")).toMatch(/^(error|closed)/);
 });
 
-test("one port takes TLS and plain connections when asked to", async () => {
+test("with port unification, one port accepts both TLS and plaintext connections", async () => {
   const host = await start({ ...SERVER, clientAuth: "none" }, true);
   expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
   expect(await talk(host, undefined, "ruok")).toBe("secureClient nobody\nruok");
 });
 
-test("on a unified port a connection must send its first byte in time", async () => {
+test("a port for both TLS and plaintext closes a connection that sends no first byte in time", async () => {
   const host = await start({ ...SERVER, clientAuth: "none", handshakeTimeout: 20 }, true);
   const socket = net.connect(host.portOf("secureClient")!, "127.0.0.1");
   await new Promise((resolve) => socket.on("close", resolve).resume());
@@ -168,7 +168,7 @@ test("PKCS12 key stores, protocols and Java's names of cipher suites are underst
   expect(openSslName("TLS_AES_256_GCM_SHA384")).toBe("TLS_AES_256_GCM_SHA384");
 });
 
-test("a key store that is encrypted as Windows and cert-manager still do it is read", async () => {
+test("a PKCS12 key store with the legacy encryption of Windows and cert-manager can be read", async () => {
   const settings = { keyStore: file("old-way.p12"), clientAuth: "none" } as const;
   const host = await start({ ...settings, keyStorePassword: "secret" });
   expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
@@ -209,7 +209,7 @@ test("an unusable TLS setting is a one-line error with the remedy", () => {
   expect(complaint({ ...SERVER, enabledProtocols: ["SSLv3"] })).toMatch(/"SSLv3" is not a supported protocol/);
 });
 
-test("a subject is written as Java writes it", () => {
+test("a certificate's subject is formatted as in Java", () => {
   expect(subjectName(new X509Certificate(read("client.pem")).raw)).toBe(CLIENT_SUBJECT);
   expect(subjectName(new X509Certificate(read("server.pem")).raw)).toBe("CN=localhost,O=Vivarium tests");
   // Java decodes all text as UTF-8, and ACLs contain the resulting ids.

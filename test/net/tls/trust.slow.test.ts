@@ -30,7 +30,7 @@ function answered(port: number, keyStores: (string | undefined)[], request = "ru
 }
 
 test.each(["key-and-trust.p12", "key-and-trust.jks"])(
-  "a key entry in %s adds no trust, except for its own certificate on the admin port",
+  "a private key entry in %s is not trusted, except itself on the admin port",
   async (name) => {
     const stores = [...store("ssl.trustStore", name), ...store("ssl.quorum.trustStore", name)];
     const { server } = await new Site(...SECURE, ...HTTPS, "admin.needClientAuth=true", ...stores).start();
@@ -41,7 +41,7 @@ test.each(["key-and-trust.p12", "key-and-trust.jks"])(
   },
 );
 
-test.each(["unmarked.p12", "company.p12", "server.jks"])("%s has no trusted entry, and is refused", (name) => {
+test.each(["unmarked.p12", "company.p12", "server.jks"])("trust store %s has no trusted entry, so fails", (name) => {
   expect(() => load({ trustStore: certificate(name), trustStorePassword: "secret" })).toThrow("marked as trusted");
 });
 
@@ -93,7 +93,7 @@ test.each([
   [store("ssl.trustStore", "ca.pem"), 200],
   [store("ssl.trustStore", "stranger.pem"), 401],
   [[], 401],
-])("x509 ids on the admin port come from the clients' trust store: %j", async (lines, expected) => {
+])("the admin port grants x509 ids only by the clients' trust store: %j", async (lines, expected) => {
   const site = await new Site(
     ...HTTPS,
     ...store("ssl.quorum.trustStore", "ca.pem"),

@@ -13,14 +13,14 @@ test.each<[string, ControlFault[], number]>([
   ["the time under a fault that never ends counts toward the timeout", [pause(Infinity)], 0],
   ["a heal ends a fault", [pause(50_000), { kind: "heal" }], 2000],
   ["a scheduled fault may be far longer than the timeout", [pause(90_000)], 92_000],
-])("%s", (_name, faults, underFaults) => {
+])("time under faults and a chaos run's timeout: %s", (_name, faults, underFaults) => {
   const clock = newClock(...faults);
   for (const fault of faults) clock.struck(fault, 1000);
   clock.advance(100_000, false);
   expect([clock.underFaults, clock.elapsed]).toEqual([underFaults, 100_000 - underFaults]);
 });
 
-test("the run clock stops while a session is kept disconnected to expire it", () => {
+test("a chaos run's timeout clock stops while a session is kept disconnected to expire it", () => {
   const clock = newClock();
   for (let now = 0; now <= 20_000; now += 5) clock.advance(now, now <= 10_000);
   expect(clock.elapsed).toBe(8000);
@@ -32,7 +32,7 @@ test("a command that keeps requesting faults still times out", () => {
   expect(clock.elapsed).toBe(10_000);
 });
 
-test("a command's silence is measured without the time under faults", () => {
+test("the time that a command has been silent excludes the time under faults", () => {
   const clock = newClock();
   clock.struck(pause(1000), 100);
   clock.advance(3500, false);

@@ -23,7 +23,7 @@ const directory = mkdtempSync(path.join(tmpdir(), "vivarium-files-"));
 const file = (...names: string[]) => path.join(directory, ...names);
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test("only regular files that the run wrote are kept, below the failure's directory and within a limit", () => {
+test("a failing run's saved files are only regular files that it wrote, up to a size limit", () => {
   mkdirSync(file("results"));
   for (const name of ["new.xml", "stale.xml", "huge.bin"]) writeFileSync(file("results", name), name);
   utimesSync(file("results", "stale.xml"), 1, 1);
@@ -52,14 +52,14 @@ const REPORT: ChaosReport = {
   failures: [],
 };
 
-test("a campaign that has not finished is an error in junit.xml", () => {
+test("a chaos campaign that has not finished is reported as an error in junit.xml", () => {
   expect(junitOf(REPORT)).toMatch(/tests="1" failures="0" time[^]*"2 runs passed"/);
   expect(junitOf({ ...REPORT, finished: false, error: '"<a>\0"' })).toMatch(
     /errors="1"[^]*<error .*message="&quot;&lt;a&gt;\ufffd&quot;"/,
   );
 });
 
-test("reports overwrite those of an earlier invocation, but not a test runner's files", () => {
+test("chaos reports overwrite those of an earlier invocation, but not a test runner's files", () => {
   for (const passed of [1, 2]) expect(writeReport(directory, { ...REPORT, passed })).toEqual([]);
   writeFileSync(file("junit.xml"), "<testsuites/>");
   expect(writeReport(directory, { ...REPORT, passed: 3 })).toEqual([
@@ -76,6 +76,6 @@ test.each([
   ["enforceQuota=true\ndataDir=/data", "expected one line"],
   ["data\\Dir=/data", "expected one line"],
   ["dataDir:/data=", "expected one line"],
-])("--set %j is refused", (line, complaint) => {
+])("chaos refuses the server setting --set %j", (line, complaint) => {
   expect(() => serverLines({ command: [], with: [], keep: [], set: [line] }, DEFAULTS)).toThrow(complaint);
 });

@@ -37,7 +37,7 @@ function connection() {
   };
 }
 
-test("a watch is tracked from its reply until it fires or is removed", () => {
+test("hang reports track a watch from its reply until it fires or is removed", () => {
   const { ask, event, waiting } = connection();
   ask(OpCode.exists, Code.NONODE, "/absent", true);
   ask(OpCode.getData, Code.NONODE, "/refused", true);
@@ -53,13 +53,13 @@ test("a watch is tracked from its reply until it fires or is removed", () => {
   expect(waiting()).toEqual(["persistent /a"]);
 });
 
-test("watches that are restored after a reconnect are tracked too", () => {
+test("hang reports also track watches that are re-registered after a reconnect", () => {
   const { ask, waiting } = connection();
   ask(OpCode.setWatches, Code.OK, 0, 0, 1, "/data", 0, 1, "/parent");
   expect(waiting()).toEqual(["data /data", "children /parent"]);
 });
 
-test("the report of a child watch lists the children's owners, and escapes control characters in paths", () => {
+test("a hang report lists the owners of a watched node's children, and escapes control characters", () => {
   const owners = new Map([
     ["/q/a", "0x1"],
     ["/q/b", "0x2"],

@@ -76,7 +76,7 @@ test.each([
   ["shared", suite(() => "/app")],
   ["hexadecimal", suite((_, prng) => `/t-${letters(prng, "0123456789abcdef")}`)],
   ["random", suite((_, prng) => `/${letters(prng, "ghijklmnopqrstuvwxyz")}`)],
-])("the sequential create of each of 11 tests loses its reply within 20 runs, with %s paths", (_name, program) => {
+])("within 20 runs, each of 11 tests loses the reply to its sequential create, with %s paths", (_name, program) => {
   const creates = program(new Prng(1)).flatMap((line, i) => (line.includes("/job-") ? [i] : []));
   expect(creates).toHaveLength(11);
   for (const seed of [1, 2]) {
@@ -93,11 +93,11 @@ const LATE_BUG: Program = () => [
   ...[...Array(20).fill("setData /jobs"), ...Array(20).fill("create /jobs/job-")].map(reply),
 ];
 
-test("the first run already loses the reply to a kind of write that comes last", () => {
+test("even the first run drops the reply to a kind of write that the command sends only late", () => {
   expect(Math.max(...search(LATE_BUG, { runs: 1, faults: ["lost-reply"] }).retried)).toBeGreaterThan(20);
 });
 
-test("--span keeps faults among the first writes, and counts the points beyond it", () => {
+test("--span N injects faults only among the first N writes, and counts the injection points it skips", () => {
   const { placer, retried } = search(LATE_BUG, { span: 8, faults: ["lost-reply"] });
   expect(Math.max(...retried)).toBe(8);
   expect(placer.points).toEqual({ within: 9, beyond: 32 });
@@ -136,7 +136,7 @@ test.each(CATEGORIES)("--faults %s places that fault in every run, and no other"
   }
 });
 
-test("an outage outlasts the session timeout, finds a holder inside, and holds clients back until their sessions nearly expire", () => {
+test("an outage starts while a lock is held, outlasts the session timeout, and delays clients' return", () => {
   const faults = search(LOCK).schedules[1]!.faults;
   expect(faults).toEqual([
     {
@@ -154,26 +154,26 @@ test("an outage outlasts the session timeout, finds a holder inside, and holds c
   ]);
 });
 
-test("the names of kinds of fault point omit ids, and include points in the recovery from a fault", () => {
+test("fault coverage groups injection points without ids, and includes those in recovery from a fault", () => {
   const { coverage } = search(LOCK).placer;
   expect(coverage["reply to delete /lock/_c_*-lock-*"]!["lost-reply"]).toBeGreaterThan(0);
   const recoveries = Object.entries(coverage).filter(([kind]) => kind.startsWith("after lost-reply, "));
   expect(recoveries.some(([, faults]) => faults["lost-reply"]! > 0)).toBe(true);
 });
 
-test("a handshake only gets a lost reply or latency, since a program may give up if it cannot connect", () => {
+test("the only faults placed at a handshake are lost reply and latency, since a program may not retry", () => {
   expect(Object.keys(search(LOCK, { runs: 1 }).placer.coverage["reply to connect"]!)).toEqual([
     "lost-reply",
     "latency",
   ]);
 });
 
-test("no reply of a SASL exchange is lost", () => {
+test("no lost-reply fault is placed in a SASL exchange", () => {
   const { retried } = search(() => [SESSION, reply("sasl"), reply("create /a")], { runs: 5, faults: ["lost-reply"] });
   expect(retried).toEqual(new Set([0, 2]));
 });
 
-test("a fault that had no effect is not counted as tried", () => {
+test("a fault that had no effect is not counted as tried in the fault coverage", () => {
   const placer = new Placer(play(LOCK(new Prng(1)), { ...DEFAULTS, faults: [] }), 1, {
     runs: 1,
     span: Infinity,
@@ -193,7 +193,7 @@ test("a service that only holds its session gets faults while it is idle", () =>
   expect(placer.next(1).faults).toEqual([{ when: { at: 1000 }, fault: { kind: "expire", host: "client1" } }]);
 });
 
-test("clients count as contending only if they use the same node", () => {
+test("clients are counted as contending with each other only if they use the same znode", () => {
   const log = new StepLog();
   for (const client of ["client1", "client2"])
     for (const line of [SESSION, reply("getData /zookeeper/config"), reply(`create /${client}`)])

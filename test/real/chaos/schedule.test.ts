@@ -20,7 +20,7 @@ test("a schedule file without containerCheck or duration keeps Apache's containe
   expect(read(formatSchedule(schedule))).toEqual(schedule);
 });
 
-test("a fault may name a command of --with", () => {
+test("a fault in a schedule file may target a service that --with starts", () => {
   const text = one({ kind: "expire", host: "client2" });
   expect(() => read(text)).toThrow('not "client2"');
   expect(read(text, {}, 1).faults).toHaveLength(1);
@@ -45,6 +45,6 @@ test.each([
   [one({ kind: "loseDisk", host: "client1", down: 1 }), 'not "client1"'],
   [one({ kind: "pause", host: "leader", lasts: 2 ** 31 }), "86400000 ms or less"],
   [one({ kind: "heal" }, { host: "server1", disk: "sync", nth: 1 }), "faults.0.when: this trigger exists only"],
-])("%s is refused", (text, complaint) => {
+])("the invalid fault schedule %s is refused with the reason", (text, complaint) => {
   expect(() => read(text)).toThrow(complaint);
 });

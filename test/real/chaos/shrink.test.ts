@@ -33,14 +33,14 @@ async function shrunk(
   return { faults: best.schedule.faults, isDone };
 }
 
-test("shrinking keeps the faults that are needed, despite one lucky run", async () => {
+test("shrinking keeps the faults that a failure needs, even if one run misleads it by chance", async () => {
   const needed = [faults[1]!, faults[3]!];
   const failed = failedWith(faults, faults.slice(0, 4));
   const result = await shrunk(failed, (some, run) => run === 0 || needed.every((fault) => some.includes(fault)));
   expect(result).toEqual({ faults: needed, isDone: true });
 });
 
-test("shrinking aims the fault behind an overlap at the first lock holder, whichever client that is", async () => {
+test("shrinking a double lock holder failure retargets the fault from one client to the first holder", async () => {
   const failed = failedWith([{ when: { at: 300 }, fault: { kind: "expire", host: "client2" } }], undefined, "s");
   expect((await shrunk(failed, (some) => some.length > 0)).faults).toEqual([
     { when: { process: "any", nth: 1, logs: "enters s" }, fault: { kind: "expire", host: "holder" } },
@@ -52,7 +52,7 @@ test("at the time limit, shrinking keeps the smallest schedule so far", async ()
   expect(result).toEqual({ faults: faults.slice(0, 4), isDone: false });
 });
 
-test("with time for only one run, shrinking tries the last fault that is not just latency", async () => {
+test("with time for only one run, shrinking tries a schedule of just the last fault other than latency", async () => {
   const slow = (): Planned => ({
     when: { at: 0 },
     fault: { kind: "slow", from: "server1", to: "server2", by: 2, lasts: 9 },
@@ -62,7 +62,7 @@ test("with time for only one run, shrinking tries the last fault that is not jus
   expect(result.faults).toEqual([cut]);
 });
 
-test("when shrinking removes a fault, later triggers no longer count the retry that it caused", async () => {
+test("when shrinking removes a fault, later nth-request triggers are lowered by the retry that it caused", async () => {
   const lost = (nth: number): Planned => ({
     when: { says: "create /t-", to: "client1", nth },
     fault: { kind: "cut", from: "client1", to: "servers", how: "reset" },

@@ -12,12 +12,12 @@ const row = (pid: number, parent: number, group: number, session: number, starte
 const STRANGERS = [row(1, 0, 1, 1), row(5, 1, 5, 5), row(50, 5, 50, 50)];
 const ROOT = row(10, 5, 10, 10);
 
-test("descendants are found in other groups and sessions, in any order; the parent and siblings are not", () => {
+test("a command's descendants are found across process groups and sessions, but not its parent or siblings", () => {
   const table = [...STRANGERS, row(8, 12, 8, 8), ROOT, row(11, 10, 11, 10), row(12, 11, 11, 10), row(13, 1, 13, 10)];
   expect(new Descendants(10).groupsIn(table)).toEqual([8, 10, 11, 13]);
 });
 
-test("a daemon is remembered after its parent has exited, and so are its children", () => {
+test("a daemonized process and its children still count as descendants after its parent has exited", () => {
   const descendants = new Descendants(10);
   descendants.groupsIn([...STRANGERS, ROOT, row(20, 10, 20, 20)]);
   expect(descendants.groupsIn([...STRANGERS, row(21, 1, 20, 20)])).toEqual([20]);

@@ -53,7 +53,7 @@ test("events are checked in the order of their timestamps, not of their arrival"
   ]);
 });
 
-test("slowing a scenario scales all its times and changes nothing else", () => {
+test("slowing a scenario down for real servers scales all its times and changes nothing else", () => {
   const quick = scenario({
     config: { tickTime: 100, snapCount: 7, purgeInterval: 0 },
     ensemble: { syncLimit: 5, maxTimeToWaitForEpoch: -1 },

@@ -85,7 +85,7 @@ test("a blocked direction also holds back the close of a connection", async () =
   await until("the close arrives", () => other.closed);
 });
 
-test("a cut resets both ends; a half cut resets one, and the other when it next sends", async () => {
+test("a cut resets both ends of a connection; a half-open cut resets the second only when it next sends", async () => {
   const [client, other] = await connected();
   expect(proxy.cut("server1", "client1")).toBe(1);
   await until("both see it", () => client.closed && other.closed);
@@ -97,7 +97,7 @@ test("a cut resets both ends; a half cut resets one, and the other when it next 
   await until("the other learns when it speaks", () => unaware.closed);
 });
 
-test("an absent or refusing host refuses new connections, and existing ones continue", async () => {
+test("the proxy refuses new connections to a host that is absent or refusing, and keeps existing ones", async () => {
   const [client, other] = await connected();
   const end = proxy.refuse({ host: "server1", port: "client", how: "refused" });
   const refused = dial();
@@ -131,7 +131,7 @@ test("a slow or bandwidth-limited link delivers late, but in order", async () =>
   expect(performance.now() - began).toBeGreaterThanOrEqual(139);
 });
 
-test("garble corrupts a byte in transit", async () => {
+test("the garble fault corrupts a byte in transit", async () => {
   const [client, other] = await connected();
   proxy.garble("client1", "server1", 1);
   client.socket.write("abc");
@@ -139,7 +139,7 @@ test("garble corrupts a byte in transit", async () => {
   expect([...other.heard]).toEqual([0x61, 0x62 ^ 0xff, 0x63]);
 });
 
-test("a tap sees a message before it is forwarded, and can drop it with a cut", async () => {
+test("a listener on the proxy sees a message before it is forwarded, and can drop it with a cut", async () => {
   const [client, other] = await connected();
   const heard: string[] = [];
   const end = proxy.overhear((from, to, bytes, start, stop) => {
@@ -156,7 +156,7 @@ test("a tap sees a message before it is forwarded, and can drop it with a cut", 
   expect(heard.length).toBe(1);
 });
 
-test("the address in an election greeting is rewritten, so that the callback goes through the proxy", async () => {
+test("the proxy rewrites the address in an election's initial message, so the dial-back is proxied too", async () => {
   const there = { from: "server2", to: "server1", port: "election", target } as const;
   const back = { from: "server1", to: "server2", port: "election", target } as const;
   const [at, callback] = [await proxy.open(there), await proxy.open(back)];

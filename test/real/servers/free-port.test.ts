@@ -12,7 +12,7 @@ const ASKS = `import(${JSON.stringify(MODULE)}).then(async ({ freePort }) => {
   parentPort.postMessage(ports);
 })`;
 
-test("threads of one process get different ports, even while the ports are unbound", async () => {
+test("threads of one process are given different free ports, even before any of them binds its port", async () => {
   const threads = [1, 2, 3].map(() => new Worker(ASKS, { eval: true }));
   const given = await Promise.all(threads.map(async (thread) => (await once(thread, "message"))[0] as number[]));
   expect(new Set(given.flat()).size).toBe(150);

@@ -26,12 +26,12 @@ test("a correct history has no violation, and exercises every checker", () => {
   for (const checker of all.filter((one) => one !== repairs)) expect(checker.premises, checker.name).toBeGreaterThan(0);
 });
 
-test("I2: reports an epoch that is established twice, by any server", () => {
+test("reports an epoch that is established twice, by any server (I2)", () => {
   expect(history().fact("c", "established", 2, z(2, 1)).violations[0]).toMatch(/^I2: c leads epoch 2, which b has led/);
   expect(history().fact("b", "established", 2, z(2, 1)).violations[0]).toMatch(/^I2: b leads/);
 });
 
-test("I1, D5: reports a proposal by a non-leader, in an unestablished epoch, or with a skipped zxid", () => {
+test("reports a proposal by a non-leader, in an unestablished epoch, or with a skipped zxid (I1, D5)", () => {
   expect(history().fact("c", "proposed", z(2, 2)).violations[0]).toMatch(/^I1: c proposed 2:2, but b leads/);
   expect(history().fact("c", "proposed", z(3, 1)).violations[0]).toMatch(
     /^I1: c proposed 3:1, but that epoch has no leader/,
@@ -39,14 +39,14 @@ test("I1, D5: reports a proposal by a non-leader, in an unestablished epoch, or 
   expect(history().fact("b", "proposed", z(2, 3)).violations[0]).toMatch(/^D5: b proposed 2:3 after 2:1/);
 });
 
-test("D6: reports different digests at the same zxid", () => {
+test("reports replicas with different tree digests at the same zxid (D6)", () => {
   const script = new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b"]);
   expect(script.acknowledge("c", z(1, 1)).fact("c", "applied", z(1, 1), 5).violations[0]).toMatch(
     /^D6: after 1:1 c has/,
   );
 });
 
-test("I3, I6: reports a server that skips a txn or applies one twice", () => {
+test("reports a server that skips a txn or applies one twice (I3, I6)", () => {
   const script = (): EventScript =>
     new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
   const hole = script().broadcast("a", z(1, 2), ["b"]).broadcast("a", z(1, 3), ["b"]);
@@ -56,7 +56,7 @@ test("I3, I6: reports a server that skips a txn or applies one twice", () => {
   expect(script().fact("b", "applied", z(1, 1), z(1, 1)).violations[0]).toMatch(/^I6: b applied 1:1 after 1:1/);
 });
 
-test("D6: a tree from a fuzzy snapshot is compared only after the txns that it may contain", () => {
+test("a tree from a fuzzy snapshot is compared with other replicas only after the txns it may contain (D6)", () => {
   const script = (): EventScript =>
     history()
       .fact("a", "synced", SYNC_CODES.snap, z(1, 2))
@@ -71,7 +71,7 @@ test("D6: a tree from a fuzzy snapshot is compared only after the txns that it m
   expect(later.fact("a", "applied", z(2, 2), 98).violations[0]).toMatch(/^D6: after 2:2 a has/);
 });
 
-test("D2: a snapshot stays durable when one of the same zxid replaces it, unless the new one is unsynced", () => {
+test("a snapshot counts as durable when one of the same zxid replaces it, unless that is unsynced (D2)", () => {
   const file = "data/version-2/snapshot.100000002";
   const script = (): EventScript =>
     history()
@@ -88,7 +88,7 @@ test("D2: a snapshot stays durable when one of the same zxid replaces it, unless
   expect(unsynced.violations[0]).toMatch(/^D2: a adopted epoch 2/);
 });
 
-test("I4: reports two different txns that are logged under one zxid", () => {
+test("reports two different txns that are logged under one zxid (I4)", () => {
   const script = new EventScript().establish("a", 1, 0, ["b"]).log("a", z(1, 1), 1).log("b", z(1, 1), 1);
   expect(script.violations).toEqual([]);
   expect(script.log("a", z(1, 2), 1).log("b", z(1, 2), 2).violations[0]).toMatch(
@@ -96,7 +96,7 @@ test("I4: reports two different txns that are logged under one zxid", () => {
   );
 });
 
-test("Q1: reports a commit that is durable only on a minority", () => {
+test("reports a commit that is durable only on a minority (Q1)", () => {
   const script = new EventScript().establish("a", 1, 0, ["b", "c"]);
   script.fact("a", "proposed", z(1, 1)).keep("a", z(1, 1)).log("b", z(1, 1)).log("c", z(1, 1));
   expect(script.fact("a", "committed", z(1, 1)).violations[0]).toMatch(
@@ -104,14 +104,14 @@ test("Q1: reports a commit that is durable only on a minority", () => {
   );
 });
 
-test("Q1: reports commits out of order, and a COMMIT that no leader decided", () => {
+test("reports commits out of order, and a COMMIT that no leader decided (Q1)", () => {
   const script = history().fact("b", "proposed", z(2, 2)).fact("b", "proposed", z(2, 3));
   for (const host of ["b", "c"] as const) script.keep(host, z(2, 2)).keep(host, z(2, 3));
   expect(script.fact("b", "committed", z(2, 3)).violations[0]).toMatch(/^Q1: b committed 2:3 after 2:1/);
   expect(history().fact("c", "committed", z(2, 2)).violations[0]).toMatch(/^Q1: c received a COMMIT for 2:2/);
 });
 
-test("D1: reports a leader that lacks a committed txn, whether its history is shorter or diverges", () => {
+test("reports a leader that lacks a committed txn, whether its history is shorter or diverges (D1)", () => {
   const short = history().promise("a", 3).promise("c", 3).adopt("a", 3);
   expect(short.fact("a", "established", 3, z(1, 2)).violations[0]).toMatch(
     /^D1: a leads epoch 3 with a history up to 1:2; 2:1/,
@@ -123,7 +123,7 @@ test("D1: reports a leader that lacks a committed txn, whether its history is sh
   );
 });
 
-test("D1: a deposed leader's late commit is accepted only if its successor has the txn", () => {
+test("a deposed leader's late commit is reported unless its successor has the txn (D1)", () => {
   const script = (): EventScript => {
     const s = new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
     s.fact("a", "proposed", z(1, 2));
@@ -138,21 +138,21 @@ test("D1: a deposed leader's late commit is accepted only if its successor has t
   );
 });
 
-test("A3: reports a leader that skips a proposal, although its learners tolerate the gap", () => {
+test("reports a leader that skips a proposal, although its learners tolerate the gap (A3)", () => {
   const script = history();
   const fields = { zxid: "0x200000003", expected: "0x200000002" };
   script.checkers.listener.log!("c", "warn", "the leader skipped zxids", fields);
   expect(script.violations).toEqual(["A3: c received 0x200000003, expected 0x200000002"]);
 });
 
-test("I9: reports a learner that serves before it has its leader's initial history", () => {
+test("reports a learner that serves before it has its leader's initial history (I9)", () => {
   const script = new EventScript().establish("a", 1, 0, ["b", "c"]).broadcast("a", z(1, 1), ["b", "c"]);
   expect(script.broadcast("a", z(1, 2), ["b"]).establish("b", 2, z(1, 2), ["c"]).violations).toContainEqual(
     expect.stringMatching(/^I9: c serves in epoch 2 with 1:1; its leader began with 1:2/),
   );
 });
 
-test("D1: a leader that is established late needs the commits of earlier epochs, but not of later ones", () => {
+test("a leader that is established late must have the commits of earlier epochs, but not of later ones (D1)", () => {
   const script = (): EventScript => {
     const s = history().promise("a", 3).promise("c", 3).adopt("a", 3);
     return s.fact("c", "synced", SYNC_CODES.diff, z(2, 1)).adopt("c", 3).establish("b", 4, z(2, 1), ["c"]);
@@ -164,7 +164,7 @@ test("D1: a leader that is established late needs the commits of earlier epochs,
   );
 });
 
-test("D8: reports the truncation of a committed txn", () => {
+test("reports the truncation of a committed txn (D8)", () => {
   expect(history().fact("c", "synced", SYNC_CODES.trunc, z(1, 2)).violations[0]).toMatch(
     /^D8: c truncates its log to 1:2/,
   );
@@ -173,12 +173,12 @@ test("D8: reports the truncation of a committed txn", () => {
   expect(right.violations).toEqual([]);
 });
 
-test("D1: reports a committed txn that is no longer durable on a quorum", () => {
+test("reports a committed txn that is no longer durable on a quorum (D1)", () => {
   const script = history().did("c", "truncate", "log/version-2/log.1", { length: 16 });
   expect(script.crash("c", 16).violations[0]).toMatch(/^D1: when c exited, committed transaction 2:1 was not durable/);
 });
 
-test("D2: reports an ACK before a successful fsync, even if the server calls the txn durable", () => {
+test("reports an ACK before a successful fsync, even if the server calls the txn durable (D2)", () => {
   const script = history().fact("b", "proposed", z(2, 2)).log("c", z(2, 2)).fact("c", "durable", z(2, 2));
   expect(script.fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(
     /^D2: c acknowledged 2:2 before it was durable/,
@@ -189,7 +189,7 @@ test("D2: reports an ACK before a successful fsync, even if the server calls the
   expect(failed.fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(/^D2: c acknowledged 2:2/);
 });
 
-test("D2: reports a NEWLEADER ACK before the epoch or the history is durable", () => {
+test("reports a NEWLEADER ACK before the epoch or the history is durable (D2)", () => {
   const early = history().promise("a", 2).fact("a", "acknowledged", z(2, 0));
   expect(early.violations[0]).toMatch(/^D2: a acknowledged 2:0, having adopted epoch 1/);
   const unsynced = history().promise("a", 3).promise("b", 3).promise("c", 3);
@@ -199,13 +199,13 @@ test("D2: reports a NEWLEADER ACK before the epoch or the history is durable", (
   expect(withoutSnapshot.violations[0]).toMatch(/^D2: a adopted epoch 2 before snapshot 2:1 was durable/);
 });
 
-test("D2: an incomplete SNAP need not be durable, unless the server adopts the epoch with it", () => {
+test("an incomplete SNAP that is not durable is reported only if the server adopts the new epoch (D2)", () => {
   const script = (): EventScript => history().fact("a", "synced", SYNC_CODES.snap, z(1, 5)).promise("a", 3);
   expect(script().adopt("a", 3).violations[0]).toMatch(/^D2: a adopted epoch 3 before snapshot 1:5 was durable/);
   expect(script().fact("a", "role", ROLE_CODES.looking).adopt("a", 3).violations).toEqual([]);
 });
 
-test("D2: reports an ACK in an epoch below the accepted one, except from an observer of an established leader", () => {
+test("reports an ACK in an epoch below the accepted one, except an observer's to an established leader (D2)", () => {
   const script = (): EventScript => history().promise("a", 3).promise("c", 3).keep("c", z(2, 2));
   expect(script().fact("c", "acknowledged", z(2, 2)).violations[0]).toMatch(
     /^D2: c acknowledged 2:2, having promised epoch 3/,
@@ -219,7 +219,7 @@ test("D2: reports an ACK in an epoch below the accepted one, except from an obse
   );
 });
 
-test("D3: reports an epoch that decreases, or that is announced before it is durable", () => {
+test("reports an epoch that decreases, or that is announced before it is durable (D3)", () => {
   expect(history().promise("b", 1).violations[0]).toMatch(/^D3: b promised 1 after 2/);
   expect(history().fact("b", "promised", 3).violations[0]).toMatch(
     /^D3: b promised epoch 3, but its durable acceptedEpoch is 2/,
@@ -228,7 +228,7 @@ test("D3: reports an epoch that decreases, or that is announced before it is dur
   expect(history().log("b", z(3, 1)).violations[0]).toMatch(/^D3: b logged 3:1, having promised epoch 2/);
 });
 
-test("D4: reports a recovery that loses a durable txn, or finds one that was never logged", () => {
+test("reports a recovery that loses a durable txn, or finds one that was never logged (D4)", () => {
   expect(history().fact("c", "recovered", z(1, 2), z(1, 2)).violations[0]).toMatch(
     /^D4: c recovered up to 1:2; it had 2:1/,
   );

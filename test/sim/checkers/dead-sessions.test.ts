@@ -9,7 +9,7 @@ test.each([
   "short-session-at-a-partitioned-follower",
   "short-session-at-a-deposed-leader",
   "global-session-at-a-read-only-server",
-])("in %s the client receives nothing after its session has expired", (name) => {
+])("in scenario %s the client receives nothing after its session has expired", (name) => {
   const ended = new Set<bigint>();
   const heard = { before: 0, after: 0 };
   const { violation, missing } = runNamedScenario(findScenario(name)!, {
@@ -23,9 +23,12 @@ test.each([
   expect(heard.before).toBeGreaterThan(0);
 });
 
-test.each(DEAD_SESSIONS.map((entry) => [entry.mutant!, entry] as const))("%s violates S1", (mutant, entry) => {
-  expect(runNamedScenario(entry, { mutants: new Set([mutant]) }).violation?.invariant).toBe("S1");
-});
+test.each(DEAD_SESSIONS.map((entry) => [entry.mutant!, entry] as const))(
+  "the checkers catch the planted bug %s, which serves a dead session (S1)",
+  (mutant, entry) => {
+    expect(runNamedScenario(entry, { mutants: new Set([mutant]) }).violation?.invariant).toBe("S1");
+  },
+);
 
 test.each([
   ["backlog-outlives-role", 4],
@@ -34,6 +37,6 @@ test.each([
   ["leader-outlasts-session", 56],
   ["dropped-learner-keeps-queue", 69],
   ["backlog-outlives-session", 108],
-] as const)("a default campaign finds %s in seed %i", (mutant, seed) => {
+] as const)("a default campaign finds the planted bug %s in seed %i", (mutant, seed) => {
   expect(exploreSeed(seed, { mutant }).violation?.invariant).toBe("S1");
 });

@@ -18,7 +18,7 @@ function violationOf(plan: Scenario, plant: (isDuringFaults: () => boolean) => v
 }
 const original = <T extends object, K extends keyof T>(prototype: T, method: K) => prototype[method];
 
-test("a leader that stops committing while a minority is cut off violates L7", () => {
+test("the checkers report a leader that stops committing while a minority is cut off (L7)", () => {
   const groups = [["server1"], ["server2", "server3"]];
   const plan = scenario({
     ensemble: { syncLimit: 20 },
@@ -38,7 +38,7 @@ test("a leader that stops committing while a minority is cut off violates L7", (
   });
 });
 
-test("a wrong ACL after a restart violates D6, although the digest omits ACLs and the node is deleted later", () => {
+test("a wrong ACL after a restart is reported, although digests omit ACLs and the node is deleted later (D6)", () => {
   const plan = scenario({
     config: { snapCount: 2 },
     clients: [
@@ -64,7 +64,7 @@ test("a wrong ACL after a restart violates D6, although the digest omits ACLs an
   );
 });
 
-test("a session that expires although a follower answers its reads violates E2", () => {
+test("the checkers report a session that expires although a follower answers its reads (E2)", () => {
   const reads = Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "exists", path: "/" }));
   const violation = violationOf(scenario({ clients: [clientAt("server1", reads)] }), (isDuringFaults) => {
     const touch = original(SessionTracker.prototype, "touchFromLearner");
@@ -75,7 +75,7 @@ test("a session that expires although a follower answers its reads violates E2",
   expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
 });
 
-test("a session that expires although a follower answers its pings violates E2", () => {
+test("the checkers report a session that expires although a follower answers its pings (E2)", () => {
   const violation = violationOf(scenario({ clients: [clientAt("server1", [])] }), (isDuringFaults) => {
     const touch = original(SessionTracker.prototype, "touchFromLearner");
     vi.spyOn(SessionTracker.prototype, "touchFromLearner").mockImplementation(function (this: SessionTracker, ...args) {
@@ -85,7 +85,7 @@ test("a session that expires although a follower answers its pings violates E2",
   expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
 });
 
-test("a session that expires although its client keeps resuming it violates E2", () => {
+test("the checkers report a session that expires although its client keeps resuming it (E2)", () => {
   const moves = Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "reconnect", to: "server3" }));
   const violation = violationOf(scenario({ clients: [clientAt("server3", moves)] }), (isDuringFaults) => {
     for (const method of ["touch", "renew"] as const) {

@@ -14,7 +14,7 @@ function violationOf(acts: readonly Act[], config: Scenario["config"] = {}): Vio
   return runScenario(scenario({ clients: [{ steps: inSequence(...acts) }], config }), { brief: true }).violation;
 }
 
-test("the model agrees with the server on ACL checks, with and without skipAcl", () => {
+test("the reference model agrees with the server on ACL checks, with and without skipAcl", () => {
   const acts: Act[] = [
     { op: "create", path: "/a", acl: "alice" },
     { op: "exists", path: "/a", watch: true },
@@ -29,7 +29,7 @@ test("the model agrees with the server on ACL checks, with and without skipAcl",
   expect(violationOf(acts)).toBeUndefined();
 });
 
-test("the model agrees with the server on invalid paths and reserved nodes", () => {
+test("the reference model agrees with the server on invalid paths and reserved nodes", () => {
   const reserved = ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"];
   const wrong = ["/a/", "/a//b", "/a/../b", "/a/.", "/a\u0001b", "/a\0b", "/a\uf000", "/a\u{1f600}"];
   const acts = wrong.flatMap((path): Act[] => [
@@ -44,7 +44,7 @@ test("the model agrees with the server on invalid paths and reserved nodes", () 
   expect(violationOf(acts)).toBeUndefined();
 });
 
-test("C6: a deposed leader's sync may miss its successor's writes, even if its reply is delayed", () => {
+test("it is no violation if a deposed leader's sync misses its successor's writes, even when delayed (C6)", () => {
   const others = ["server1", "server2"];
   const found = runScenario(
     scenario({
@@ -77,7 +77,7 @@ test("C6: a deposed leader's sync may miss its successor's writes, even if its r
   expect(found.premises.get("C6")).toBeGreaterThan(0);
 });
 
-test("C8: the staleness check covers every type of read", () => {
+test("the check for stale reads covers every type of read (C8)", () => {
   const path = "/a";
   const reads: Act[] = [
     { op: "getData", path },
@@ -105,7 +105,7 @@ test("C8: the staleness check covers every type of read", () => {
   expect(violations).toEqual(reads.map(() => "C8"));
 });
 
-test("E2: reports an abandoned session that never expires, also of a client other than the first", () => {
+test("an abandoned session that never expires is reported, whichever client it belongs to (E2)", () => {
   const steps = inSequence({ op: "create", path: "/a", mode: "ephemeral" }, { op: "abandon" });
   const plan = scenario({ clients: [{}, { steps }] });
   expect(runScenario(plan).violation).toBeUndefined();

@@ -42,7 +42,7 @@ function violations(change: (calls: readonly Call[]) => void): string[] {
   return reported;
 }
 
-test("C1: a run's writes are linearizable, and no longer are when one reply is changed", () => {
+test("a run's writes pass the linearizability check, and fail it when one reply is changed (C1)", () => {
   expect(violations(() => {})).toEqual([]);
   const second = ({ client, request }: Call): boolean => client === "client2" && request.op === "create";
   const [first] = violations((calls) => void (calls.find(second)!.err = Code.OK));

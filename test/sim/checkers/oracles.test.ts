@@ -68,7 +68,7 @@ const PROBE_BUGS: Record<ConformanceName, () => unknown> = {
   learner: returning(CommittedLog, "has", false),
 };
 
-test.each(CONFORMANCE_NAMES)("the probe %s passes, and fails on a server with a bug", (name) => {
+test.each(CONFORMANCE_NAMES)("the check %s passes on a correct server, and fails on a buggy one", (name) => {
   const given = scenario({ probes: [name], calmAt: 100, config: { reconfigEnabled: name === "reconfig" } });
   const run = (seed: number) => runScenario({ ...given, seed }, { brief: true });
   expect(run(1)).toMatchObject({ violation: undefined, conformance: [{ name }] });
@@ -108,14 +108,14 @@ test.each([
     {},
     around(Peer, "onDeadline", (onDeadline, peer, cx) => (cx.now > 1500 || cx.now > peer.deadline()) && onDeadline(cx)),
   ],
-])("%s holds, and is violated by a server with a bug", (invariant, more, plant) => {
+])("invariant %s holds on a correct server, and is violated on a buggy one", (invariant, more, plant) => {
   const given = scenario({ clients, calmAt: 500, ...more });
   expect(runScenario(given).violation).toBeUndefined();
   plant();
   expect(runScenario(given).violation).toMatchObject({ invariant });
 });
 
-test("a timeline names the probes that passed or did not apply, and leaves out their restarts", () => {
+test("a timeline names the final checks that passed or did not apply, and omits the restarts they cause", () => {
   const { lines, verdict } = timelineOf(scenario({ probes: ["quotas", "reconfig"], calmAt: 100 }), { brief: true });
   expect(verdict.slice(1)).toEqual([
     "Conformance probes that passed: quotas.",

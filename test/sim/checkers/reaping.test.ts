@@ -16,7 +16,7 @@ test("rate-limited removal of many empty containers is not a violation", () => {
   expect(report.premises.get("removal by servers")).toBeLessThan(28);
 });
 
-test("container removal follows containerCheckInterval and containerMaxNeverUsedInterval", () => {
+test("the check of container cleanup honours containerCheckInterval and containerMaxNeverUsedInterval", () => {
   const steps: Step[] = [
     { at: 400, op: "create", path: "/used", mode: "container" },
     { at: 500, op: "create", path: "/used/x" },
@@ -37,7 +37,7 @@ test.each([
   [{ mode: "persistentWithTtl", ttl: 2000 }, /^expired TTL node \/a .* was not removed/],
   [{ mode: "persistentWithTtl", ttl: 600_000 }, /^none$/],
   [{ mode: "container" }, /^container \/a .* was not removed/],
-] as const)("a leader that stops removing nodes is reported once %j is due", (node, expected) => {
+] as const)("a leader that skips cleanup is reported once %j is overdue", (node, expected) => {
   const config = { containerCheckInterval: 300, containerMaxNeverUsedInterval: 1000, extendedTypesEnabled: true };
   const given = scenario({ clients: [{ steps: [{ at: 400, op: "create", path: "/a", ...node }] }], config });
   expect(runScenario(given).violation).toBeUndefined();

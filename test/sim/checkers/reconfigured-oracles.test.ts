@@ -29,7 +29,7 @@ const crash = (host: string): Fault => ({ kind: "crash", host, seed: 0, down: 50
 const damage = (host: string): Fault[] => [{ kind: "rot", host, name: "/log.", offset: 40, mask: 1 }, crash(host)];
 const demoted = (...ids: number[]): string[] => ids.map((id) => memberLine(id, false));
 
-test("a leader that counts its own epoch promise as a quorum of the new voters violates Q2", () => {
+test("a leader is reported if it takes its own accepted epoch for a quorum of the new voters (Q2)", () => {
   // The two that stay up are a quorum of the new voters, but not of the first five.
   // The follower's promise must not reach its disk before the leader's epoch does by chance.
   const slow: Fault = { kind: "slowDisk", host: "server3", by: 20, lasts: 1000 };
@@ -49,14 +49,14 @@ test("a leader that counts its own epoch promise as a quorum of the new voters v
   expect(runScenario(given, { attach }).violation).toMatchObject({ invariant: "Q2" });
 });
 
-test("a damaged server that does not repair itself after a reconfiguration violates R3", () => {
+test("a damaged server that does not repair itself after a reconfiguration is reported (R3)", () => {
   const given = reconfigured({ voters: 4 }, demoted(1), damage("server2"));
   expect(runScenario(given).violation).toBeUndefined();
   vi.spyOn(Repair.prototype, "recover").mockImplementation((io) => recover(io, DEFAULT_SERVER_CONFIG));
   expect(runScenario(given).violation).toMatchObject({ invariant: "R3" });
 });
 
-test("a damaged server that has become the only voter may refuse to start", () => {
+test("it is no violation if a damaged server that has become the only voter refuses to start", () => {
   const { violation, marks } = runScenario(reconfigured({}, demoted(1, 2), damage("server3")));
   expect(violation).toBeUndefined();
   expect(marks.get("too many damaged to repair")).toBe(1);

@@ -24,7 +24,7 @@ const MOVE = scenario({
   phases: [],
 });
 
-test("E3: reports a leader that keeps a moved session's former server as its owner", () => {
+test("the checkers report a leader that keeps a moved session's former server as its owner (E3)", () => {
   expect(whatFails(MOVE)).toBeUndefined();
   vi.spyOn(SessionTracker.prototype, "setOwner").mockImplementation(function (this: SessionTracker, id, owner) {
     this.checkOwner(id, owner);
@@ -33,7 +33,7 @@ test("E3: reports a leader that keeps a moved session's former server as its own
   expect(whatFails(MOVE)).toMatch(/as moved, but the request came from its latest connection, at server[13]$/);
 });
 
-test("E3: reports a server that replies to a moved session's request instead of closing the connection", () => {
+test("a server is reported if it answers a moved session's request instead of closing the connection (E3)", () => {
   const steps = [
     { at: 310, op: "create", path: "/late" },
     { at: 320, op: "reconnect", to: "server3" },
@@ -57,7 +57,7 @@ test("E3: reports a server that replies to a moved session's request instead of 
   expect(whatFails(given, { listeners, attach })).toMatch(/server1 replies instead of closing the connection$/);
 });
 
-test("L1: reports a voter that only observes", () => {
+test("the checkers report a voter that acts only as an observer (L1)", () => {
   const role = Reflect.get(HostFacts.prototype, "role");
   vi.spyOn(HostFacts.prototype, "role").mockImplementation(function (this: HostFacts, name, epoch) {
     role.call(this, name === "following" ? "observing" : name, epoch);
@@ -65,7 +65,7 @@ test("L1: reports a voter that only observes", () => {
   expect(whatFails(scenario({ calmAt: 100, phases: [] }))).toMatch(/^server1 is a voter .* but only observes$/);
 });
 
-test("L3: the quorum phase reports an election that ends only when the last voter returns", () => {
+test("the checkers report a bare quorum that elects no leader until the last voter returns (L3)", () => {
   const down = { kind: "crash", host: "server3", seed: 0, down: Infinity } as const;
   const given = scenario({ faults: [{ when: { at: 0 }, fault: down }], calmAt: 100, phases: ["quorum"] });
   expect(whatFails(given)).toBeUndefined();

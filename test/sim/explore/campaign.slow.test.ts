@@ -42,7 +42,7 @@ test("resume: an interrupted campaign ends with the same report as an uninterrup
   expect(second.report(1, true)).toEqual(shard(1, 1));
 });
 
-test("the campaign hash changes if two seeds swap their runs", () => {
+test("the hash of a campaign's results changes if two seeds swap their runs", () => {
   const hashOf = (outcomes: readonly Outcome[]): string => {
     const tally = new Tally(newReport({}, 1, 1));
     for (const outcome of outcomes) tally.add(outcome);
@@ -57,7 +57,7 @@ test("the campaign hash changes if two seeds swap their runs", () => {
   ).not.toBe(hashOf([one, two]));
 });
 
-test("the summary gives the fault-point coverage, and does not say that waived invariants held", () => {
+test("a campaign's summary gives its fault coverage, and does not claim that unchecked invariants held", () => {
   const report = shard(1, 1);
   const summary = formatCampaign({ ...report, waivers: { uptime: 1 } });
   expect(summary.join("\n")).toMatch(/^fault points: tried [1-9]\d* of [\d,]+ pairs.*\n {2}not tried: .+ at ".+"$/m);
@@ -99,13 +99,13 @@ test("failures that differ only in host numbers and zxids are grouped as one kin
   expect(xml).toContain('message="client3\'s &quot;setData&quot; &lt;b&gt; &amp; more"');
 });
 
-test("the fingerprint of a build covers both generators and the planner", () => {
+test("a build's fingerprint includes both scenario generators and the fault planner", () => {
   const [random, small] = FINGERPRINT_SEEDS as [number, number];
   expect([random, small].map((seed) => scenarioOf(seed, {}).about.includes("small"))).toEqual([false, true]);
   expect(OUTCOMES[small - 1]!.runs.length).toBeGreaterThan(2);
 });
 
-test("resume: refuses a report whose failure no longer occurs", () => {
+test("resuming a campaign refuses a report whose recorded failure no longer occurs", () => {
   const report = shard(1, 1);
   expect(changeSince(report)).toBeUndefined();
   const failure = { seed: 2, invariant: "D1", what: "", at: 1, hash: "1", times: 1, also: [] };
@@ -117,7 +117,7 @@ test.each([
   ["{", "is not JSON, or only the beginning of it"],
   ["{}", "is not a report of a campaign: choices"],
   [JSON.stringify({ ...shard(1, 1), seeds: [{ first: 1, every: 0, count: 1 }] }), "seeds.0.every: expected 1 or more"],
-])("the report %.20s is refused with a reason", (text, reason) => {
+])("the malformed campaign report %.20s is refused with a reason", (text, reason) => {
   expect(() => readReport(text)).toThrow(reason);
 });
 
@@ -168,7 +168,7 @@ test("the determinism check reports the first event that unseeded randomness cha
   expect(findNondeterminism(scenario, runScenario(scenario), {})).toBeUndefined();
 });
 
-test("the log messages that coverage marks match on exist in the server", () => {
+test("every log message that coverage tracking looks for exists in the server's source", () => {
   const sources = readdirSync("core", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
   const core = sources.map((name) => readFileSync(`core/${name}`, "utf8")).join("");
   expect(LOG_MARKS.filter(([part]) => !core.includes(part))).toEqual([]);

@@ -35,16 +35,13 @@ test("random fault schedules violate no invariant", () => {
   expect(checked).toEqual(expect.arrayContaining("I1 I3 I4 I6 I7 I9 Q1 D1 D2 D3 D4 D6".split(" ")));
 });
 
-test.each([4, 7])(
-  "%i voters, which no default campaign has, agree on a leader after any faults and keep it",
-  (servers) => {
-    for (let seed = 1; seed <= 8; seed++) {
-      expect(runScenario(drawScenario(seed, { servers })).violation, `seed ${seed}`).toBeUndefined();
-    }
-  },
-);
+test.each([4, 7])("an unusual ensemble of %i voters elects a leader after any faults, and keeps it", (servers) => {
+  for (let seed = 1; seed <= 8; seed++) {
+    expect(runScenario(drawScenario(seed, { servers })).violation, `seed ${seed}`).toBeUndefined();
+  }
+});
 
-test("an initial zxid counter above zero raises no false alarm", () => {
+test("starting the zxid counter above zero causes no false violation", () => {
   const ensemble = {
     localSessionsEnabled: true,
     localSessionsUpgradingEnabled: true,
@@ -62,7 +59,7 @@ const FOUND_WITHIN: readonly (readonly [mutant: MutantName, seeds: number])[] = 
   ["epoch-in-memory-first", 5],
   ["diff-when-absent", 60],
 ];
-test.each(FOUND_WITHIN)("an ensemble with %s is caught within %d seeds", (mutant, seeds) => {
+test.each(FOUND_WITHIN)("the planted bug %s is found within %d seeds", (mutant, seeds) => {
   const mutants = new Set([mutant]);
   let seed = 1;
   while (seed <= seeds && runScenario(drawScenario(seed), { mutants }).violation === undefined) seed++;

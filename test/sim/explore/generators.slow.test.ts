@@ -44,14 +44,14 @@ function upgrades(one: Scenario): boolean {
   return one.ensemble.localSessionsEnabled === true && owns;
 }
 
-test.each(Object.keys(OPERATIONS))("the operation %s takes place in most of its scenarios", (name) => {
+test.each(Object.keys(OPERATIONS))("the operation %s occurs in most scenarios generated for it", (name) => {
   const takesPlace =
     name === "session-upgrade" ? upgrades : (one: Scenario) => runScenario(one).marks.has(SHOWS[name]!);
   const own = SMALL.filter(({ about }) => about.includes(`"${name}"`)).slice(0, 7);
   expect(own.filter(takesPlace).length).toBeGreaterThanOrEqual(4);
 });
 
-test("no generated value is changed or ignored, and every scenario is a valid file", () => {
+test("generated scenarios have no value that the run overrides or ignores, and are valid files", () => {
   for (const one of [...SMALL, ...RANDOM]) {
     expect(formatIneffective(one), one.name).toEqual([]);
     expect(readScenario(writeScenario(one))).toEqual(one);
@@ -82,12 +82,12 @@ test.each(SETTINGS.filter(([, key]) => key !== "minSessionTimeout"))(
   },
 );
 
-test("a default campaign has each conformance probe once", () => {
+test("a default campaign runs each check of conformance with Apache exactly once", () => {
   const probes = seeds(5000).flatMap((seed) => scenarioOf(seed, {}).probes ?? []);
   expect(probes.filter((name) => CONFORMANCE_NAMES.some((one) => one === name))).toEqual(CONFORMANCE_NAMES);
 });
 
-test("a failure of a derived run is replayed by its seed and by its file", () => {
+test("a failure that needed an added, targeted fault is reproduced by its seed and by its file", () => {
   const mutant = "epoch-behind-log-refused";
   const mutants = new Set([mutant] as const);
   const candidates = seeds(3000).filter((seed) => scenarioOf(seed, {}).about.includes('"join"'));
@@ -100,7 +100,7 @@ test("a failure of a derived run is replayed by its seed and by its file", () =>
   expect(scenarioToReplay(seed, {}, mutants)).toEqual(scenario);
 });
 
-test("the planner places only the kinds of fault that are asked for, and none when it is off", () => {
+test("the fault planner injects only the requested kinds of fault, and none when it is off", () => {
   const placed = seeds(12).flatMap((seed) => Object.values(exploreSeed(seed, { only: ["pause"] }).coverage));
   expect(new Set(placed.flatMap((row) => Object.keys(row)))).toEqual(new Set(["pause"]));
   expect(exploreSeed(1, { planner: false })).toMatchObject({ hash: runScenario(drawScenario(1)).hash, coverage: {} });

@@ -7,13 +7,13 @@ import { readScenario, writeScenario } from "../../../sim/index.ts";
 
 const DRAWN = Array.from({ length: 1500 }, (_, i) => scenarioOf(i + 1, {}));
 
-test("about one seed in eight is a procedure, and each is a valid file", () => {
+test("about one seed in eight generates an operator procedure, and each is a valid scenario file", () => {
   const procedures = DRAWN.filter(({ procedure }) => procedure !== undefined);
   expect(procedures.length / DRAWN.length).toBeCloseTo(1 / 8, 1);
   for (const one of procedures) expect(readScenario(writeScenario(one))).toEqual(one);
 });
 
-test.each(Object.keys(PROCEDURES))("the procedure %s holds its invariants under faults", (kind) => {
+test.each(Object.keys(PROCEDURES))("the operator procedure %s is safe under faults", (kind) => {
   const own = DRAWN.filter(({ procedure }) => procedure?.kind === kind).slice(0, 3);
   const outcomes = own.map(({ seed }) => exploreSeed(seed, {}));
   expect(outcomes.map(({ violation }) => violation)).toEqual([undefined, undefined, undefined]);
@@ -26,7 +26,7 @@ test.each<[MutantName, string]>([
   ["other-history-deleted", '"old-member"'],
   ["other-history-mixed", '"old-member"'],
   ["copied-config-counts", '"clone"'],
-])("the planted bug %s is found", (mutant, about) => {
+])("generated operator procedures find the planted bug %s", (mutant, about) => {
   const own = DRAWN.filter((one) => one.about.includes(about));
   expect(own.some(({ seed }) => exploreSeed(seed, { mutant }).violation !== undefined)).toBe(true);
 });

@@ -21,11 +21,11 @@ test("standalone: every acknowledged write is recovered after any crash or power
   for (const name of ["took a snapshot", "session expired", "torn tail recovered"]) expect(seen).toContain(name);
 });
 
-test.each(STORAGE_MUTANTS)("%s is found within 200 seeds", (mutant) => {
+test.each(STORAGE_MUTANTS)("the planted storage bug %s is found within 200 seeds", (mutant) => {
   expect(seeds(200).some((seed) => exploreSeed(seed, { standalone, mutant }).violation)).toBe(true);
 });
 
-test.each(seeds(3))("seed %i gives the same run from its file", (seed) => {
+test.each(seeds(3))("seed %i gives the same run when saved to a file and replayed", (seed) => {
   const drawn = scenarioOf(seed, { standalone });
   expect(runScenario(readScenario(writeScenario(drawn))).hash).toBe(runScenario(drawn).hash);
 });

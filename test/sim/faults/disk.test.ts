@@ -63,18 +63,18 @@ test("lyingSync: a power loss during the fault loses synced data, and one after 
   expect(writer([lying, { when: { at: 47 }, fault: { ...powerLoss, power: "everything" } }], 48).log).toBe("abcde");
 });
 
-test("misdirect: the append overwrites another offset and leaves zeros at its own", () => {
+test("a misdirected write overwrites another offset, and leaves zeros at its own", () => {
   const astray: Fault = { kind: "misdirect", host: "one", name: "/log.", to: 4 };
   expect(writer([{ when: { at: 25 }, fault: astray }], 48).log).toBe("adc.e");
 });
 
-test("rot: corrupts one byte of the newest matching file", () => {
+test("bit rot corrupts one byte of the newest file that matches the fault's name", () => {
   const rot: Fault = { kind: "rot", host: "one", name: "/log.", offset: 10, mask: 0x20 };
   expect(writer([{ when: { at: 25 }, fault: rot }], 48).log).toBe("aBcde");
   expect(writer([{ when: { at: 25 }, fault: { ...rot, name: "/snapshot." } }], 48).log).toBe("abcde");
 });
 
-test("loseDisk keeps only the configuration, and oldDisk restores the copied content", () => {
+test("loseDisk wipes all but the configuration, and oldDisk rolls the disk back to an earlier copy", () => {
   const lost = writer([{ when: { at: 25 }, fault: { kind: "loseDisk", host: "one", down: 10 } }], 58);
   expect([lost.log, textOf(lost.world, CONFIG), lost.world.host("one").runs]).toEqual(["def", "xx", 2]);
   const old = writer([{ when: { at: 25 }, fault: { kind: "oldDisk", host: "one", age: 20, down: 1 } }], 58);
@@ -98,7 +98,7 @@ test("diskFull: overlapping faults keep the disk full, and healing restores only
   expect([written(2), written(20), written(50)]).toEqual([3, 2, 3]);
 });
 
-test("diskError: appends after a failed one are dropped until the slow process learns of the failure", () => {
+test("diskError: appends after a failed one are dropped until a slowed process has handled the failure", () => {
   const world = new Simulator({ seed: 1 });
   const heard: string[] = [];
   const host = world.addHost({
@@ -116,7 +116,7 @@ test("diskError: appends after a failed one are dropped until the slow process l
   expect(textOf(world, LOG)).toBe("");
 });
 
-test("loseDisk: the server gets all data back from the other members", () => {
+test("loseDisk: a wiped server gets all data back from the other members", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   expect(ensemble.settle(5000)).toBe(true);

@@ -18,7 +18,7 @@ function timesOf(log: readonly string[], what: string): number[] {
   return log.filter((line) => line.includes(what)).map((line) => Number(line.split(" ")[0]));
 }
 
-test("slow: jitter delays most segments a little and a few a lot, without reordering", () => {
+test("the slow-link fault's jitter delays most segments a little and a few a lot, without reordering", () => {
   const log = during({ kind: "slow", from: "client", to: "server", by: 2, tail: 200, lasts: Infinity }, 3000);
   const sent = timesOf(log, "client got").filter((at) => at > 40);
   const gaps = sent.slice(1).map((at, i) => at - sent[i]!);
@@ -27,7 +27,7 @@ test("slow: jitter delays most segments a little and a few a lot, without reorde
   expect(gaps.filter((gap) => gap <= 12).length).toBeGreaterThan(gaps.length / 2);
 });
 
-test("slow: the delays of two faults on one link add up, and end independently", () => {
+test("the delays of two slow-link faults on one link add up, and end independently", () => {
   const slow = { kind: "slow", from: "client", to: "server", by: 5 } as const;
   const { world, log } = pair([
     { when: { at: 0 }, fault: { ...slow, lasts: 65 } },
@@ -37,7 +37,7 @@ test("slow: the delays of two faults on one link add up, and end independently",
   expect(timesOf(log, "client got")).toEqual([20, 30, 40, 45, 55, 65, 70, 80, 90]);
 });
 
-test("narrow: limits the bandwidth, and loses no bytes", () => {
+test("the narrow-link fault limits the bandwidth, and loses no bytes", () => {
   const { world, log } = pair([]);
   world.strike({ kind: "narrow", from: "client", to: "server", bytesPerMilli: 2, lasts: 500 });
   world.at(5, () => world.host("client").run((cx) => cx.send(FIRST, new Uint8Array(400))));
@@ -50,7 +50,7 @@ test("narrow: limits the bandwidth, and loses no bytes", () => {
   expect(arrivedBy(300)).toBe(400 + 29);
 });
 
-test("slowReader: the sender's queue grows", () => {
+test("the slowReader fault makes the sender's queue grow", () => {
   const { world } = pair([
     { when: { at: 5 }, fault: { kind: "slowReader", host: "server", bytesPerMilli: 10, lasts: 500 } },
   ]);
@@ -64,7 +64,7 @@ test("slowReader: the sender's queue grows", () => {
   expect(queued.slice(1).map((bytes) => bytes > 0)).toEqual([true, false]);
 });
 
-test("refuse: new connections fail, and open ones keep working", () => {
+test("the refuse fault makes new connections fail, and leaves open ones working", () => {
   const refuse = { kind: "refuse", host: "server", how: "refused", lasts: 50 } as const;
   expect(after(during(refuse), 36).every((line) => line.includes("got"))).toBe(true);
   const cut = { when: { at: 40 }, fault: { kind: "cut", from: "client", to: "server", how: "reset" } } as const;
@@ -90,7 +90,7 @@ test("moveAddress: connections are refused while DNS is stale, and old connectio
   expect(back).toBeGreaterThanOrEqual(115);
 });
 
-test("garble: corrupts exactly one byte of one segment", () => {
+test("the garble fault corrupts exactly one byte of one TCP segment", () => {
   const got: number[] = [];
   const { world } = pair([{ when: { at: 35 }, fault: { kind: "garble", from: "client", to: "server", at: 7 } }]);
   world.network.overhear((side, _to, bytes, start) => void (side.host.name === "server" && got.push(bytes[start]!)));
@@ -100,7 +100,7 @@ test("garble: corrupts exactly one byte of one segment", () => {
   expect(got.length).toBeGreaterThan(5);
 });
 
-test("partition: in a ring of pairs each host reaches only its neighbours", () => {
+test("a partition into overlapping pairs forms a ring, in which each host reaches only its neighbours", () => {
   const world = new Simulator({ seed: 1, network: { ...FAST_NETWORK, connectTimeout: [1000, 1000] } });
   const names = ["a", "b", "c", "d", "e"];
   const reached: string[] = [];

@@ -25,7 +25,7 @@ function heardAround(when: When): string[] {
   return conversation.lines.slice(at - 1, at + 1);
 }
 
-test("a packet trigger fires at the nth matching packet between the named hosts", () => {
+test("a fault's packet trigger fires at the nth matching packet between the named hosts", () => {
   const [first] = heardAround({ says: "PROPOSAL", to: "server1", nth: 2 });
   // Both followers are sent it in one event.
   expect(first).toMatch(/^server\d -> server[12] {2}PROPOSAL 1:2 create/);
@@ -50,7 +50,7 @@ function secondWrite(write: "committed" | "applied" | "answered", fault: (server
   return pending.error ?? "done";
 }
 
-test("a write trigger can crash the server between the commit and the reply", () => {
+test("a fault triggered by a client's write can crash the server between the commit and the reply", () => {
   const crash = (host: string): Fault => ({ kind: "crash", host, seed: 1, down: 50 });
   expect(secondWrite("committed", crash)).toBe("CONNECTIONLOSS");
   expect(secondWrite("applied", crash)).toBe("CONNECTIONLOSS");
@@ -60,7 +60,7 @@ test("a write trigger can crash the server between the commit and the reply", ()
   expect(secondWrite("answered", cut)).toBe("CONNECTIONLOSS");
 });
 
-test("triggers are formatted, survive JSON, list their hosts, and are refused with the expected form", () => {
+test("fault triggers print as text, survive JSON and list their hosts; an invalid one's error shows the syntax", () => {
   const points: readonly (readonly [When, string])[] = [
     [{ says: "PROPOSAL", from: "server1", to: "server3", nth: 1 }, 'after the 1st "PROPOSAL" from server1 to server3'],
     [{ says: "create /a", nth: 2 }, 'after the 2nd "create /a"'],

@@ -20,7 +20,7 @@ function started(seed = 1): Ensemble {
   return ensemble;
 }
 
-test("crash with again: the host crashes once more after its restart, and then no more", () => {
+test("a crash fault with the option again crashes the host a second time after its restart, but no third", () => {
   const runs: number[] = [];
   const crash = { kind: "crash", host: "one", seed: 1, down: 10, again: 3, power: "everything" } as const;
   const world = new Simulator({ seed: 1, faults: [{ when: { at: 50 }, fault: crash }] });
@@ -120,7 +120,7 @@ test("slowProcess: no event stays queued after a pause or a crash during the fau
   expect(got.filter((at) => at > 300).length).toBeGreaterThan(8);
 });
 
-test("drift: timers fire early or late only while the fault lasts", () => {
+test("clock drift makes timers fire early or late only while the fault lasts", () => {
   const ticks: number[] = [];
   const world = new Simulator({
     seed: 1,
@@ -140,7 +140,7 @@ test("drift: timers fire early or late only while the fault lasts", () => {
   expect(ticks).toEqual([40, 80, 110, 130, 150, 170, 190, 220, 260, 300]);
 });
 
-test("twin: a server with a duplicate id displaces no member, and rejoins with its own id afterwards", () => {
+test("a server restarted with another's id displaces no member, and later rejoins with its own id", () => {
   const ensemble = started();
   const leader = ensemble.leader()!;
   const [one, other] = ensemble.voters.filter((name) => name !== leader);

@@ -31,7 +31,7 @@ test("power loss: the peer is not notified until the restarted host resets the c
   expect(seen).toContain("client connected 2");
 });
 
-test("block: bytes are delivered only after the fault ends, and connection attempts fail meanwhile", () => {
+test("a blocked link delivers bytes only after the fault ends, and connection attempts fail meanwhile", () => {
   const block = { kind: "block", from: "server", to: "client", lasts: 40 } as const;
   const { world, log } = pair([{ when: { at: 35 }, fault: block }]);
   world.run({ until: 100 });
@@ -43,7 +43,7 @@ test("block: bytes are delivered only after the fault ends, and connection attem
   expect(start.log).toContainEqual(expect.stringMatching(/client closed 1 unreachable/));
 });
 
-test("cut: a reset reaches both sides; a half-open connection fails at the second side only when it sends", () => {
+test("a cut resets both sides of a connection; a half-open cut fails the second only when it sends", () => {
   const reset = pair([{ when: { at: 35 }, fault: { kind: "cut", from: "client", to: "server", how: "reset" } }]);
   reset.world.run({ until: 38 });
   expect(after(reset.log, 35)).toEqual(["client closed 1 reset", "server closed 1 reset"]);
@@ -54,7 +54,7 @@ test("cut: a reset reaches both sides; a half-open connection fails at the secon
   expect(after(half.log, 40)).toEqual(["client closed 1 reset"]);
 });
 
-test("partition: separates the groups, in one direction if one-way, and a host in no group reaches all", () => {
+test("a partition separates its groups, one way if so set, and a host in no group reaches all", () => {
   const apart = { kind: "partition", groups: [["client"], ["server"]], oneWay: false, lasts: 40 } as const;
   const both = pair([{ when: { at: 35 }, fault: apart }]);
   both.world.run({ until: 90 });
@@ -73,7 +73,7 @@ test("partition: separates the groups, in one direction if one-way, and a host i
   expect(bridge.log.at(-1)).toMatch(/^7\d client got/);
 });
 
-test("slow: delays bytes without reordering, and heal ends all faults", () => {
+test("a slow link delays bytes without reordering them, and healing ends all faults", () => {
   const slow = { kind: "slow", from: "client", to: "server", by: 25, lasts: Infinity } as const;
   const { world, log } = pair([{ when: { at: 15 }, fault: slow }]);
   world.run({ until: 50 });
@@ -119,7 +119,7 @@ test("stepWall: a step of the wall clock moves no deadline", () => {
   expect(walls[3]! - walls[2]!).toBe(10 - 60_000);
 });
 
-test("a crash with a protocol trigger happens exactly at that point", () => {
+test("a crash that is triggered by a protocol step happens exactly at that step", () => {
   const points: ScheduledFault["when"][] = [
     { host: "one", nth: 2, disk: "append" },
     { host: "one", nth: 1, disk: "sync", name: "version-2/a" },
@@ -157,7 +157,7 @@ test("a crash with a protocol trigger happens exactly at that point", () => {
   ]);
 });
 
-test("a crash triggered by another host's event does not drop that host's effects", () => {
+test("a crash triggered by another host's event does not drop the output of that event", () => {
   const crash = { kind: "crash", host: "two", seed: 1, down: Infinity } as const;
   const world = new Simulator({ seed: 1, faults: [{ when: { host: "one", nth: 1, fact: "durable" }, fault: crash }] });
   const actor: Actor = {
@@ -203,7 +203,7 @@ test("findDivergence: reports the first differing event of a nondeterministic ru
   expect(report).toMatch(/1 .*somebody +noted +draw 1\n +2 .*somebody +noted +draw 2$/);
 });
 
-test("recording a transcript does not change the run", () => {
+test("recording a transcript of the packets does not change the run", () => {
   const hashes = [false, true].map((wordy) => {
     const crash = { kind: "crash", host: "server", power: "mixed", seed: 1, down: 15 } as const;
     const { world } = pair([{ when: { at: 35 }, fault: crash }]);

@@ -24,7 +24,7 @@ function refused(record: unknown): string[] {
 }
 
 test.each(FAULT_KINDS.map((kind) => [kind.kind, kind] as const))(
-  "the fault kind %s survives JSON, is formatted as text, and draws valid faults",
+  "the fault kind %s survives JSON, prints as text, and generates valid faults",
   (_, kind) => {
     const example = { when: { at: 100 }, fault: kind.example } as ScheduledFault;
     expect(throughJson(example)).toEqual(example);

@@ -19,13 +19,13 @@ function givenUp(...faults: readonly Fault[]): string[] {
 }
 const powerLoss = (host: string): Fault => ({ kind: "crash", host, power: "nothing", seed: 1, down: 10 });
 
-test("waivers: crashes, partitions, clock faults and slowness need none", () => {
+test("crashes, partitions, clock faults and slowness switch off no invariant", () => {
   const harmless = FAULT_KINDS.filter((kind) => kind.waives === undefined).map((kind) => kind.example as Fault);
   expect(harmless.map(({ kind }) => kind)).toEqual(expect.arrayContaining(["crash", "partition", "twin", "drift"]));
   expect(givenUp(...harmless)).toEqual([]);
 });
 
-test("waivers: a failing or full disk only allows the server to exit", () => {
+test("a failing or full disk permits the server to exit, and all other invariants are still checked", () => {
   const full: Fault = { kind: "diskFull", host: "server1", room: 0, lasts: 100 };
   expect(givenUp(full)).toEqual(["uptime"]);
   const budget = waiversOf([{ when: { at: 0 }, fault: full }], VOTERS);
@@ -33,14 +33,14 @@ test("waivers: a failing or full disk only allows the server to exit", () => {
   expect(["D1", "D4", "L1", "C1"].every((invariant) => mustHold(budget, invariant))).toBe(true);
 });
 
-test("waivers: an ignored fsync needs one only if its server loses power", () => {
+test("an ignored fsync switches invariants off only if its server then loses power", () => {
   const lying = (host: string): Fault => ({ kind: "lyingSync", host, lasts: 100 });
   expect(givenUp(lying("server1"), powerLoss("server2"))).toEqual([]);
   expect(givenUp(lying("server1"), powerLoss("server1"))).toEqual(["memory", "durability"]);
   expect(givenUp(lying(OBSERVER), powerLoss(OBSERVER))).toEqual(["memory"]);
 });
 
-test("waivers: one voter's lost disk keeps commits safe if it stays down long enough and no other server has a fault", () => {
+test("durability is still checked if one voter loses its disk, stays down long enough, and no other fails", () => {
   const lost = (host: string, down: number): Fault => ({ kind: "loseDisk", host, down });
   expect(givenUp(lost("server1", 3000))).toEqual(["memory"]);
   expect(givenUp(lost("server1", 100))).toEqual(["memory", "durability"]);
@@ -48,7 +48,7 @@ test("waivers: one voter's lost disk keeps commits safe if it stays down long en
   expect(givenUp(lost(OBSERVER, 100), powerLoss("server2"))).toEqual(["memory"]);
 });
 
-test("waivers: an oldDisk fault that heals before the copy is restored needs none", () => {
+test("a disk rollback fault that is healed before it takes effect switches off no invariant", () => {
   const old: ScheduledFault = { when: { at: 500 }, fault: { kind: "oldDisk", host: "server1", age: 800, down: 100 } };
   const heal = (at: number): ScheduledFault => ({ when: { at }, fault: { kind: "heal" } });
   const isFree = (calmAt: number, ...faults: readonly ScheduledFault[]): boolean =>
@@ -61,7 +61,7 @@ test("waivers: an oldDisk fault that heals before the copy is restored needs non
   expect([isFree(1200, old), isFree(3000, old, heal(700))]).toEqual([true, true]);
 });
 
-test("waivers: with reconfig, any server's data loss waives durability, however long it stays down", () => {
+test("with reconfig, any server's data loss switches the durability check off, however long it is down", () => {
   const forgets = (host: string, reconfigEnabled: boolean): boolean => {
     const faults = [{ when: { at: 0 }, fault: { kind: "loseDisk", host, down: 5000 } as const }];
     return !mustHold(waiversFor(scenario({ name: "votes", observers: 1, config: { reconfigEnabled }, faults })), "C1");
@@ -70,7 +70,7 @@ test("waivers: with reconfig, any server's data loss waives durability, however 
   expect([forgets("server1", true), forgets(OBSERVER, true)]).toEqual([true, true]);
 });
 
-test("random schedules rarely need the durability waiver", () => {
+test("random fault schedules are rarely so severe that the durability check is switched off", () => {
   const stage: Stage = {
     servers: [...VOTERS, OBSERVER],
     voters: VOTERS,

@@ -11,13 +11,13 @@ const sizes = { bytes: 200, nodes: 1, txns: 2 };
 test.each([
   { weights: [3, 1, 1], quorumSasl: true },
   { standalone: true, voters: 1 },
-])("all probes pass with %j", (more) => {
+])("all end-of-run checks pass on an ensemble with %j", (more) => {
   const given = scenario({ ...more, sizes, probes: PROBE_NAMES, calmAt: 100 });
   expect(readScenario(writeScenario(given))).toEqual(given);
   expect(runScenario(given, { brief }).violation).toBeUndefined();
 });
 
-test("a probe fails on a server that accepts a client with a newer zxid than its own", () => {
+test("an end-of-run check catches a server that accepts a client with a newer zxid than its own", () => {
   const { violation } = runScenario(scenario({ probes: ["resume"], calmAt: 100 }), {
     mutants: new Set(["newer-clients-accepted"]),
   });
@@ -39,13 +39,13 @@ test.each([
   ["a corrupt epoch file at a restart", [rot, powerLoss], true],
   ["ignored syncs that end before a power loss", [at(0, { kind: "lyingSync", host, lasts: 100 }), powerLoss], false],
   ["ignored syncs at a power loss", [at(0, { kind: "lyingSync", host, lasts: 900 }), powerLoss], true],
-])("waiver for %s", (_, faults, isWaived) => {
+])("invariants are relaxed only if the fault really loses data: %s", (_, faults, isWaived) => {
   const { waived, violation } = runScenario(scenario({ faults, calmAt: 1000 }), { brief });
   expect(violation).toBeUndefined();
   expect(waived!.givesUp.length > 0).toBe(isWaived);
 });
 
-test("an observer's lost disk waives violations of that observer only", () => {
+test("an observer's lost disk relaxes the invariants for that observer only", () => {
   const loss = at(0, { kind: "loseDisk", host: "server4", down: 1 });
   const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
@@ -74,7 +74,7 @@ test.each([
     ],
     true,
   ],
-])("the durability waiver when a voter loses its disk and %s", (_, others, isWaived) => {
+])("durability is waived only if a commit can be lost: a voter loses its disk and %s", (_, others, isWaived) => {
   const faults = [...others, at(500, { kind: "loseDisk", host, down: 10 })];
   const clients = [{ steps: [{ at: 300, op: "create" as const, path: "/a" }] }];
   const { waived, violation } = runScenario(scenario({ faults, clients, calmAt: 1000 }), { brief });

@@ -8,7 +8,7 @@ import { drawScenario, FAULT_KINDS, readScenario, writeScenario } from "../../..
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
 const isValid = new Ajv({ strictTuples: false }).compile(JSON.parse(read("dist/scenario.schema.json")));
 
-test("the catalogue, generated scenarios, the manual's examples and old failure files are valid", () => {
+test("the JSON Schema accepts the catalogue, generated scenarios, manual examples and old failure files", () => {
   const files = [
     ...SCENARIOS.map(({ scenario }) => writeScenario(scenario)),
     ...Array.from({ length: 50 }, (_, seed) => writeScenario(drawScenario(seed))),

@@ -13,7 +13,7 @@ test("generated and named scenarios give the same run after being written and re
   expect(runScenario(readScenario(writeScenario(drawn))).hash).toBe(runScenario(drawn).hash);
 });
 
-test("a file may begin with a byte-order mark", () => {
+test("a scenario file may begin with a byte-order mark", () => {
   expect(readScenario('\uFEFF{"seed": 2}').seed).toBe(2);
 });
 
@@ -88,11 +88,11 @@ test.each<[string, string | RegExp]>([
     '{"clients": [{"steps": [{"at": 1, "op": "create", "path": "/a", "data": 1e15}]}]}',
     "clients.0.steps.0.data: expected 16777216 or less",
   ],
-])("%s is refused with a reason", (text, reason) => {
+])("the invalid scenario %s is refused with a reason", (text, reason) => {
   expect(() => readScenario(text)).toThrow(reason);
 });
 
-test("a scenario whose root ACL forbids creating nodes raises no false alarm", () => {
+test("a scenario whose root ACL forbids creating nodes causes no false violation", () => {
   const steps = [{ at: 500, op: "setACL", path: "/", acl: "read" }] as const;
   expect(runScenario(scenarioOf({ clients: [{ steps }, {}] })).violation).toBeUndefined();
 });

@@ -17,7 +17,7 @@ describe("faults that name a role such as leader", () => {
     expect(text).not.toContain("never triggered");
   });
 
-  test("a role can stand for several servers, and a role that no server takes is reported", () => {
+  test("one role can target several servers, and a fault whose role no server takes is reported as unused", () => {
     const text = tell({
       faults: [
         at(100, { kind: "pause", host: "follower", lasts: 10 }),
@@ -33,24 +33,24 @@ describe("faults that name a role such as leader", () => {
   test.each([
     [{ host: "server3", fact: "proposed", nth: 1 }, kill],
     [{ at: 500 }, { kind: "loseDisk", host: "leader", down: 100 }],
-  ])("at %j a fault on a role gives the same run and waivers as one on its server", (when, fault) => {
+  ])("at %j, a fault aimed at the leader gives the same run as one aimed at that server by name", (when, fault) => {
     const { report } = run({ faults: [{ when, fault }] });
     expect(report).toEqual(run({ faults: [{ when, fault: { ...fault, host: "server3" } }] }).report);
     expect(report.violation).toBeUndefined();
   });
 
-  test("a trigger that names a role is refused", () => {
+  test("a role is refused in a fault's trigger", () => {
     const faults = [{ when: { host: "leader", fact: "proposed", nth: 1 }, fault: kill }];
     expect(() => run({ faults })).toThrow("faults.0.when: a trigger names a host");
   });
 });
 
-describe("expected results", () => {
+describe("results that a scenario's steps expect", () => {
   const create = { at: 300, op: "create", path: "/a", data: "é" };
   const after = (step: object, more: object = {}): Timeline =>
     run({ clients: [{ steps: [create, { at: 400, path: "/a", ...step }] }], ...more });
 
-  test("results that are as expected pass, and are all listed", () => {
+  test("a run passes if all results are as expected, and its report lists them", () => {
     const steps = [
       { ...create, expect: "OK" },
       { ...create, expect: ["OK", "NODEEXISTS"] },
@@ -75,7 +75,7 @@ describe("expected results", () => {
       { faults: [at(399, { kind: "pause", host: "servers", lasts: 2000 })] },
       "CONNECTIONLOSS",
     ],
-  ])("%j fails the run", (step, more, what) => {
+  ])("the step %j fails the run if its result differs", (step, more, what) => {
     const { violation } = after(step, more).report;
     expect(violation).toMatchObject({ invariant: "unexpected result", what: expect.stringContaining(what) });
   });
@@ -85,18 +85,18 @@ describe("expected results", () => {
     [{ op: "exists", expect: { data: "x" } }, "expect.data: there is no such key; there are version"],
     [{ op: "exists", expect: [] }, "expected one result or more"],
     [{ op: "abandon", path: undefined, expect: "OK" }, "expect: there is no such key"],
-  ])("%j is refused", (step, complaint) => {
+  ])("the invalid expectation %j is refused", (step, complaint) => {
     expect(() => after(step)).toThrow(complaint);
   });
 
-  test("a step after the faults heal is not counted among the requests of the final checks", () => {
+  test("a step after the faults heal is shown in the timeline, not hidden among the final checks' requests", () => {
     expect(formatTimeline(after({ at: 4000, op: "exists", path: "/b" }))).toContain(
       "client1 calls exists on /b: NONODE",
     );
   });
 });
 
-test("a timeline names the values that the run changes or ignores", () => {
+test("a timeline names the scenario's values that the run overrides or ignores", () => {
   const steps = [{ at: 300, op: "create", path: "/a", ttl: 5 }];
   const clients = [{ sessionTimeout: 30_000, steps }, { sessionTimeout: 100 }];
   expect(run({ config: { commitLogCount: 3 }, clocks: [{}, {}, {}, {}], clients }).opening.slice(1)).toEqual([
@@ -108,7 +108,7 @@ test("a timeline names the values that the run changes or ignores", () => {
   ]);
 });
 
-describe("waivers", () => {
+describe("invariants that are waived because a fault destroys data", () => {
   const wipe = (host: string): object => at(600, { kind: "loseDisk", host, down: 50 });
   const create = { op: "create", path: "/controller" };
   const groups = [
@@ -137,13 +137,13 @@ describe("waivers", () => {
     expect(verdict.join()).toContain("once the faults took effect: every invariant except D9 and L2.");
   });
 
-  test("a strict run fails with what the ensemble lost, or else with what a server lost", () => {
+  test("are still checked in a strict run, which fails with the ensemble's loss, or else one server's", () => {
     expect(run({ ...twoDisksLost, strict: true }).report.violation?.invariant).toBe("D1");
     expect(run({ faults: [wipe("server1")], strict: true }).report.violation?.invariant).toBe("D3");
     expect(run({ strict: true }).verdict[0]).toMatch(/^All invariants held/);
   });
 
-  test("no waiver covers an expected result, and one that was not reached is reported", () => {
+  test("a step's expected result is still checked, and a step that never ran is reported as unchecked", () => {
     const withStep = (step: object): object => ({
       ...twoDisksLost,
       clients: twoDisksLost.clients.with(1, {
@@ -154,7 +154,7 @@ describe("waivers", () => {
     expect(tell(withStep({ at: 20_000, expect: "OK" }))).toContain('Not checked: "expect" of 1 step');
   });
 
-  test("a reused zxid is labelled with its own request", () => {
+  test("the timeline attributes a zxid that is reused after the loss to the right request", () => {
     const text = tell(twoDisksLost, true);
     expect(text.match(/client1 creates \/controller/g)).toHaveLength(1);
     expect(text).toContain("client2 creates /controller: OK, as 1:4");

@@ -10,7 +10,7 @@ const newPlanner = () => new Planner<string, FaultPoint>(new Prng(1));
 const triesOf = (planner: ReturnType<typeof newPlanner>, kind: string) =>
   Array.from({ length: 900 }, () => planner.next()!.point.kind).filter((one) => one === kind).length;
 
-test("planner: a rare kind of point is tried as often as a frequent one, and more often than a common one", () => {
+test("the fault planner tries rare kinds of injection point as often as frequent ones, and prefers new ones", () => {
   const points = [...Array.from({ length: 1000 }, () => point("ping")), point("rename")];
   const [plain, informed] = [newPlanner(), newPlanner()];
   informed.markCommon("ping");
@@ -19,7 +19,7 @@ test("planner: a rare kind of point is tried as often as a frequent one, and mor
   expect(Math.abs(triesOf(informed, "rename") - 800)).toBeLessThan(50);
 });
 
-test("planner: a derived run contributes only the kinds of point that are new", () => {
+test("the fault planner takes from a run with an added fault only the new kinds of injection point", () => {
   const planner = newPlanner();
   planner.record("first", [point("ping")]);
   planner.record("derived", [point("ping"), point("election")]);
@@ -27,7 +27,7 @@ test("planner: a derived run contributes only the kinds of point that are new", 
   expect(new Set(chosen)).toEqual(new Set(["first: ping", "derived: election"]));
 });
 
-test("planner: places no more follow-up faults than requested", () => {
+test("the fault planner injects no more follow-up faults than requested", () => {
   const planner = newPlanner();
   const counts = Array.from({ length: 20 }, () => {
     const choose = planner.follow(3);
@@ -36,13 +36,13 @@ test("planner: places no more follow-up faults than requested", () => {
   expect(Math.max(...counts)).toBe(3);
 });
 
-test("planner: places nothing at a point that allows no fault", () => {
+test("the fault planner injects nothing at a point where no fault is allowed", () => {
   const planner = newPlanner();
   planner.record("first", [{ kind: "ping", faults: [] }]);
   expect([planner.next(), planner.coverage]).toEqual([undefined, {}]);
 });
 
-test("fault-point coverage adds up, and lists the pairs that were not tried", () => {
+test("coverage of injection points adds up, and lists the pairs of point and fault that were not tried", () => {
   const sum = addCoverage({ ping: { crash: 1, pause: 0 } }, { ping: { crash: 0, pause: 2 }, sync: { crash: 0 } });
   expect(formatCoverage(sum)).toEqual([
     "fault points: tried 2 of 3 pairs of a fault and a kind of point (2 kinds seen)",

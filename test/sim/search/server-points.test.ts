@@ -28,7 +28,7 @@ const points: ServerPoint[] = [];
 record((point) => void (point.at >= 100 && points.push(point)));
 const lastOfEachKind = new Map(points.map((point) => [point.kind, point]));
 
-test("points are grouped by the server's state and the step", () => {
+test("fault injection points are grouped by the server's state and its protocol or disk step", () => {
   expect([...lastOfEachKind.keys()]).toEqual(
     expect.arrayContaining([
       "leader, sends SNAP",
@@ -40,7 +40,7 @@ test("points are grouped by the server's state and the step", () => {
   expect(points.every(({ at }) => at < SNAP.calmAt)).toBe(true);
 });
 
-test("a recorded point's trigger fires at the same time in a replay, also from a file", () => {
+test("the trigger of a recorded injection point fires at the same time in a replay, also from a file", () => {
   for (const point of lastOfEachKind.values()) {
     const placed = { when: point.trigger(), fault: { kind: "stepWall", host: "server2", by: 0 } } as const;
     const derived = readScenario(writeScenario({ ...SNAP, faults: [...SNAP.faults, placed] }));
@@ -55,7 +55,7 @@ test("a recorded point's trigger fires at the same time in a replay, also from a
   }
 });
 
-test("a fault injected during a run gives the same run as a replay with its trigger", () => {
+test("a fault injected on the fly gives the same run as a replay that schedules it by its trigger", () => {
   const fault = { kind: "crash", host: "server1", power: "nothing", seed: 0, down: 5 } as const;
   for (const [, point] of [...lastOfEachKind].filter((_, i) => i % 5 === 0)) {
     const when = point.trigger();

@@ -69,7 +69,7 @@ test("shrink: is deterministic under a limit on runs, and returns nothing for a 
   expect(shrink(scenario({}))).toBeUndefined();
 });
 
-test("shrink: every intermediate result fails from its file as reported, also for a violation in the last phase", () => {
+test("shrink: every intermediate result, saved to a file, fails as reported, even in the run's last phase", () => {
   const mutants = new Set<MutantName>(["vain-leader-insists"]);
   const found: Failure[] = [];
   const given = { ...BY_HAND.get("vain-leader-insists")!, clients: CROWDED.clients.slice(1) };
@@ -79,7 +79,7 @@ test("shrink: every intermediate result fails from its file as reported, also fo
     expect(runScenario(readScenario(writeScenario(one)), { mutants }).violation).toEqual(violation);
 });
 
-test("shrink: removes requests first, and ends without a limit", () => {
+test("shrink: removes client requests first, and terminates even with no limit on runs", () => {
   const steps = Array.from({ length: 200 }, (_, i): Step => ({ at: 100 + 10 * i, op: "create", path: `/n${i}` }));
   const needed: Step[] = [
     { at: 700, op: "addWatch", path: "/" },
@@ -134,7 +134,7 @@ test("shrink: removing a host removes its faults and steps, and renumbers the la
   ]);
 });
 
-test("shrink: proposes rounder numbers", () => {
+test("shrink: tries rounder values for a scenario's numbers", () => {
   expect(rounderThan(1887)).toEqual([1000, 2000, 1900, 1890]);
   expect(rounderThan(-34)).toEqual([-10, -30]);
   expect(rounderThan(7)).toEqual([1]);
@@ -149,7 +149,7 @@ test("writeTest: the generated test type-checks, runs, and passes without the bu
   await expect(await format(text, { ...style, parser: "typescript" })).toMatchFileSnapshot("found.test.ts");
 });
 
-test("writeTest: a scenario that fails only with some seeds is tested with several, with its settings", () => {
+test("writeTest: if a failure depends on the seed, the generated test tries several, with the same settings", () => {
   const faults = [{ when: { at: 5 }, fault: { kind: "pause", host: "server1", lasts: Infinity } }] as const;
   const slow = scenario({ faults, network: { ...CROWDED.network, latency: [20, 6000] }, config: { snapCount: 3 } });
   const text = writeTest(slow, { invariant: "D1", what: "x" }, { mutants: [], seeds: 5 });

@@ -51,7 +51,7 @@ test("a timeline shows the leader, the faults, a write's outcome and a server's 
   expect(verdict.join()).toMatch(/^All invariants held: \d+ events in 30\.\d+ s of virtual time\.$/);
 });
 
-test("the timeline of a passing run lists the waivers that applied", () => {
+test("the timeline of a passing run lists the invariants that its faults switched off", () => {
   const fault = { kind: "diskError", host: "server1", verb: "append", name: "/log.", error: "io", times: 1 } as const;
   const { verdict } = timelineOf(scenario({ faults: [{ when: { at: 300 }, fault }] }));
   expect(verdict).toEqual([
@@ -119,7 +119,7 @@ test("repeated lines are collapsed", () => {
   ]);
 });
 
-test("a transcript can be filtered by host and by time", () => {
+test("a transcript of packets can be filtered by host and by time", () => {
   const wanted = { transcript: true, packets: true, from: 400_000, until: 500_000, hosts: ["server3"] };
   const recorded = new Transcript(wanted);
   timelineOf(ALONE, { attach: (world) => recorded.attach(world) });

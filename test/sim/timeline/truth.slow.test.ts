@@ -10,7 +10,7 @@ import { formatZxid } from "../../../sim/base/names.ts";
 import type { FactListener, RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario, scenario, timelineOf } from "../../../sim/index.ts";
 
-test("every write's outcome, watch event, leader and reconfiguration is narrated as it happened", () => {
+test("a timeline states every write's outcome, watch event, leader and reconfig as it really happened", () => {
   const seen = new Set<string>();
   const property = fc.property(fc.nat(), fc.boolean(), (seed, reconfigEnabled) => {
     let run!: Parameters<NonNullable<RunOptions["attach"]>>;
@@ -71,7 +71,7 @@ test("a watch violation names the kind of watch and the reconnect", () => {
   expect(violation?.what).toMatch(/NodeChildrenChanged .*\(child watch on \/; reconnected to server2 at 2\d\d ms\)$/);
 });
 
-test("damage and its repair are narrated", () => {
+test("a timeline describes disk damage and its repair", () => {
   const { lines } = timelineOf(findScenario("damaged-server-waits-for-the-other-copy")!.scenario);
   expect(lines.map(({ text }) => text).join()).toMatch(/(server\d) is damaged and needs repair.*\1 is repaired/);
 });

@@ -85,7 +85,7 @@ test.each<[string, string, Scenario, () => unknown]>([
     interrupted,
     () => vi.spyOn(SessionTimes.prototype, "expireAt", "get").mockReturnValue(0),
   ],
-])("a library that %s violates %s", (_, invariant, given, plant) => {
+])("a client library that %s is caught by invariant %s", (_, invariant, given, plant) => {
   expect(runScenario(given).violation).toBeUndefined();
   plant();
   expect(runScenario(given).violation).toMatchObject({ invariant });
@@ -116,12 +116,12 @@ describe("one-shot and persistent watches on one path", () => {
       "a watch that waits for a connection during that removal fires before later results",
       [...at(300, create, persistent), ...at(400, { op: "reconnect" }, watchedRead, remove, write, read)],
     ],
-  ])("%s", (_, steps) => {
+  ])("the client library violates no invariant: %s", (_, steps) => {
     expect(runScenario(plan(steps, [], STANDALONE)).violation).toBeUndefined();
   });
 });
 
-test("library clients pass every phase, with steps or a recipe", () => {
+test("simulated clients that use the real client library pass all checks, running steps or a recipe", () => {
   const plays = { recipe: "lock", times: 2, holds: 50, from: 100 } as const;
   const given = scenario({
     clients: [{ steps: at(100, { op: "abandon" }, { op: "whoAmI" }) }, { plays }, { plays }].map((one) => ({
@@ -136,7 +136,7 @@ test("library clients pass every phase, with steps or a recipe", () => {
   expect(premises.get("K2")).toBeGreaterThanOrEqual(3);
 });
 
-test("timelines show a library client's requests, and its steps can expect results", () => {
+test("timelines show the requests of a client that uses the library, and its steps can expect results", () => {
   const steps: Step[] = [
     { at: 300, op: "create", path, expect: { path } },
     { at: 300, op: "removeWatches", path, type: "any", expect: "NOWATCHER" },
@@ -155,12 +155,12 @@ const INEXPRESSIBLE: readonly [Act, string][] = [
   [{ op: "multi", ops: [{ op: "create", path, stat: true }] }, "cannot ask for the stat"],
 ];
 
-test.each(INEXPRESSIBLE)("a file is refused if a library client has the step %j", (act, why) => {
+test.each(INEXPRESSIBLE)("a scenario is refused if it gives the client library the step %j", (act, why) => {
   const file = writeScenario(scenario({ clients: [{ library: true, steps: at(0, act) }] }));
   expect(() => readScenario(file)).toThrow(`clients.0.steps.0: the client library ${why}`);
 });
 
-test("a file is refused if a library client accepts read-only servers", () => {
+test("a scenario is refused if a client that uses the library accepts read-only servers", () => {
   expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
 });
 

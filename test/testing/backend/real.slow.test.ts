@@ -11,11 +11,11 @@ import { lostReplyAndCrashes } from "../../support/lost-reply-and-crashes.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
-test("a test with a lost reply and crashes passes on simulated servers", async () => {
+test("a user's test that injects a lost reply and crashes passes on simulated servers", async () => {
   await simulate({ runs: 5, faults: [] }, lostReplyAndCrashes);
 });
 
-test("a test with a lost reply and crashes passes on real servers", async () => {
+test("a user's test that injects a lost reply and crashes passes on real servers", async () => {
   await simulate({ real: "vivarium", faults: [] }, lostReplyAndCrashes);
 }, 60_000);
 
@@ -100,7 +100,7 @@ test("real servers: a fault for an unknown host fails the test", async () => {
   await expect(failed).rejects.toThrow("there is no an; there are server1, ann");
 }, 60_000);
 
-test("a new run directory removes those left by killed test processes, and no others", () => {
+test("creating a run directory removes those left by killed test processes, and no others", () => {
   const own = makeRunDirectory();
   const { pid: gone } = spawnSync(process.execPath, ["--version"]);
   const left = own.replace(`-${process.pid}-`, `-${gone}-`);
@@ -111,7 +111,7 @@ test("a new run directory removes those left by killed test processes, and no ot
   for (const directory of [own, next]) rmSync(directory, { recursive: true });
 });
 
-test("shards: a shard skips the seeds of the others", async () => {
+test("a test shard skips the seeds that belong to other shards", async () => {
   vi.stubEnv("VIVARIUM_SHARD", "2/2");
   await simulate({ real: "vivarium" }, () => expect.unreachable());
 });

@@ -5,7 +5,7 @@ import type { Environment } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
 
-test("a long crash loop keeps its fault and its first error, and the armed fault is counted", async () => {
+test("the report of a long crash loop still shows the fault behind it and the first error", async () => {
   const main = async ({ connect, sleep }: Environment) => {
     const zk = await connect();
     await sleep(1000);
@@ -23,7 +23,7 @@ test("a long crash loop keeps its fault and its first error, and the armed fault
   expect(message).not.toMatch(/IPhone|Liveness/);
 });
 
-test("console output is in the timeline, and is printed only by the runs of the search", async () => {
+test("a process's console output is in the timeline, and is not printed again by shrinking or replays", async () => {
   const printed: unknown[] = [];
   const { log } = console;
   console.log = (text) => void printed.push(text);

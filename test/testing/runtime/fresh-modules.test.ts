@@ -19,7 +19,7 @@ function write(name: string, text: string) {
 }
 const pool = write("pool.cjs", "let client; exports.shared = (connect) => (client ??= connect());");
 
-test("ESM, CommonJS and TypeScript have Node's semantics and fresh state, dependencies included", async () => {
+test("each simulated process loads ESM, CommonJS and TypeScript as Node does, with fresh module state", async () => {
   write("node_modules/counter/package.json", '{ "type": "module", "exports": { "import": "./index.js" } }');
   write(
     "node_modules/counter/index.js",
@@ -62,7 +62,7 @@ test("ESM, CommonJS and TypeScript have Node's semantics and fresh state, depend
   });
 });
 
-test("a function gets fresh modules from load, or from require with freshModules", () =>
+test("a process given as a function gets fresh modules from load(), or from require with freshModules", () =>
   simulate({ ...ONCE, runs: 2 }, (world) => {
     for (const name of ["ann", "bob"]) {
       world.process(
@@ -93,7 +93,7 @@ test.each([
   ["line.ts", "type A = 1;\n\n// comment\nexport default () => {\n  null.x;\n};", /line\.ts:5:/],
   ["syntax.js", "\nconst = 1", /syntax\.js:2/],
   ["missing.mjs", 'import "HERE/nowhere.js"', /Cannot find module .*nowhere/],
-])("the failure of %s names its cause", async (name, source, expected) => {
+])("a process whose script %s fails is reported with the cause", async (name, source, expected) => {
   const { message, cause } = await failureOf(
     simulate({ ...ONCE, faultPeriod: 10, doneWithin: 10 }, (world) => world.process("ann", write(name, source))),
   );

@@ -9,7 +9,7 @@ import type { World } from "../../../testing/index.ts";
 import { simulate } from "../../../testing/index.ts";
 import { failureOf, ONCE } from "../failure.ts";
 
-test("requests, pings and timeouts use virtual time, and a crash closes the session", () =>
+test("HTTP/2 requests, pings and timeouts use virtual time, and a crash closes the HTTP/2 session", () =>
   simulate({ ...ONCE, strict: true, faultPeriod: 1000 }, async (world) => {
     const api = () =>
       http2.createServer((request, response) => void (request.url === "/" && request.pipe(response))).listen(80);
@@ -26,7 +26,7 @@ test("requests, pings and timeouts use virtual time, and a crash closes the sess
     await new Promise((resolve) => session.once("close", resolve));
   }));
 
-test("HTTP/2 over TLS is refused", async () => {
+test("HTTP/2 over TLS is refused in a simulation", async () => {
   const { message } = await failureOf(simulate(ONCE, () => http2.connect("https://server1")));
   expect(message).toContain("HTTP/2 over TLS, which is not simulated");
 });

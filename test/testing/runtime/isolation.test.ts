@@ -20,7 +20,7 @@ const warningsOf = async (body: (world: World) => unknown, runs = 1) =>
   (await simulate({ ...ONCE, servers: 1, runs }, body)).warnings.join("\n");
 const ann = (main: Main) => (world: World) => void world.process("ann", main);
 
-test("a directory is empty in each run, survives restarts, and is removed", async () => {
+test("a process's directory is empty in each run, survives restarts, and is removed afterwards", async () => {
   const directories: string[] = [];
   const warnings = await warningsOf(async (world) => {
     const directory = world.directory("../ann");
@@ -34,7 +34,7 @@ test("a directory is empty in each run, survives restarts, and is removed", asyn
   expect([warnings, directories.map((directory) => fs.existsSync(directory))]).toEqual(["", [false, false]]);
 });
 
-test("a run that reads an earlier run's file gets a warning with the line; log files and files it wrote first do not", async () => {
+test("reading an earlier run's file gets a warning with the line, except logs and rewritten files", async () => {
   const file = (name: string) => path.join(folder, name);
   const marker = () => fs.existsSync(file("migrated")) || fs.writeFileSync(file("migrated"), "");
   expect(await warningsOf(ann(marker), 2)).toMatch(
@@ -99,7 +99,7 @@ test("a file that the test body resets is not reported as left over from an earl
   expect(await warningsOf(body, 2)).toBe("");
 });
 
-test("under vitest, file calls at a module's top level are checked too, and strict applies in a shard", async () => {
+test("a module's top-level read of an earlier run's file fails a strict test, also in a shard", async () => {
   const [module, marker] = [path.join(folder, "top.mjs"), JSON.stringify(path.join(folder, "top"))];
   fs.writeFileSync(module, `import fs from "node:fs"; if (!fs.existsSync(${marker})) fs.writeFileSync(${marker}, "");`);
   vi.stubEnv("VIVARIUM_SHARD", "1/2");
@@ -128,7 +128,7 @@ test.each(["crash", "pause"] as const)("a process changes no file after a %s", (
 test.each([
   ["down", (world: World) => world.crash("bob", 2000)],
   ["paused", (world: World) => world.pause("bob", 2000)],
-])("a shared promise that resumes a process while it is %s is reported", async (state, stop) => {
+])("a process that a shared promise resumes while it is %s is reported", async (state, stop) => {
   const body =
     (
       wait: (
@@ -167,7 +167,7 @@ test.each([
   expect(Math.min(...wentOnAt)).toBeGreaterThan(2000);
 });
 
-test("state that outlives a run is noticed when the first seed is repeated", async () => {
+test("state that leaks from one run to the next is detected when the first seed is repeated", async () => {
   let isInitialized = false;
   const main = async ({ connect }: Environment) => {
     if (!isInitialized) await (await connect()).create("/schema");
@@ -185,7 +185,7 @@ test("a timer left by an earlier run is reported", async () => {
   );
 });
 
-test("process.exitCode belongs to the process", async () => {
+test("process.exitCode is separate for each simulated process, and leaves the real one unchanged", async () => {
   const before = process.exitCode;
   const main = async ({ run }: Environment) => {
     expect(process.exitCode).toBeUndefined();
@@ -202,7 +202,7 @@ test("process.exitCode belongs to the process", async () => {
   expect(process.exitCode).toBe(before);
 });
 
-test("the named imports of node:process belong to the process", async () => {
+test("the named imports of node:process refer to the simulated process, not the real one", async () => {
   const { env, argv } = await import("node:process");
   await simulate(ONCE, async (world) => {
     const { done } = world.process("ann", () => [{ ...env }["ZONE"], argv.slice(2)], {
@@ -235,6 +235,6 @@ test("each process has its own undici, whose global dispatcher applies to fetch"
     });
   }));
 
-test("patching fails with an error if Node lacks an expected internal function", () => {
+test("installing the simulated runtime fails with an error if Node lacks an expected internal function", () => {
   expect(() => wrap({}, "_storeHeader", () => {})).toThrow(/does not support Node v\d+.*_storeHeader/);
 });

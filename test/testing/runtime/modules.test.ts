@@ -307,7 +307,7 @@ test("timers: refresh() does not revive a cleared timer, and a NaN delay is trea
   });
 });
 
-test("an interval may clear itself, and the clocks agree", async () => {
+test("a setInterval callback may clear its own timer, and the simulated clocks agree with each other", async () => {
   await simulate(FEW, async (world) => {
     let fired = 0;
     setInterval(function (this: NodeJS.Timeout) {
@@ -322,7 +322,7 @@ test("an interval may clear itself, and the clocks agree", async () => {
   expect(new Date().constructor).toBe(Date);
 });
 
-test("dns: hosts have A records with every resolver, and no other records", async () => {
+test("dns: simulated hosts have A records with every resolver, and no other records", async () => {
   await simulate(FEW, async () => {
     const { Resolver, resolve, resolveSrv } = dns.promises;
     expect(await resolve("server1")).toEqual(["10.0.0.1"]);

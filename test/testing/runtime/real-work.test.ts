@@ -5,14 +5,14 @@ import { failureOf, ONCE } from "../failure.ts";
 
 const early = vi.hoisted(() => ({ setTimeout }));
 
-test("a test that passes still warns about a real timer", async () => {
+test("a test that starts a real, unsimulated timer gets a warning even if it passes", async () => {
   const run = simulate({ ...ONCE, strict: true }, (world) => {
     world.process("ann", () => void early.setTimeout(() => {}, 60_000).unref());
   });
   expect((await failureOf(run)).message).toMatch(/^no warnings: ann uses a real timer at .*real-work\.test\.ts:\d+/);
 });
 
-test("a hang on a real timer reports the line that started it", async () => {
+test("a hang on a real, unsimulated timer reports the line that started the timer", async () => {
   const run = simulate({ ...ONCE, doneWithin: 10 }, (world) => {
     world.process("ann", () => new Promise((resolve) => void early.setTimeout(resolve, 60_000).unref()));
   });

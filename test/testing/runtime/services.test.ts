@@ -53,7 +53,7 @@ test("a loopback port is private to its process, and cannot be bound twice", () 
     await once(server.close(), "close");
   }));
 
-test("TCP has half-close and backpressure", () =>
+test("simulated TCP supports half-close and backpressure", () =>
   simulate(TWICE, async (world) => {
     const echo = (socket: net.Socket) => void setTimeout(() => socket.pipe(socket), 50);
     await world.process("echo", () => net.createServer({ allowHalfOpen: true }, echo).listen(7)).done;
@@ -84,7 +84,7 @@ test("fetch supports bodies, redirects and gzip, and is affected by faults", () 
     expect(await get("http://api/")).toBe("");
   }));
 
-test("a multipart body has the same bytes for the same seed", async () => {
+test("a multipart HTTP body, boundary included, has the same bytes for the same seed", async () => {
   const upload = async (world: World) => {
     await serve(world, "api", (request, response) =>
       request.pipe(response.setHeader("content-type", request.headers["content-type"]!)),
@@ -96,7 +96,7 @@ test("a multipart body has the same bytes for the same seed", async () => {
   expect((await simulate(TWICE, upload)).hash).toBe((await simulate(TWICE, upload)).hash);
 });
 
-test("SIGTERM lets a service finish its requests, and kills one without a listener", () =>
+test("SIGTERM lets a service with a handler finish its requests, and kills one without a handler", () =>
   simulate(TWICE, async (world) => {
     const api = world.process("api", ({ run }) => {
       const server = http.createServer(
@@ -114,7 +114,7 @@ test("SIGTERM lets a service finish its requests, and kills one without a listen
     await expect(get("http://plain/")).rejects.toThrow("fetch failed");
   }));
 
-test("what a process writes just before it exits arrives", () =>
+test("bytes that a process writes just before it exits still reach the peer", () =>
   simulate(TWICE, async (world) => {
     await serve(world, "api", (_, response) => {
       response.end("bye");
@@ -157,7 +157,7 @@ test("files, zlib, crypto and import() take no virtual time, and finish in call 
     while (world.now === began) await fs.promises.access(file);
   }));
 
-test("an attempt to leave the simulation fails the test, even if the error is caught", async () => {
+test("an attempt to reach the real system from a simulation fails the test, even if it is caught", async () => {
   let connections = 0;
   const server = net.createServer(() => connections++).listen(0, "127.0.0.1");
   const udp = dgram.createSocket("udp4").bind(0, "127.0.0.1");

@@ -41,7 +41,7 @@ function unfenced(world: World) {
   for (const name of ["ann", "bob"]) world.process(name, main, DAEMON);
 }
 
-test("an unfenced leader is paused between two HTTP calls, and the saved run replays", async () => {
+test("the search catches an unfenced leader by pausing it between two HTTP calls, and the run replays", async () => {
   const found = (await simulate(DEFAULTS, unfenced).catch((error: unknown) => error)) as SimulationError;
   expect(found.violation.property).toBe("unique numbers");
   expect(fs.readFileSync(found.file!, "utf8")).toMatch(/"passes":"[^"]*(GET|POST) \//);
@@ -50,7 +50,7 @@ test("an unfenced leader is paused between two HTTP calls, and the saved run rep
   await failureOf(Promise.reject(found));
 });
 
-test("a SIGTERM handler that releases its lock before it drains is found", async () => {
+test("the search catches a SIGTERM handler that releases its lock before its work has finished", async () => {
   const run = simulate(DEFAULTS, (world) => {
     const work = exclusive(world, "the work");
     const main = async ({ connect, sleep }: Environment) => {
@@ -72,7 +72,7 @@ test("a SIGTERM handler that releases its lock before it drains is found", async
   expect(await messageOf(run)).toMatch(/both in.*is asked to stop/s);
 });
 
-test("after a generated SIGTERM a process restarts, however it ends, and is killed if it does not", async () => {
+test("after an injected SIGTERM a process is restarted, however it exits, and killed if it does not exit", async () => {
   const handlers = { exits: () => process.exit(3), ignores: () => {} };
   const stopped = new Set<string>();
   await simulate({ runs: 10, faults: ["stop", "crash"] }, (world) => {
@@ -90,13 +90,13 @@ test("after a generated SIGTERM a process restarts, however it ends, and is kill
   expect(stopped.size).toBe(2);
 });
 
-test("if faults allows stop but not crash, no process gets SIGTERM", async () => {
+test("if the option faults allows stop but not crash, no process gets SIGTERM", async () => {
   const main = ({ run, sleep }: Environment) => (assert.equal(run, 1), sleep(2000));
   const { faultsByKind } = await simulate({ runs: 10, faults: ["stop"] }, (world) => world.process("ann", main));
   expect(Object.keys(faultsByKind)).toEqual(["stop"]);
 });
 
-test("an empty container is removed, unless the test sets the interval or writes its faults", async () => {
+test("empty containers are removed early, unless the test sets containerCheckInterval or its own faults", async () => {
   const body = (world: World) => {
     const main = async ({ connect, sleep }: Environment) => {
       const zk = await connect({ retry: true });
@@ -113,7 +113,7 @@ test("an empty container is removed, unless the test sets the interval or writes
   await simulate(ONCE, body);
 });
 
-test("all servers are down for longer than a session in some run", async () => {
+test("some generated run takes all servers down for longer than a session timeout", async () => {
   let longest = 0;
   await simulate({ runs: 13, faults: ["crash"] }, async (world) => {
     world.process("ann", ({ connect }) => connect(), DAEMON);
@@ -125,7 +125,7 @@ test("all servers are down for longer than a session in some run", async () => {
   expect(longest).toBeGreaterThan(2000);
 });
 
-test("a process that starts late still gets faults, and one that starts after the fault period gets a warning", async () => {
+test("a process that starts late still gets faults, and one that starts after all faults gets a warning", async () => {
   const startAt = (time: number) =>
     simulate({ ...DEFAULTS, runs: 20, faults: ["cut"], strict: true }, async (world) => {
       world.process("ann", () => {});
@@ -151,7 +151,7 @@ function saver(world: World, isAtomic: boolean) {
   world.process("ann", main, { restartAfter: 100 });
 }
 
-test("an exhaustive search tries every fault at every point, file calls included", async () => {
+test("an exhaustive search tries every fault at every injection point, file calls included", async () => {
   expect(await messageOf(simulate({ ...DEFAULTS, exhaustive: true }, (world) => saver(world, false)))).toContain(
     "the total is lost",
   );
@@ -159,7 +159,7 @@ test("an exhaustive search tries every fault at every point, file calls included
   expect(faultPoints).toEqual({ seen: runs - 1, tried: runs - 1, untried: [] });
 });
 
-test("an exhaustive search also crashes inside writeFile", async () => {
+test("an exhaustive search also injects crashes in the middle of writeFile()", async () => {
   const run = simulate({ ...DEFAULTS, exhaustive: true, faults: ["crash"] }, (world) => {
     const file = path.join(world.directory("ann"), "state.json");
     fs.writeFileSync(file, "{}");
@@ -168,13 +168,13 @@ test("an exhaustive search also crashes inside writeFile", async () => {
   expect(await messageOf(run)).toMatch(/^ann fails: SyntaxError.*ends inside writeFileSync/s);
 });
 
-test("a short process gets every fault at every point, including its last point", async () => {
+test("a short-lived process gets every fault at every injection point, including its last one", async () => {
   const main = async ({ connect }: Environment) => (await connect({ retry: true })).exists("/");
   const { faultPoints } = await simulate({ runs: 20 }, (world) => world.process("ann", main, { restartAfter: 100 }));
   expect(faultPoints.untried.filter((pair) => pair.includes("exists"))).toEqual([]);
 });
 
-test("runs limits an exhaustive search, which then reports the untried faults", async () => {
+test("the option runs limits an exhaustive search, which then reports the untried faults", async () => {
   vi.spyOn(console, "warn").mockReturnValue();
   const { runs, faultPoints, warnings } = await simulate({ exhaustive: true, runs: 4 }, (world) => saver(world, true));
   expect([runs, faultPoints.tried]).toEqual([4, 3]);
@@ -183,7 +183,7 @@ test("runs limits an exhaustive search, which then reports the untried faults", 
   await expect(simulate({ exhaustive: true, faults: [] }, () => {})).rejects.toThrow("exhaustive generates the faults");
 });
 
-test("the body runs as often as the test says, and only the last run repeats a seed", async () => {
+test("simulate() runs the body exactly `runs` times, and only the last run repeats a seed", async () => {
   const seedsOf = async (options: object) => {
     const seeds: number[] = [];
     const { runs } = await simulate({ servers: 1, ...options }, ({ seed }) => void seeds.push(seed));
@@ -197,7 +197,7 @@ test("the body runs as often as the test says, and only the last run repeats a s
   expect(await seedsOf({ runs: 8 })).toBe("2,5,8");
 });
 
-test("a fault can be armed at a point by hand", () =>
+test("world.arm() can inject a fault at a named injection point, such as the reply to a create", () =>
   simulate({ ...ONCE, servers: 1 }, (world) => {
     world.arm(
       { process: "ann", nth: 2, passes: "reply to create /job-*" },
@@ -211,7 +211,7 @@ test("a fault can be armed at a point by hand", () =>
     });
   }));
 
-test("the names of kinds of fault point omit ids", () => {
+test("kinds of fault injection point are named without ids, so that similar points group together", () => {
   expect(kindOfText("create /a/_c_0b7e5f6a-1c2d-4e3f-8a9b-0c1d2e3f4a5b-lock-0000000012")).toBe("create /a/_c_*-lock-*");
   expect(kindOfText("GET /feed/deadbeef01/facade")).toBe("GET /feed/*/facade");
 });

@@ -38,13 +38,13 @@ test.each<[string, MutantName, string]>([
   ["H1", "other-history-deleted", "new-members-start-first"],
   ["H2", "other-history-mixed", "old-member-meets-new-ensemble"],
   ["H3", "copied-config-counts", "clone-of-a-reconfigured-ensemble"],
-])("%s: fails with the planted bug %s", (invariant, mutant, name) => {
+])("invariant %s on operator procedures catches the planted bug %s", (invariant, mutant, name) => {
   const { scenario: named } = findScenario(name)!;
   expect(runScenario(named).violation).toBeUndefined();
   expect(runScenario(named, { mutants: new Set([mutant]) }).violation?.invariant).toBe(invariant);
 });
 
-test("H3: fails if the source loses its leader without a fault", () => {
+test("the checkers report an ensemble that loses its leader, without a fault, while its clone runs (H3)", () => {
   const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
   ensemble.start();
   ensemble.settle(1000);
@@ -63,7 +63,7 @@ test("H3: fails if the source loses its leader without a fault", () => {
   expect(found[0]).toBe("server3 leaves its role while a clone runs");
 });
 
-test.each(["all", "best"] as const)("H4: fails if the writes that keeps=%s requires are not served", (keeps) => {
+test.each(["all", "best"] as const)("lost writes that keeps=%s requires are reported (H4)", (keeps) => {
   const [old, others] = [ALL.slice(0, 1), ALL.slice(1)];
   const lossy = after(
     { op: "stop", servers: old },
@@ -75,7 +75,7 @@ test.each(["all", "best"] as const)("H4: fails if the writes that keeps=%s requi
   expect(runScenario(lossy).violation).toMatchObject({ invariant: "H4", what: expect.stringContaining("/n1") });
 });
 
-test("H5: fails if a quorum has lost data and the operator does not run accept-loss", () => {
+test("a procedure fails if a quorum has lost its data and the operator does not run accept-loss (H5)", () => {
   const lost = [...emptied(["server2"]), { op: "awaitLeader", servers: ALL } as const];
   expect(runScenario(after(...lost)).violation).toBeUndefined();
   const damaged = (["stop", "damage", "start"] as const).map((op) => ({ op, servers: ALL.slice(1) }));
@@ -85,7 +85,7 @@ test("H5: fails if a quorum has lost data and the operator does not run accept-l
   expect(runScenario(after(...damaged, { op: "awaitLeader", servers: ALL })).violation?.invariant).toBe("H5");
 });
 
-test("H5: fails if servers that should wait have a leader", () => {
+test("a procedure fails if servers that should wait for the operator elect a leader (H5)", () => {
   expect(runScenario(after({ op: "awaitReason", servers: ALL })).violation?.invariant).toBe("H5");
 });
 
@@ -94,7 +94,7 @@ test.each([
   ["0", ["H6"]],
   ["100000003", []],
   ["200000000", []],
-])("H6: setting snapshot.%s aside violates %j", (zxid, expected) => {
+])("needless archiving of data is reported: moving snapshot.%s away violates %j", (zxid, expected) => {
   const checker = new SetAside();
   const [name, otherName] = [`data/version-2/snapshot.${zxid}`, `data/set-aside.7/version-2/snapshot.${zxid}`];
   checker.did("server1", { verb: "rename", op: 1 as DiskOp, name, otherName, offset: 0, length: 0, bytes: undefined });
@@ -103,7 +103,7 @@ test.each([
   expect(found).toEqual(expected);
 });
 
-test("a failure shrinks to its steps, is read back from its file, and its timeline has the operator's steps", () => {
+test("a failing procedure shrinks to the needed operator steps, and its file and timeline keep them", () => {
   const mutants = new Set(["other-history-deleted"] as const);
   const { scenario: named } = findScenario("new-members-start-first")!;
   const faults = [{ when: { at: 1 }, fault: { kind: "pause", host: "server1", lasts: 5 } }] as const;
@@ -117,6 +117,6 @@ test.each<[ProcedureStep, string]>([
   [{ op: "restore", servers: ["server1"], part: "snapshot" }, "there is no backup of server1"],
   [{ op: "start", servers: ["server4"] }, "there is no server4"],
   [{ op: "reconfig", servers: ALL }, "needs the settings reconfigEnabled and skipAcl"],
-])("a file with the step %j is refused", (step, complaint) => {
+])("a scenario file with the invalid operator step %j is refused", (step, complaint) => {
   expect(() => readScenario(writeScenario(after(step)))).toThrow(complaint);
 });

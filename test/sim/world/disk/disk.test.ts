@@ -113,7 +113,7 @@ test("crash: writes that reached the kernel survive, and pending operations are 
   expect(bench.losePower("nothing")).toEqual({});
 });
 
-test("power loss: prefix keeps the first unsynced bytes, and suffix keeps the last ones after zeros", () => {
+test("power loss: mode prefix keeps the first unsynced bytes, and mode suffix the last ones, after zeros", () => {
   const whole = "0123456789abcdefghij";
   const prefixes = new Set<string>();
   const suffixes = new Set<string>();
@@ -139,7 +139,7 @@ test("power loss: prefix keeps the first unsynced bytes, and suffix keeps the la
   expect(suffixes.size).toBeGreaterThan(12);
 });
 
-test("power loss: sectors keeps or loses each sector as a whole", () => {
+test("power loss: mode sectors keeps or loses each sector as a whole", () => {
   const sector = (letter: string): string => letter.repeat(512);
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
@@ -194,7 +194,7 @@ test("a full disk writes what fits, fails the next sync, and drops appends until
   expect(bench.content()).toEqual({ [A]: "12345678xy" });
 });
 
-test("appends requested before the actor learns of a failure are dropped, and their sync fails", () => {
+test("appends requested before the process learns of a disk failure are dropped, and their sync fails", () => {
   const bench = new Bench();
   bench.disk.fail({ verb: "append", name: "", error: "io", times: 1 });
   bench.append(A, "first").ask("sync", A).append(A, "second").ask("sync", A).settle();
@@ -205,7 +205,7 @@ test("appends requested before the actor learns of a failure are dropped, and th
   expect(bench.content()).toEqual({ [A]: "third" });
 });
 
-test("a failure counts as known only when a busy host handles it", () => {
+test("after a disk failure, appends are dropped until a busy process has actually handled the error", () => {
   const bench = new Bench();
   bench.disk.fail({ verb: "append", name: "a", error: "io", times: 1 });
   bench.late = [];
@@ -253,7 +253,7 @@ test("a fault can fail any disk operation, selected by its kind and file name", 
   }
 });
 
-test("a crash can fall between any two disk operations", () => {
+test("a crash can be injected between any two disk operations", () => {
   const seen = new Set<string>();
   for (let steps = 0; steps < 12; steps++) {
     const bench = new Bench()
@@ -269,7 +269,7 @@ test("a crash can fall between any two disk operations", () => {
   expect(seen.size).toBe(5);
 });
 
-test("rot changes a durable byte", () => {
+test("the bit rot fault changes a byte that is already durable", () => {
   const bench = new Bench().append(A, "abc").ask("sync", A).ask("syncDirectory", DIRECTORY).settle();
   expect(bench.disk.file(A)!.rot(1, 0x20)).toBe(true);
   expect(bench.content()).toEqual({ [A]: "aBc" });

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Clock, STEADY_CLOCK } from "../../../../sim/world/host/clock.ts";
 
-test("whenMonotonic gives the first time at which the clock shows the deadline, for any drift", () => {
+test("whenMonotonic() gives the first virtual time at which a drifting clock reaches a deadline", () => {
   const drifts = fc.integer({ min: -500_000, max: 500_000 });
   fc.assert(
     fc.property(drifts, fc.integer({ min: 1001, max: 10_000_000 }), (drift, deadline) => {

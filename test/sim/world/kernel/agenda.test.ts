@@ -19,7 +19,7 @@ test("events run in order of time, and in order of scheduling at equal times", (
   );
 });
 
-test("an event scheduled during another runs in order, and never in the past", () => {
+test("an event scheduled by another event runs in time order, and never in the past", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(9), fc.nat(3)), { minLength: 1, maxLength: 60 }), (steps) => {
       const agenda = new Agenda();
@@ -44,7 +44,7 @@ test("an event scheduled during another runs in order, and never in the past", (
   );
 });
 
-test("virtual time is that of the current event, and cannot skip the next one", () => {
+test("virtual time equals the time of the current event, and cannot be advanced past the next event", () => {
   const agenda = new Agenda();
   agenda.schedule(100, { happen() {} }, 0);
   agenda.idleUntil(60);

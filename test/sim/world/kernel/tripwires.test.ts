@@ -18,13 +18,13 @@ test.each([
   ["setImmediate", () => setImmediate(() => {})],
   ["queueMicrotask", () => queueMicrotask(() => {})],
   ["performance.now", () => performance.now()],
-] as [string, () => unknown][])("%s within a handler ends the run and is named", (name, culprit) => {
+] as [string, () => unknown][])("calling the real %s in a simulated server fails the run by name", (name, culprit) => {
   const run = (): void => runOnce(() => void culprit());
   expect(run).toThrow(TripwireError);
   expect(run).toThrow(`onStarted of server used ${name}:`);
 });
 
-test("tripwires: a use of the real clock is reported even if the handler catches the error", () => {
+test("a simulated server's use of the real clock is reported even if its code catches the error", () => {
   const run = (): void =>
     runOnce(() => {
       try {
@@ -36,7 +36,7 @@ test("tripwires: a use of the real clock is reported even if the handler catches
   expect(run).toThrow("onStarted of server used Math.random");
 });
 
-test("tripwires: a handler may compute with given dates", () => {
+test("a simulated server may use Date with explicit arguments, which does not read the real clock", () => {
   let seen = "";
   runOnce(() => void (seen = new Date(86_400_000).toISOString() + String(new Date(0) instanceof Date)));
   expect(seen).toBe("1970-01-02T00:00:00.000Ztrue");
@@ -50,7 +50,7 @@ function ambient(): unknown[] {
   );
 }
 
-test("tripwires: globals work normally outside handlers, and are restored after a run", () => {
+test("the guarded globals, such as Date, work outside simulated code, and are restored after a run", () => {
   const before = ambient();
   const world = new Simulator({ seed: 1 });
   world.addHost({ name: "server", boot: () => idle }).start();
