@@ -193,7 +193,7 @@ test("no test is skipped or exclusive, and no file has a FIXME", () => {
   expect(wrong).toEqual([]);
 });
 
-test("modules have named exports only, no enums, and no cycles of barrels", () => {
+test("modules have only named exports, no enums, and no import cycles between index files", () => {
   const wrong: string[] = [];
   for (const file of SOURCES) {
     const text = withoutComments(read(file));

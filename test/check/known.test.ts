@@ -117,7 +117,7 @@ None of these concurrent operations makes it possible:
   );
 });
 
-test("verifyOrder rejects an order that breaks real time or the model, or has two writes at one position", () => {
+test("verifyOrder() rejects an order that breaks real time or the model, or has two writes at one position", () => {
   const [write, read] = drawn(`
     ann 0-1 write 1
     bob 2-3 read  1`);
@@ -154,7 +154,7 @@ test("verifyOrder accepts a read at the same position as the write that it saw, 
   expect(verifyOrder({ operations }, register).kind).toBe("linearizable");
 });
 
-test("verifyOrder requires a position for every answered operation, and treats unanswered ones as optional", () => {
+test("verifyOrder() requires a position for every answered operation, but not for unanswered ones", () => {
   const [write, read] = drawn(`
     ann 0-  write 1
     bob 2-3 read  null`);
@@ -164,7 +164,7 @@ test("verifyOrder requires a position for every answered operation, and treats u
   );
 });
 
-test("verifyOrder places an unanswered write at most once, and only after its call", () => {
+test("verifyOrder() lets an unanswered write take effect at most once, and only after its call", () => {
   const judge = (text: string): string => {
     const operations = drawn(text).map((one, order) => (one.returned === Infinity ? one : { ...one, order }));
     const verdict = verifyOrder({ operations }, register);

@@ -79,7 +79,7 @@ test("a violation in one independent part of a history is found although another
   expect(verdict).toMatchObject({ kind: "violation", operation: easy });
 });
 
-test("identical writes of unknown outcome do not blow up the search", () => {
+test("many identical writes of unknown outcome do not make the search take exponential time", () => {
   const silent = Array.from({ length: 200 }, (_, i) => write(i % 2, i, Infinity));
   const reads = Array.from({ length: 200 }, (_, i) => {
     return { process: "bob", called: 200 + 2 * i, returned: 201 + 2 * i, input: { f: "read" } as const, output: i % 2 };

@@ -158,7 +158,7 @@ test("stopping a server that still waits for its port does not stop the others",
   expect([await run.ended, run.err]).toEqual([0, ""]);
 });
 
-test("the ensemble keeps running when its output is no longer read", async () => {
+test("vivarium ensemble keeps running when its output is no longer read", async () => {
   const run = start("--base-port", "0", "--data-dir", fresh());
   const hosts = await until("a greeting", () => run.hosts);
   run.child.stdout!.destroy();

@@ -34,7 +34,7 @@ test("scenarios --json: lists the same scenarios", () => {
   expect(listed.map(({ name }) => name)).toEqual(SCENARIOS.map(({ scenario }) => scenario.name));
 });
 
-test("scenarios NAME: prints the scenario as a file", () => {
+test("scenarios NAME: prints that scenario in the scenario file format", () => {
   expect(run("two-leaders")).toBe(0);
   expect(readScenario(out)).toEqual(findScenario("two-leaders")!.scenario);
 });

@@ -17,7 +17,7 @@ function heard({ stdout }: ChildProcessWithoutNullStreams, text: string): Promis
   });
 }
 
-test("a server that still waits for its port can be stopped", { timeout: 30_000 }, async () => {
+test("a server that is still waiting for its busy port can be stopped", { timeout: 30_000 }, async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "vivarium-serve-"));
   const holder = net.createServer().listen(0, "127.0.0.1");
   await new Promise((resolve) => holder.once("listening", resolve));

@@ -83,7 +83,7 @@ test("outbox: an event handler's I/O is emitted in order after it returns, and i
   ]);
 });
 
-test("outbox: sent bytes are copied, and adjacent sends are merged into one effect", () => {
+test("outbox: sent bytes are copied, and adjacent sends on a connection are merged into one write", () => {
   const scratch = bytes("abc");
   const conn = 1 as ConnId;
   const lines = event(create(), (cx) => {
@@ -134,7 +134,7 @@ test("outbox: none of the buffered I/O of a discarded event is emitted", () => {
   expect(event(outbox, (cx) => cx.send(1 as ConnId, bytes("next")))).toEqual(["send 1 next"]);
 });
 
-test("outbox: nested events, time going backwards and reuse of a context are rejected", () => {
+test("outbox: nested events, time going backwards and use of the outbox after its event are rejected", () => {
   const outbox = create();
   expect(() => outbox.close(1 as ConnId)).toThrow("one event only");
   outbox.begin(5, 5);

@@ -117,7 +117,7 @@ test("persistent and one-shot watches of one client on one path all fire for eve
   await zk.close();
 });
 
-test("a recursive watch misses nothing while another watch of its path is removed and a read is in flight", async () => {
+test("a recursive watch misses no event while another watch of its path is removed during a read", async () => {
   const zk = await connect(server.address);
   const heard: string[] = [];
   const removed = (): void => {};

@@ -188,7 +188,7 @@ test("our members and Curator's pass one double barrier together", { timeout: TI
   }, "before");
 });
 
-test("our counter and Curator's add to the same value", { timeout: TIMEOUT }, async () => {
+test("our counter and Curator's both add to one shared value", { timeout: TIMEOUT }, async () => {
   const counter = new Counter(zk, "/counter");
   const sums: number[] = [];
   await rounds(async () => {

@@ -20,7 +20,7 @@ const PARTS = [
 
 const server = new ServerFixture();
 
-test("every operation of the Java client works", async () => {
+test("every operation of the Java client works against Vivarium's server", async () => {
   const { code, output } = await runJava(await compileJava("JavaClient"), "JavaClient", [server.address]);
   expect(output.match(/^ok .*/gm), output).toEqual(PARTS.map((part) => `ok ${part}`));
   expect(code, output).toBe(0);

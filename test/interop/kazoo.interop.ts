@@ -19,7 +19,7 @@ const PARTS = [
 
 const server = new ServerFixture();
 
-test("kazoo's API and recipes work", async () => {
+test("kazoo's API and recipes work against Vivarium's server", async () => {
   const script = repositoryPath("test/interop/clients/recipes.py");
   // Debian's Python, which has Debian's kazoo.
   const { code, output } = await run("/usr/bin/python3", [script, server.address], { timeout: 180_000 });

@@ -139,7 +139,7 @@ describe("starting an ensemble from a backup", () => {
     expectNothingSetAside(members);
   });
 
-  test("a downloaded snapshot is served under the name of its last_zxid", async () => {
+  test("a downloaded snapshot, saved under the name of its last_zxid, starts an ensemble with its data", async () => {
     const port = await freePort();
     const admin = { "admin.enableServer": true, "admin.serverAddress": "127.0.0.1", "admin.serverPort": port };
     const source = await Deployment.prepare(["vivarium"], admin);
@@ -395,7 +395,7 @@ describe("recovering after a quorum lost its data", () => {
     expectNothingSetAside(site.members);
   });
 
-  test("with recoverFromBestCopy, the survivor's data is served once every voter runs", async () => {
+  test("with recoverFromBestCopy, the surviving member's data is served once every voter is running", async () => {
     const site = await withOneSurvivor({ recoverFromBestCopy: true });
     const [one, two, three] = site.members;
     await site.start(two);
@@ -417,7 +417,7 @@ describe("recovering after a quorum lost its data", () => {
     await site.expectServed([one, four, five], { kept: 20 });
   });
 
-  test("the survivor serves alone when its files list no other member", async () => {
+  test("the surviving member serves alone once its configuration lists no other member", async () => {
     const site = await running(RECONFIG);
     const [one] = site.members;
     await stop(...site.members);

@@ -11,7 +11,7 @@ import { ROOT } from "../support/project.ts";
 
 const eventually = <T>(read: () => T) => expect.poll(read, { timeout: 30_000 });
 
-test("the status page shows members, lag, sessions and load, follows failures, and has no node data", async () => {
+test("the status page shows members, lag, sessions and load, reflects failures, and leaks no znode data", async () => {
   const browser = await launchBrowser();
   const data = mkdtempSync(path.join(tmpdir(), "vivarium-status-"));
   const args = ["ensemble", "--base-port", "0", "--data-dir", data, "--set", "syncLimit=100"];

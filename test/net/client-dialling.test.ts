@@ -111,7 +111,7 @@ test("with several names that have several addresses each, every address is trie
   await Promise.all(Array.from({ length: 8 }, () => client(hosts, { lookup })));
 });
 
-test("a client on a read-only server finds the read-write server behind the same name", async () => {
+test("a client on a read-only server finds a read-write server behind the same DNS name", async () => {
   let visits = 0;
   const readOnly = net.createServer((socket) => {
     socket.on("error", () => {});

@@ -80,7 +80,7 @@ test("an already aborted AbortSignal rejects every call with its reason, and not
   expect(await zk.exists("/never")).toBe(null);
 });
 
-test("an abort withdraws a call that waits for a connection; a call that was sent may have taken effect", async () => {
+test("an aborted call that was not yet sent is cancelled; one that was sent may have taken effect", async () => {
   const zk = await client();
   const sent = new AbortController();
   const gone = zk.create("/sent", "", { mode: "ephemeral", signal: sent.signal });

@@ -52,7 +52,7 @@ test("the client itself refuses a request that would make the server close the c
   await expect(connect("127.0.0.1", { requestBytesMax: 0 })).rejects.toThrow(/requestBytesMax must be a positive/);
 });
 
-test("options that would be ignored are refused, and so is a connect string that is not a string", async () => {
+test("the client refuses options that it would ignore, and a connect string that is not a string", async () => {
   const zk = await client();
   const three = 3 as unknown as object;
   await expect(zk.create("/x", "", "ephemeral" as unknown as object)).rejects.toThrow(

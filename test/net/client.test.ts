@@ -247,7 +247,7 @@ test("the client shuts down if the server refuses its credentials", async () => 
   await expect(zk.getData("/")).rejects.toMatchObject({ code: "AUTHFAILED" });
 });
 
-test("without a server connecting fails in time, and so does every call", async () => {
+test("with no server reachable, connecting times out, and every call fails too", async () => {
   const free = await freePort();
   await expect(connect(`127.0.0.1:${free}`, { connectTimeout: 50 })).rejects.toMatchObject({ code: "CONNECTIONLOSS" });
   await expect(connect("nowhere:0")).rejects.toMatchObject({ code: "BADARGUMENTS" });

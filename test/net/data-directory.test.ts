@@ -104,7 +104,7 @@ test("a directory locked by a live process is refused; a dead process or a recyc
   expect(fs.readdirSync(dataDir).filter((name) => name.endsWith(".lock")).length).toBe(1);
 });
 
-test("a copy of a directory is not locked by the original's running server", () => {
+test("a copy of a data directory can be opened while a server runs on the original", () => {
   const [dataDir, copy] = [fresh(), fresh()];
   open({ dataDir });
   fs.cpSync(dataDir, copy, { recursive: true });

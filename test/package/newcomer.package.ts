@@ -86,7 +86,7 @@ test("a mistake in a first command gives a one-line error", () => {
   expect(vivarium("srve").code).toBe(2);
 });
 
-test("the package holds what is built and documented, and no tests", () => {
+test("the npm package contains the built code and the docs, and no tests", () => {
   const paths = packed.files.map((file) => file.path);
   const expected =
     /^(dist\/(?!test\/|api\/).*(\.[cm]?js|\.d\.[cm]?ts)|(dist\/viewer\/assets|docs|deploy|examples)\/.*|README\.md|LICENSE|package\.json)$/;

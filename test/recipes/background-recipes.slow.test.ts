@@ -294,7 +294,7 @@ test("an error thrown by a cache listener is reported, and does not stop the cac
     expect(told).toEqual(["/a", "/a/b", "/a/c"]);
   }));
 
-test("members of a group see each other come and go", async () => {
+test("each member of a group sees the others join and leave", async () => {
   const one = new GroupMember(sessions(), "/group", "one", "first");
   expect([...one.members.keys()]).toEqual(["one"]);
   await one.ready();

@@ -78,7 +78,7 @@ test("double barrier: a member whose node is deleted while it enters is still co
   expect(await zk.getChildren("/razed")).toHaveLength(3);
 });
 
-test("double barrier: leaving does not wait for a Curator member that has re-entered under its old name", async () => {
+test("double barrier: leave() does not wait for a Curator member that has re-entered under its old name", async () => {
   const [zk, curator] = [await server.client(), await server.client()];
   await curator.create("/mixed");
   const node = "/mixed/0c3e8d5e-0000-4000-8000-000000000000";

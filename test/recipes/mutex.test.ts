@@ -162,7 +162,7 @@ test("mutex: a waiter queues again after the queue's nodes are deleted", async (
   expect((await waiting).token).toBeGreaterThan(held.token);
 });
 
-test("mutex: among many locks, exactly those whose nodes are deleted are lost, and in time", () =>
+test("mutex: among many held locks, exactly those whose nodes are deleted are promptly reported lost", () =>
   simulate({ runs: 1, faults: [] }, async (world) => {
     const sessionTimeout = 3000;
     const zk = await world.connect({ sessionTimeout });
@@ -202,7 +202,7 @@ test("a transaction that checks the lock's node is refused once the lock is rele
   await expect(zk.transaction().check(lock.path).delete("/fenced").commit()).rejects.toMatchObject({ code: "NONODE" });
 });
 
-test("mutex: a client that paused for almost its session timeout does not acquire the lock just before expiry", () =>
+test("mutex: a client that was paused until its session nearly expired does not then acquire the lock", () =>
   simulate({ runs: 20, faults: [] }, (world) => {
     const room = exclusive(world, "the lock", { grace: 5 });
     const lasts = 800 + 6 * world.seed;

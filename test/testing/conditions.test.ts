@@ -139,7 +139,7 @@ test("a time limit on a condition uses virtual time, and the report has the cond
   expect((await failureOf(banFor(5_000_000))).violation.what).toContain("the condition last returned 0");
 });
 
-test("Intl, performance marks and the other less common clocks use the process's virtual time", () =>
+test("Intl, performance.mark() and other less common clocks use the process's virtual time", () =>
   simulate(ONCE, async (world) => {
     const format = new Intl.DateTimeFormat("en", { year: "numeric" });
     expect([format.format(), format.formatToParts()[0]!.value, format.format(1e10)]).toEqual(["2024", "2024", "1970"]);

@@ -149,7 +149,7 @@ test("sometimes() passes if its condition holds in at least one run", async () =
   expect((await simulate({ ...ONCE, runs: 3 }, body)).sometimes).toEqual({ "second seed": 1 });
 });
 
-test("properties that were never exercised are reported, and fail a strict test", async () => {
+test("checks that never ran get a warning, and fail a test in strict mode", async () => {
   const body = (world: World) => {
     exclusive(world, "lock");
     noOrphans(world, "/lokcs");
@@ -204,7 +204,7 @@ test("a test can count sessions and watches, and the report of a hang names the 
   expect(await messageOf(run(wait))).toContain("ann (waits for a children watch on /");
 });
 
-test("a seed may be text, and a named random stream depends only on the seed and its name", async () => {
+test("a seed may be text, and world.random(name) depends only on the seed and that name", async () => {
   const seen: number[][] = [];
   const body = (world: World) => {
     if (seen.length > 0) world.random("other")();

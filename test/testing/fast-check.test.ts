@@ -80,7 +80,7 @@ test("a saved run of simulate() replays with the values of its options", async (
   expect(failures).toEqual(["false", "false"]);
 });
 
-test("a model mismatch fails the test despite restartAfter, and its commands shrink and replay", async () => {
+test("a model-based test's mismatch fails despite restartAfter, and its commands shrink and replay", async () => {
   const add = fc.nat(20).map((n): fc.AsyncCommand<object, unknown> => ({
     check: () => true,
     async run() {

@@ -13,7 +13,7 @@ function node(...words: readonly string[]): { readonly code: number | null; read
   return { code: status, output: stdout + stderr };
 }
 
-test("with --import of the register module, a Date.now captured at load time uses virtual time", () => {
+test("with --import vivarium/testing/register, a Date.now saved at load time uses virtual time", () => {
   const script = `
     const { now } = Date;
     const { simulate } = await import("vivarium/testing");

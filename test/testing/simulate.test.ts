@@ -111,7 +111,7 @@ test("the timeline continues after a process restarts and reuses connection ids"
   );
 });
 
-test("the report of a hang says when a process waits for its own node", async () => {
+test("the report of a hang points out a process that is waiting for its own znode", async () => {
   const faults = ["server1", "server2", "server3"].map((to): ScheduledFault => ({
     when: { client: "ann", nth: 1, write: "committed" },
     fault: { kind: "cut", from: "ann", to, how: "reset" },
@@ -362,7 +362,7 @@ test("after a simulation, Node's own callbacks do not run in a simulated process
   expect(context).toBe(undefined);
 });
 
-test("world.arm: a cut at the commit of a write loses only its reply", async () => {
+test("world.arm(): cutting a connection when its write commits loses only the reply", async () => {
   await simulate({ runs: 3, faults: [] }, async (world) => {
     world.arm({ client: "ann", nth: 1, write: "committed" }, { kind: "cut", from: "ann", to: "server1", how: "reset" });
     const ann = world.process("ann", async ({ connect }) => {
@@ -406,7 +406,7 @@ test("the timeline of a long run includes the write whose reply was lost", async
   expect((await failureOf(run)).message).toMatch(/ann sets \/sum at server\d; /);
 });
 
-test("world.arm: a fault is triggered by a logged line, or by entering an exclusive section", async () => {
+test("world.arm(): a fault can be triggered by a logged line, or by entering a critical section", async () => {
   await simulate({ runs: 1, faults: [] }, async (world) => {
     const lock = exclusive(world, "the lock");
     world.arm({ process: "ann", nth: 2, logs: "begins" }, { kind: "pause", host: "ann", lasts: 500 });

@@ -70,7 +70,7 @@ INFO  jepsen.util - 1	:ok	:read	2
   ]);
 });
 
-test("reads JSON as lines after a header, or as one array", () => {
+test("reads a JSON history, either as one operation per line after a header, or as one array", () => {
   const lines = [
     `{"model": "register", "pipelined": true}`,
     `{"process": "ann", "called": 1, "returned": 4, "input": {"f": "write", "value": 7}, "order": 2}`,
@@ -139,7 +139,7 @@ test.each([
   expect(() => readHistory(text)).toThrow(message);
 });
 
-test("an operation that a model does not accept gets an error message", () => {
+test("a history with an operation that its model does not support gets an error message", () => {
   const complaint = (name: string, input: unknown, output?: unknown): string | undefined =>
     MODELS[name]!.model.complaint!(input, output);
   expect(complaint("register", { f: "txn" })).toBe('a register knows read, write and cas, not "txn"');

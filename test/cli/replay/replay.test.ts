@@ -31,7 +31,7 @@ function run(what: string, options: Partial<ReplayOptions> = {}): Promise<number
   return replay(what, { mutant: [], ...options }, terminal);
 }
 
-test("replay: prints the timeline of a catalogue scenario, which passes", async () => {
+test("replay: prints the timeline of a built-in scenario, which passes", async () => {
   expect(await run("uncommitted-write-truncated")).toBe(0);
   expect(out).toMatch(/^uncommitted-write-truncated: 3 servers, 2 clients, 1 fault\.\n/);
   expect(out).toContain("All invariants held");

@@ -174,7 +174,7 @@ test("the shell prints a watch event once, however many commands set the watch, 
   ]);
 });
 
-test("the shell accepts the legacy watch syntax, and lower-case watch modes", async () => {
+test("the shell accepts zkCli's legacy watch syntax, and lower-case watch modes", async () => {
   expect(await told("create /w x", "get /w true", "ls /w watch", "stat /w 1", "addWatch -m persistent /p")).toEqual([
     "! Created /w",
     "x",
@@ -284,7 +284,7 @@ test("after close the shell reports that it is not connected, can reconnect, and
   ]);
 });
 
-test("the shell prints identities, the configuration and versions", async () => {
+test("the shell's whoami, config and version commands print their information", async () => {
   expect(await told("whoami", "addauth digest bob:pw", "whoami", "config", "config -c", "sync /", "version")).toEqual([
     "Auth scheme: User\nip: 127.0.0.1",
     expect.stringContaining("digest: bob"),

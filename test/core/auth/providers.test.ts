@@ -71,7 +71,7 @@ test("authentication fails for an unknown scheme, for world, and for digest with
   });
 });
 
-test("ip authentication always succeeds and adds no new id", () => {
+test("ip authentication always succeeds, and adds no id beyond the address that the connection has", () => {
   const auth = providers();
   const ids = auth.connectionIds(HERE);
   expect(ids).toEqual([{ scheme: "ip", id: "10.0.0.7" }]);
@@ -164,7 +164,7 @@ test("enforced authentication requires an id of an enforced scheme, and those sc
   expect(providers({ enforcedSchemes: ["digest", "nonsense"] }).unknownEnforcedSchemes()).toEqual(["nonsense"]);
 });
 
-test("the ids of a connection have no duplicates", () => {
+test("a connection's list of authenticated ids has no duplicates", () => {
   const bob = { scheme: "digest", id: "bob:x" };
   const ids = mergeIds([bob], [{ ...bob }, { scheme: "digest", id: "eve:x" }]);
   expect(ids.map(({ id }) => id)).toEqual(["bob:x", "eve:x"]);

@@ -219,7 +219,7 @@ test("client: the reconnect backoff grows until a connection stays up", () => {
   expect(refused()).toBeLessThanOrEqual(100);
 });
 
-test("client: an unresponsive server is abandoned after its share of the session timeout", () => {
+test("client: gives up on an unresponsive server after the session timeout divided by the server count", () => {
   const bench = new ClientBench({ servers: THREE });
   bench.advance(2999);
   expect(bench.peer.closed).toBe(false);

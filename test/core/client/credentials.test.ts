@@ -6,7 +6,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { readAuthPacket, Xids } from "../../../core/protocol/headers.ts";
 import { ascii, ClientBench, connectResponse, joined, reply, SESSION } from "../../support/client-bench.ts";
 
-test("credentials are sent on every connection, before watches and requests, in the order in which they were given", () => {
+test("client: credentials are sent on every connection, in order, before watches and requests", () => {
   const bench = new ClientBench({ credentials: [{ scheme: "digest", auth: ascii("a:1") }] });
   const second = bench.addCredentials("digest", "b:2");
   bench.call(getData("/x"));

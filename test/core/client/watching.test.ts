@@ -276,7 +276,7 @@ test("client watches: with a chroot, paths are prefixed on the wire and unprefix
   });
 });
 
-test("client watches: the config node and its watch ignore the chroot", () => {
+test("client watches: /zookeeper/config and its watch ignore the chroot", () => {
   const bench = new ClientBench({ chroot: "/app" });
   bench.establish();
   const listener = bench.listener("config");
@@ -398,7 +398,7 @@ test("client watches: a one-shot watch is not sent if a persistent one covers it
   expect(readSetWatchesRequest(setWatches!.body)).toEqual(again);
 });
 
-test("client watches: a queued one-shot watch is sent if the persistent watch that covered it has been removed", () => {
+test("client watches: a one-shot watch is sent if the persistent watch on its path is being removed", () => {
   const bench = watching(60);
   const removal = bench.removeWatches("/p", "persistent");
   bench.call(getData("/p", bench.listener("data")));
@@ -409,7 +409,7 @@ test("client watches: a queued one-shot watch is sent if the persistent watch th
   expect(bench.requests()).toEqual([]);
 });
 
-test("client watches: a persistent watch is re-registered after a concurrent one-shot watch on the same path", () => {
+test("client watches: a persistent watch is sent again after a concurrent one-shot watch on the same path", () => {
   const bench = watching(60);
   bench.call(addWatch("/x", "persistent", bench.listener("x")));
   bench.call(getData("/x", bench.listener("once")));

@@ -149,7 +149,7 @@ test("fail-over: the two survivors of a dead leader elect a new one in one round
   expect(server.elected).toEqual([{ leader: 2, zxid: z(1, 7), round: 2, peerEpoch: 1 }]);
 });
 
-test("a leader or follower answers a looking server with its vote, that vote's round and the epoch", () => {
+test("a leader or follower answers a looking server with its final vote, election round and epoch", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("following", { leader: 3, zxid: z(1, 4), round: 6, peerEpoch: 1 }));
   server.election.setVoteEpoch(2);
@@ -215,7 +215,7 @@ test("a looking server answers a non-voter with its current vote, not with the p
   expect(server.heard(8)).toMatchObject([{ state: looking, leader: 1, round: 2 }]);
 });
 
-test("an observer sends a vote that cannot win, and follows the leader that a quorum reports", () => {
+test("an observer never becomes a candidate, and follows the leader that a quorum reports", () => {
   const server = lookingServer({ config: configOf([2, 3, 4], [1]), zxid: z(5, 5), epoch: 5 });
   server.pass(200);
   const nothing = { leader: LONG_MIN, zxid: LONG_MIN, peerEpoch: LONG_MIN };
@@ -360,7 +360,7 @@ test("a non-voter forwards to the voters the best vote that it receives", () => 
   expect(server.elected).toEqual([]);
 });
 
-test("a server that is changing roles answers no notification", () => {
+test("a server that is between two roles does not answer election notifications", () => {
   const server = lookingServer();
   server.event(() => server.election.settled("leading"));
   server.vote(2, 2);
@@ -521,7 +521,7 @@ test("ZOOKEEPER-975: stale votes for this server from before its restart do not 
   expect(server.elected).toEqual([]);
 });
 
-test("ZOOKEEPER-975: a reachable leader is followed only after it has said that it leads", () => {
+test("ZOOKEEPER-975: a reachable leader is followed only after it has itself said that it leads", () => {
   const server = lookingServer({ config: FIVE });
   for (const id of [2, 3, 4]) server.say(id, { state: following, leader: 5, round: 5 });
   server.pass(1000);
@@ -552,7 +552,7 @@ test("ZOOKEEPER-1732: notifications for one leader count together, although thei
   expect(server.elected).toMatchObject([{ leader: 5, round: 4 }]);
 });
 
-test("ZOOKEEPER-3109: a vote that changes during finalizeWait no longer counts", () => {
+test("ZOOKEEPER-3109: if a voter changes its vote during finalizeWait, its old vote no longer counts", () => {
   const server = lookingServer({ config: FIVE });
   server.vote(2, 4);
   server.vote(4, 4);
@@ -565,7 +565,7 @@ test("ZOOKEEPER-3109: a vote that changes during finalizeWait no longer counts",
   expect(server.elected).toMatchObject([{ leader: 5 }]);
 });
 
-test("ZOOKEEPER-3537: votes of this election and of another are never counted together", () => {
+test("ZOOKEEPER-3537: votes in this election and reports from an earlier one are never counted together", () => {
   const server = lookingServer({ config: FIVE });
   server.vote(5, 5);
   server.say(2, { state: following, leader: 5, round: 8 });

@@ -183,7 +183,7 @@ test("groups and weights determine the quorum and which servers can lead", () =>
   expect([1, 2, 3, 4, 5]).toContain(world.leader());
 });
 
-test("ZOOKEEPER-498: if the best history has weight 0, another server is elected", () => {
+test("ZOOKEEPER-498: if the server with the newest history has weight 0, another server is elected", () => {
   const config = configOf([1, 2, 3, 4], [], "group.1=1:2:3:4\nweight.4=0");
   const disks = new Map([[4, { epoch: 0, zxid: 9 as Zxid }]]);
   const world = new World(config, { disks }).start();

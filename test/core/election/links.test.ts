@@ -296,7 +296,7 @@ test("election links: links to removed members, and connections that arrive befo
   expect(new Harness().accept().closed).toBe(true);
 });
 
-test("election links: connections that belong to another component are ignored", () => {
+test("election links: events of connections that are not election links are ignored", () => {
   const server = settledServer(1);
   const conn = 999 as never;
   server.event((cx) => {

@@ -47,7 +47,7 @@ test("the order of votes is total and transitive", () => {
   );
 });
 
-test("ZOOKEEPER-1732: final votes are compared by leader and epoch, and election votes by every field", () => {
+test("ZOOKEEPER-1732: settled servers' votes are equal by leader and epoch; looking ones' by every field", () => {
   const one = cast(PeerState.following, vote(3, 5, 2, 1));
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 2, 7)))).toBe(true);
   expect(isSame(one, cast(PeerState.leading, vote(3, 9, 3, 7)))).toBe(false);

@@ -203,7 +203,7 @@ test("prepare: a check outside a multi is refused, since its txn could not be de
   expect(request.txn).toEqual({ type: OpCode.error, err: Code.UNIMPLEMENTED });
 });
 
-test("prepare: a request that is not a write becomes an error txn", () => {
+test("prepare: a request that is not a write is turned into an error txn", () => {
   openSession(LEARNER);
   for (const type of [OpCode.getData, OpCode.ping, OpCode.setWatches, 77, -5]) {
     expect(errorOf(from(LEARNER, type, (w) => writePathRequest(w, { path: "/" })))).toBe(Code.BADARGUMENTS);

@@ -67,7 +67,7 @@ test("an empty multi is encoded as only its closing header", () => {
   expect(encode(writeMultiResponse, [])).toEqual(hex(END));
 });
 
-test("an error result has its code in both the header and the body", () => {
+test("a multi's error result has its error code in both its header and its body", () => {
   const results: MultiResult[] = [
     { type: OpCode.error, err: Code.OK },
     { type: OpCode.error, err: Code.NONODE },

@@ -42,7 +42,7 @@ codec(
 codec({ path, mode: int }, requests.readAddWatchRequest, requests.writeAddWatchRequest);
 codec({ token: bytesOrNull }, requests.readSaslRequest, requests.writeSaslRequest);
 
-test("a createTTL request has its fields in jute's order", () => {
+test("a createTTL request's fields are encoded in the order of ZooKeeper's jute definition", () => {
   const bytes = encode(requests.writeCreateTtlRequest, {
     path: "/a",
     data: hex("78"),

@@ -40,7 +40,7 @@ test("Stat round-trips", () => {
   checkCodec({ value: stat, read: readStat, write: writeStat });
 });
 
-test("a Stat has its eleven fields in jute's order", () => {
+test("a Stat's eleven fields are encoded in the order of ZooKeeper's jute definition", () => {
   const bytes = hex(`0000000000000002 0000000000000003 0000018bcfe56800 0000018bcfe56801
     00000004 00000005 00000006 0100000000000000 00000007 00000008 0000000500000009`);
   expect(bytes).toHaveLength(STAT_BYTES);

@@ -17,7 +17,7 @@ test("while a reconfig is pending, a quorum of both configurations is required",
   expect(view.configs()).toEqual([view.current]);
 });
 
-test("a quorum view has the members of both configurations, and prefers the active one's addresses", () => {
+test("during a reconfig, the members of both configurations are known, and active addresses are preferred", () => {
   const view = new QuorumView(1, servers(3, 1, 3), parsed("server.2=x:1:2\nserver.4=d:2888:3888:observer\nversion=2"));
   expect([view.voters(), view.members()]).toEqual([
     [1, 2],
@@ -29,7 +29,7 @@ test("a quorum view has the members of both configurations, and prefers the acti
   expect(view.weightOf(1)).toBe(1);
 });
 
-test("an ack set is complete exactly when it contains a quorum of every configuration", () => {
+test("a proposal has enough ACKs exactly when they include a quorum of every configuration", () => {
   fc.assert(
     fc.property(
       anyConfig,

@@ -138,7 +138,7 @@ test("sessions: a connect request that is never answered times out like any conn
   expect(server.port.deadline()).toBe(Infinity);
 });
 
-test("sessions: a role change closes only the connections that have or await a session", () => {
+test("sessions: a server's role change closes only the connections that have or await a session", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.slow = true;

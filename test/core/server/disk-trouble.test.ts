@@ -36,7 +36,7 @@ function used(bench: ServerBench): number {
   return bench.names().reduce((sum, name) => sum + bench.files.get(name)!.position, 0);
 }
 
-test("full disk: the connection of a lost write is closed, since the outcome is unknown to its client", () => {
+test("full disk: a client whose write could not be logged is disconnected, since the outcome is unknown", () => {
   const { reader, writer } = full();
   expect(writer.closed).toBe(true);
   expect(writer.take()).toEqual([]);
@@ -73,7 +73,7 @@ test("full disk: a new client may read, and keeps its session once there is spac
   expect(new RawClient(bench).children("/")).toEqual(["a", "mine", "zookeeper"]);
 });
 
-test("full disk: a session opened meanwhile expires if the disk fills again before it is logged", () => {
+test("full disk: a session opened while it is full expires if the disk fills again before it is logged", () => {
   const { bench } = full();
   const client = new RawClient(bench, { timeout: 60_000 });
   const { capacity } = bench;
@@ -103,7 +103,7 @@ test("full disk: writes resume automatically when there is space, with consecuti
   expect(again.children("/")).toEqual(["a", "b", "mine", "zookeeper"]);
 });
 
-test("full disk: truncating the failed write on a slow disk has no time limit", () => {
+test("full disk: removing the failed write from the log does not time out, however slow the disk is", () => {
   const { bench, reader, writer } = withClients();
   bench.capacity = used(bench) + 10;
   bench.diskHeld = true;

@@ -140,7 +140,7 @@ test("backpressure: unread replies to writes also pause a client's input", () =>
   expect(client.peer.unreadBytes).toBeLessThan(SEND_QUEUE_HIGH_BYTES + 128 * 1024);
 });
 
-test("a multiRead of ten thousand one-megabyte reads is refused cheaply", () => {
+test("a multiRead of 10,000 one-megabyte reads is refused, while one of ten is served", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench, { timeout: 60_000 });
   client.created("/big", "x".repeat(1_000_000));

@@ -177,7 +177,7 @@ test("local sessions: with the feature off, the leader refuses every unknown ses
   expect(new RawClient(server.bench).create("/a").err).toBe(Code.SESSIONEXPIRED);
 });
 
-test("local sessions: they end when the server's role ends", () => {
+test("local sessions: they end when their server stops leading or following", () => {
   const server = follower();
   const client = new RawClient(server.bench);
   server.become("leader");

@@ -139,7 +139,7 @@ test("the reply to a write carries its zxid, and the reply to a failed write tha
   expect(client.getData("/no")).toMatchObject({ zxid: 3, err: -101, body: new Uint8Array(0) });
 });
 
-test("an auth packet does not apply to a read that was pipelined before it", () => {
+test("an auth packet grants no permission to a read that was pipelined before it", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   bench.diskHeld = true;

@@ -63,7 +63,7 @@ test("read-only mode: requests change neither the tree, its zxid nor the global 
   expect([tree.lastProcessedZxid, tree.treeDigest.to53(), [...sessions.committed()]]).toEqual(before);
 });
 
-test("read-only mode: sessions created in it can be resumed on that server, and end with the mode", () => {
+test("read-only mode: its sessions can be resumed on the same server, and end when the server leaves it", () => {
   const { server } = cutOff();
   const client = new RawClient(server.bench, READ_ONLY);
   client.peer.cut();

@@ -57,7 +57,7 @@ test("sessions: a session is resumed with its password, and takes the newly requ
   expect(first.resume().welcome!.timeOut).toBe(0);
 });
 
-test("resuming on a second connection closes the first", () => {
+test("resuming a session on a second connection closes the first connection", () => {
   const bench = new ServerBench();
   const first = new RawClient(bench);
   const second = first.resume();
@@ -85,7 +85,7 @@ test("an unknown session is refused, whatever its password", () => {
   expect(client.closed).toBe(true);
 });
 
-test("sessions: a client with a later zxid than the server's is closed without a reply, and an equal zxid is accepted", () => {
+test("sessions: a client that has seen a later zxid than the server is disconnected; an equal one is not", () => {
   const bench = new ServerBench();
   const client = new RawClient(bench);
   for (const lastZxidSeen of [2, 2 ** 32, 2 ** 53, 2 ** 63 - 1025]) {

@@ -300,7 +300,7 @@ test("fairness: the scan for empty containers spans event loop turns, and tolera
   expect(client.children("/")).toEqual(["zookeeper"]);
 });
 
-test("a stall of the server does not count towards timeouts, and a dead session still expires", () => {
+test("time that the server is stalled does not count towards session timeouts; dead sessions still expire", () => {
   const bench = new TurnBench();
   const [alive, dead] = [new RawClient(bench, { timeout: 6000 }), new RawClient(bench, { timeout: 6000 })];
   dead.created("/dead", "", EPHEMERAL);

@@ -45,7 +45,7 @@ test("four-letter words: every word is answered and closes the connection, even 
   expect([ask(bench, "ruok\n"), ask(bench, "isro"), ask(bench, "gtmk")]).toEqual(["imok", "rw", "513"]);
 });
 
-test("four-letter words: an unknown word is read as a frame length, which is too large", () => {
+test("four-letter words: an unknown word is read as an oversized frame length, and gets no answer", () => {
   for (const word of ["xxxx", "GET ", "RUOK"]) expect(ask(open(), word)).toBe("");
 });
 

@@ -27,7 +27,7 @@ test("connection throttle: a burst is admitted up to the bucket size, then at th
   expect(admitted(bucket, "global", 100_000)).toBe(10);
 });
 
-test("connection throttle: with weights, a full bucket admits more resumed sessions than global ones, and most local ones", () => {
+test("connection throttle: with weights, a bucket admits more local sessions than resumed or global ones", () => {
   const config = { tokens: 10, fillTime: 1000, weightEnabled: true };
   expect(admitted(throttle(config), "global", 0)).toBe(10);
   expect(admitted(throttle(config), "renew", 0)).toBe(15);

@@ -93,7 +93,7 @@ test("local sessions: only a local session can be upgraded, and only once", () =
   expect(sessions.upgrade(session, 0)).toBeUndefined();
 });
 
-test("local sessions: they end when the server's role ends", () => {
+test("local sessions: they end when their server stops leading or following", () => {
   const sessions = tracker("learner");
   const session = sessions.createLocal(4000, 0);
   const held = sessions.local.get(session)!;

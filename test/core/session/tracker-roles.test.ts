@@ -48,7 +48,7 @@ test("session tracker: a leader does not collect session activity to report, as 
   expect(sessions.takeTouched()).toEqual([]);
 });
 
-test("session tracker: a forwarded request extends its session by the last reported timeout", () => {
+test("session tracker: a forwarded request extends its session by the timeout that a learner last reported", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000], [9, 4000]);
   for (const session of [7, 8, 9]) sessions.setOwner(id(session), session === 9 ? { learner: 3 } : learner);
   sessions.touchFromLearner(id(8), 8000, 1000);
@@ -58,7 +58,7 @@ test("session tracker: a forwarded request extends its session by the last repor
   expect(sessions.takeExpired(12_000)).toEqual([8n]);
 });
 
-test("session tracker: a learner's report extends sessions, except unknown and closing ones", () => {
+test("session tracker: a learner's ping reply extends its sessions, except unknown and closing ones", () => {
   const sessions = tracker("leader", [7, 4000], [8, 4000]);
   sessions.setClosing(id(8));
   sessions.touchFromLearner(id(7), 4000, 10_000);

@@ -25,11 +25,11 @@ test.each([
   expect(committedAfter(headers)).toBe(committed);
 });
 
-test("the txn that upgrades a local session does not prove that earlier txns were committed", () => {
+test("recovery does not take a local session's upgrade txn as proof that earlier txns were committed", () => {
   expect(committedAfter([...session, txn(z(1, 8), OpCode.create, 2n)], true)).toBe(z(1, 5));
 });
 
-test("everything that a standalone server has logged is committed", () => {
+test("recovery treats every txn that a standalone server has logged as committed", () => {
   const evidence = new CommitEvidence(configWith(), z(0, 0));
   evidence.onLogged(txn(z(0, 1)));
   expect(evidence.zxid).toBe(1);

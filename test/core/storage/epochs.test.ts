@@ -115,7 +115,7 @@ test("epoch files: inconsistent files are refused, with advice", () => {
   expect(failure(diskWith("6", ""), packZxid(3, 1))).toMatch(/currentEpoch is unusable \(it is empty\).*move the data/);
 });
 
-test("epoch files: an unreadable currentEpoch is repaired if only one value is possible", () => {
+test("epoch files: an unreadable currentEpoch is rewritten if the other files leave only one possible value", () => {
   expect(settled(diskWith("5", ""), packZxid(5, 1))).toEqual([5, 5]);
   expect(settled(diskWith("5", "", "5"), packZxid(3, 1))).toEqual([5, 5]);
   // The first digit of 12, perhaps.

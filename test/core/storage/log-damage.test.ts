@@ -207,7 +207,7 @@ test("log damage: an unreadable entry is reported if its timestamp shows that it
   expect(recover(diskWith(log.slice().fill(0, 512, 1024)), configFor(true))).toEqual(DAMAGED);
 });
 
-test("log damage: a hole is tolerated only if the snapshot covers the whole log", () => {
+test("log damage: a zeroed gap in a log is tolerated only if the snapshot covers the whole log", () => {
   for (const later of [0, 1]) {
     const writer = new HistoryWriter();
     writer.writeMany(4);

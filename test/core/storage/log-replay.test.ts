@@ -19,7 +19,7 @@ function afterSnap() {
   return history;
 }
 
-test("log replay: digests that differ only within the range of a leader's fuzzy snapshot are not a mismatch", () => {
+test("log replay: digests that differ only for txns that a fuzzy snapshot may contain are not reported", () => {
   expect(recovered(new SimStorage(afterSnap().files()))).toMatchObject({ txnsReplayed: 6, digestMismatches: 0 });
 });
 

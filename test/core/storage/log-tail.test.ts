@@ -81,7 +81,7 @@ test("log tail: the returned payloads equal the logged ones", () => {
   expect(payloads).toEqual(committed.slice(10).map(({ payload }) => Buffer.from(payload).toString("hex")));
 });
 
-test("log tail: the sizes of the relevant logs and of the newest snapshot are reported before reading", () => {
+test("log tail: before reading for a DIFF, it gives the sizes of the needed logs and the newest snapshot", () => {
   const history = threeEpochs();
   const files = history.files();
   const disk = diskWith(files);
@@ -131,7 +131,7 @@ test("log tail: txns appended during or after a read are returned, including tho
   }
 });
 
-test("log tail: a log that starts after the requested zxid reports a gap immediately", () => {
+test("log tail: a gap is reported at once if the log starts after the requested zxid", () => {
   const history = threeEpochs();
   const disk = without(history, "log.100000001", "log.100000005");
   expect(allAfter(disk, packZxid(1, 7))).toEqual(["gap", []]);
@@ -140,7 +140,7 @@ test("log tail: a log that starts after the requested zxid reports a gap immedia
   expect(allAfter(disk, packZxid(1, 8))[0]).toBe("end");
 });
 
-test("log tail: a requested zxid that is not in this history reports a gap", () => {
+test("log tail: a gap is reported if the requested zxid is not in this server's history", () => {
   const history = threeEpochs();
   const disk = diskWith(history.files());
   for (const from of [packZxid(1, 13), packZxid(2, 40), packZxid(3, 40)])
@@ -150,7 +150,7 @@ test("log tail: a requested zxid that is not in this history reports a gap", () 
   expect(allAfter(disk, packZxid(2, 0))).toEqual(["end", history.zxids.filter((zxid) => zxid > packZxid(2, 0))]);
 });
 
-test("log tail: a missing or damaged file reports a gap (ZOOKEEPER-3231)", () => {
+test("log tail: a gap is reported if a log file is missing or damaged (ZOOKEEPER-3231)", () => {
   const history = threeEpochs();
   // Nothing of what stands before it was handed out: it might be what another history ended with.
   expect(allAfter(without(history, "log.200000005"), packZxid(1, 3))).toEqual(["gap", []]);
@@ -178,7 +178,7 @@ test("log tail: logs from before a received snapshot are not treated as its hist
   expect(allAfter(disk, packZxid(2, 2))).toEqual(["end", [3, 4, 5].map((counter) => packZxid(2, counter))]);
 });
 
-test("log tail: an epoch whose first txn is missing reports a gap", () => {
+test("log tail: a gap is reported if an epoch's first txn is missing", () => {
   const history = new HistoryWriter();
   history.nextEpoch();
   history.writeMany(4);
@@ -187,7 +187,7 @@ test("log tail: an epoch whose first txn is missing reports a gap", () => {
   expect(allAfter(diskWith(history.files()), packZxid(1, 2))).toEqual(["gap", []]);
 });
 
-test("log tail: a txn too large for learners reports a gap to a learner that lacks it", () => {
+test("log tail: a gap is reported if a learner lacks a txn that is too large to send", () => {
   const history = new HistoryWriter(configWith({ juteMaxBuffer: 1000, juteMaxBufferExtra: 0 }));
   for (const padding of [0, 2000, 0]) history.write(padding);
   const disk = diskWith(history.files());
@@ -199,7 +199,7 @@ test("log tail: a txn too large for learners reports a gap to a learner that lac
   expect(read(2)).toEqual(["ready", [3], ""]);
 });
 
-test("log tail: a disk read error reports a gap", () => {
+test("log tail: a gap is reported if a disk read fails", () => {
   const history = threeEpochs();
   const disk = diskWith(history.files());
   const tail = begin(disk, packZxid(1, 3));

@@ -66,7 +66,7 @@ test("purge: compressed snapshots are validated by their first bytes, and unrela
   expect(left(disk)).toEqual(["acceptedEpoch", "snapshot.20", "snapshot.30.gz", "snapshot.40.snappy", "logger.1"]);
 });
 
-test("without any snapshot nothing is removed", () => {
+test("purge: without any snapshot, no file is removed", () => {
   const disk = diskWith([], ["1", "5"]);
   expect(purge(disk)).toBe(0);
 });
@@ -84,7 +84,7 @@ function longHistory(config = configWith()): { files: Map<string, Uint8Array>; z
 }
 const named = (files: Files, kind: string): string[] => [...files.keys()].filter((name) => name.includes(`/${kind}.`));
 
-test("purge: at startup it runs before anything needs disk space", () => {
+test("purge: at startup it runs before any write, so that it can free a full disk", () => {
   const { files, zxids } = longHistory();
   const disk = new MemoryDisk();
   for (const [name, bytes] of files) disk.write(name, bytes);

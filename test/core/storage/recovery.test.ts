@@ -308,7 +308,7 @@ test("recovery: logs that start mid-history are reported as damage, without sugg
   expect(fatal(keeper.disk)).toMatch(/Put the snapshots back\. Run "vivarium data repair"/);
 });
 
-test("recovery: the initialize marker applies only if there is no snapshot, and is durably removed by the first start", () => {
+test("recovery: the file named initialize applies only without a snapshot, and the first start removes it", () => {
   const config = configWith({ description: { ...configWith().description, hasTwoDirectories: () => true } });
   const marker = ["data/initialize", new Uint8Array(0)] as const;
   const cut = [["data/version-2/snapshot.4", Uint8Array.of(1)], marker] as const;
@@ -380,7 +380,7 @@ test("recovery: several consecutive unreadable entries, as in a bad sector, are 
   expect(recovered(keeper.disk).lastZxid).toBe(2);
 });
 
-test("recovery: a damaged entry is skipped if the next log reuses its zxid", () => {
+test("recovery: a damaged log entry is skipped if the next log has another txn with the same zxid", () => {
   const keeper = withSomeData();
   const whole = keeper.disk.read(LOG_1);
   const afterFirst = 16 + 13 + new DataView(whole.buffer).getInt32(24);
@@ -447,7 +447,7 @@ test("recovery: a missing log is fatal, and the error names the zxids around the
   }
 });
 
-test("recovery: zxids that Apache's leader skipped are not reported as lost", () => {
+test("recovery: zxids that Apache's leader never used are not reported as lost txns", () => {
   const { disk, said } = talkingDisk();
   const keeper = withSomeData(configWith(), disk);
   keeper.tree.lastProcessedZxid = 5 as Zxid;
@@ -567,7 +567,7 @@ test("recovery: a newest log with a lost beginning is not mistaken for an empty 
   expect(recovered(keeper.disk.withoutMarks()).lastZxid).toBe(0);
 });
 
-test("recovery: a snapshot may cover a gap in the log, and failing to load that snapshot is fatal", () => {
+test("recovery: a gap in the log is fine if a snapshot covers it, and fatal if that snapshot fails to load", () => {
   const keeper = withSomeData();
   keeper.tree.lastProcessedZxid = 0x1_0000_0000 as Zxid;
   const { file } = keeper.snapshot();

@@ -93,14 +93,14 @@ function laterForeignLog(): Uint8Array {
   return writer.files().get("log/version-2/log.a")!;
 }
 
-test("misplaced files: a backup is not suggested as a replacement for lost snapshots, or to an empty member", () => {
+test("misplaced files: the error does not suggest a backup copy for lost snapshots, or to an empty member", () => {
   const lost = without(history(), "snapshot").set("data/snapshot.20260105", BACKUP);
   expect(startAsAdvised(lost)).toContain("Put the snapshots back");
   const member = { ...CONFIG, ensemble: DEFAULT_ENSEMBLE_CONFIG };
   expect(startAsAdvised(new Map([["data/snapshot.3", BACKUP]]), member)).toContain("a copy, another history");
 });
 
-test("misplaced files: the initialize marker allows an empty start next to a backup", () => {
+test("misplaced files: the file named initialize allows an empty start next to a backup directory", () => {
   const files = new Map([["data/snapshot.3", BACKUP]]);
   expect(startAsAdvised(files)).toEqual([1, 2, 3]);
   expect(startAsAdvised(files.set("data/initialize", new Uint8Array(0)))).toEqual([]);

@@ -123,7 +123,7 @@ test("truncation: a second crash while completing an interrupted truncation is s
   throw new Error("it never ended");
 });
 
-test("truncation: a fuzzy snapshot with later changes is removed, even though its name has an earlier zxid", () => {
+test("truncation: a fuzzy snapshot with later changes is removed, although its name has an earlier zxid", () => {
   const history = new HistoryWriter();
   history.writeMany(4);
   history.snapshot();
@@ -171,7 +171,7 @@ test("truncation: a fuzzy snapshot whose last included zxid is unknown is not us
   expect(failureOf(truncate(storage, 2))).toMatch(/untouched: .*there is no snapshot from before 0x2/);
 });
 
-test("truncation: the only copy of an epoch's last txns is kept, even if it is a snapshot that extends past the zxid", () => {
+test("truncation: a snapshot that extends past the zxid is kept if it is the only copy of an epoch's end", () => {
   const history = new HistoryWriter();
   history.nextEpoch();
   history.writeMany(3);

@@ -248,7 +248,7 @@ test("txn log: entries are read with any chunk size, even if they are longer tha
   }
 });
 
-test("txn log: a log may end at any byte, and the incomplete entry is dropped without an error", () => {
+test("txn log: a log that is cut off at any byte is read without error, minus the incomplete entry", () => {
   const bytes = logWith(40, 40, 40);
   const ends = [16, 69, 122, 175];
   for (let length = 16; length <= bytes.length; length++) {

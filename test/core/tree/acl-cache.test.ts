@@ -12,7 +12,7 @@ test("ACL cache: equal ACLs share one id and one object", () => {
   expect(cache.aclOf(first)).toBe(cache.aclOf(again));
 });
 
-test("ACL cache: the open ACL sent by a client gets a regular id", () => {
+test("ACL cache: the open ACL that a client sends gets an ordinary id, not the reserved one", () => {
   const cache = new AclCache();
   expect(cache.internAcl(OPEN_ACL_UNSAFE)).toBe(1);
   expect(cache.aclOf(OPEN_ACL_ID)).toBe(OPEN_ACL_UNSAFE);

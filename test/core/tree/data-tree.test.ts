@@ -233,7 +233,7 @@ test("data tree: a replayed create restores an ACL that the fuzzy snapshot lacke
   expect(tree.acl(tree.find("/a"))).toEqual(OPEN_ACL_UNSAFE);
 });
 
-test("the digest log keeps every 128th zxid, and at most 1024 of them", () => {
+test("the history of tree digests keeps one for every 128th zxid, and at most 1024 of them", () => {
   const { tree, apply } = freshTree();
   for (let i = 1; i <= 1030; i++) {
     apply({ type: OpCode.setData, path: "/", data: null, version: i }, i * 128 - 1);

@@ -232,7 +232,7 @@ describe("synchronizing a learner", () => {
     expect(bench.journal.at(-1)).toBe("closing a learner's connection: too many concurrent syncs");
   });
 
-  test("a connection that closes during the sync leaves no state", () => {
+  test("a learner that disconnects during its sync leaves no state on the leader", () => {
     const bench = established({ history: stretch(1, 1, 3000) });
     const learner = withHistory(bench, 2, []);
     learner.announce(0);

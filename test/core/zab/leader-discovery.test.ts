@@ -16,13 +16,13 @@ function discovery(...voters: readonly (readonly number[])[]): Discovery {
   return found;
 }
 
-test("discovery: a voter that is ahead of the leader with possibly committed txns is not counted", () => {
+test("discovery: a voter with possibly committed txns that the leader lacks does not count for its quorum", () => {
   const found = discovery([1, 2, 3]);
   expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["newer", false]);
   expect([found.promise(3, 1, z(4)), found.isPromised]).toEqual(["counted", true]);
 });
 
-test("discovery: a voter that is ahead is counted if its extra txns cannot have been committed", () => {
+test("discovery: a voter ahead of the leader counts for its quorum if its extra txns cannot be committed", () => {
   const found = discovery([1, 2, 3, 4]);
   expect([found.promise(2, 1, z(6)), found.isPromised]).toEqual(["newer", false]);
   // Servers 2 and 4 alone are no quorum, so 1:6 is nobody's; and the promise of 2 is needed.

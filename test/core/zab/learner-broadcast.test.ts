@@ -331,7 +331,7 @@ test("learner: an observer commits a proposal left pending by its sync when the 
   expect(bench.left).toBeUndefined();
 });
 
-test("learner: an observer ignores a PROPOSAL, and a follower ends its role on an INFORM", () => {
+test("learner: an observer ignores a PROPOSAL, and a follower leaves its leader on an INFORM", () => {
   const history = new History(1).fill(1);
   const bench = serving(new LearnerBench({ observer: true }), history, 1);
   bench.say(...pair(history.create("/a")));

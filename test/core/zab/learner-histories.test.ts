@@ -30,7 +30,7 @@ function withUnusedZxid() {
   return [history.create("/a"), history.error(-5), history.create("/b")] as const;
 }
 
-test("zxid gaps: a gap is accepted from Apache's leader if the skipped zxid changed nothing", () => {
+test("zxid gaps: a learner accepts a gap from Apache's leader if the skipped zxid changed nothing", () => {
   const [a, , b] = withUnusedZxid();
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(...pair(a), ...pair(b));
@@ -38,7 +38,7 @@ test("zxid gaps: a gap is accepted from Apache's leader if the skipped zxid chan
   expect(bench.log.appendedZxid).toBe(b.zxid);
 });
 
-test("zxid gaps: a txn after a missing change is not logged, and the learner's role ends", () => {
+test("zxid gaps: a learner that missed a change does not log the next txn, and leaves its leader", () => {
   const [a, , c] = new History(1).fill(3).txns;
   const bench = inDiff(new LearnerBench(), 1);
   bench.say(...pair(a!), ...pair(c!));
@@ -59,7 +59,7 @@ test("zxid gaps: without digests, a learner disconnects at a gap in a DIFF, and 
   expect(bench.heardLines()).toEqual([expect.stringMatching(/^ACKEPOCH 0x0\b/)]);
 });
 
-test("zxid gaps: no gap is accepted from Vivarium's leader", () => {
+test("zxid gaps: a learner accepts no gap from Vivarium's leader", () => {
   const [a, , b] = withUnusedZxid();
   const bench = new LearnerBench();
   bench.begin();
@@ -72,7 +72,7 @@ test("zxid gaps: no gap is accepted from Vivarium's leader", () => {
   expect([bench.left, bench.lastZxid]).toEqual(["the leader's txns do not continue 0x100000001", "0x100000001"]);
 });
 
-test("zxid gaps: NEWLEADER before the end of a DIFF ends the learner's role", () => {
+test("zxid gaps: a learner leaves its leader if NEWLEADER arrives before the end of a DIFF", () => {
   const [a, b] = new History(1).fill(2).txns;
   const bench = asked(new LearnerBench(), 2);
   bench.say(diff(b!.zxid), ...pair(a!), newLeader(2));

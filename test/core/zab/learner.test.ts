@@ -419,7 +419,7 @@ test("learner: the leader's config is ignored with reconfig off; else used at on
   expect(bad.left).toContain("the leader's configuration is invalid");
 });
 
-test("learner: if the leader's configuration changes this server's role, the role ends at UPTODATE", () => {
+test("learner: if the leader's config changes this server's role, it returns to election at UPTODATE", () => {
   const bench = inDiff(new LearnerBench({ config: { reconfigEnabled: true } }), 1);
   bench.changesRole = true;
   bench.say(newLeader(1, `${MEMBERS}\nversion=100000000`));

@@ -67,7 +67,7 @@ test("reconfig: a full member list replaces the configuration, and its own versi
   expect(asked({ newMembers: groups })).toMatchObject({ version: ZXID, isHierarchical: true });
 });
 
-test("reconfig: checks run in the same order as in Java", () => {
+test("reconfig: a request with several errors gets the same one as from Java's server", () => {
   const bad: Partial<ReconfigRequest> = { curConfigId: 8 as Zxid, newMembers: "nonsense" };
   const pending = new QuorumView(1, servers(3, 7), servers(4, 8));
   expect(asked(bad, undefined, { view: pending })).toBe(Code.RECONFIGINPROGRESS);
@@ -114,7 +114,7 @@ test("reconfig: at least two voters are required, or one with standaloneEnabled 
   expect(asked({ leavingServers: "1,2,3" }, undefined, { standaloneEnabled: false })).toBe(Code.BADARGUMENTS);
 });
 
-test("reconfig: the leader counts itself only if it votes in the new configuration", () => {
+test("reconfig: the leader counts towards the new configuration's quorum only if it is a voter in it", () => {
   const withLeader = { newMembers: "server.1=a:1:2,server.2=b:1:2,server.4=d:1:2" };
   const without = { newMembers: "server.5=e:1:2,server.2=b:1:2,server.4=d:1:2" };
   const change = { syncedFollowers: new Set([2]) };

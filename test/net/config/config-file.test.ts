@@ -214,7 +214,7 @@ test("keys of unimplemented features are accepted if their value matches this se
   ]);
 });
 
-test("keys that tune Apache's internals are accepted", () => {
+test("keys that only tune Apache's internals are accepted without an error", () => {
   const keys = [
     "watcherCleanThreadsNum",
     "watcherCleanIntervalInSeconds",

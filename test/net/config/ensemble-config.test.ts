@@ -107,7 +107,7 @@ test("a learner's send queue always has room for the largest txn", () => {
   expect(room("learnerQueueBytes=65536", "jute.maxbuffer=50000000")).toBeGreaterThan(200_000_000);
 });
 
-test("groups and weights reach the ensemble's configuration", () => {
+test("group.N and weight.N keys are parsed into the quorum configuration", () => {
   const { server } = read([...LIMITS, ...THREE, "group.1=1:2", "group.2=3", "weight.3=2"]);
   expect(server.ensemble!.members).toContain("group.1=1:2\n");
   expect(server.ensemble!.members).toMatch(/weight\.3=2/);
@@ -217,7 +217,7 @@ test("a dynamic configuration file may list only members, and zoo.cfg may then l
   expect(refused("server.1=x")).toMatch(/^zoo\.cfg:4: dynamicConfigFile: PLACE\/zoo\.cfg\.dynamic: server\.1: /);
 });
 
-test("a proposed configuration on disk is used if it is newer, and ignored if older or torn", () => {
+test("a zoo.cfg.dynamic.next file is used if it is newer, and ignored if it is older or torn", () => {
   const proposed = (next: string): string | undefined => {
     const files = { "zoo.cfg.dynamic.200000000": THREE.join("\n"), "zoo.cfg.dynamic.next": next };
     const lines = [...LIMITS, "reconfigEnabled=true", "dynamicConfigFile=zoo.cfg.dynamic.200000000"];

@@ -118,7 +118,7 @@ describe.each([
       expect(cameAt).toBeLessThan(soon + 3_000_000);
     });
 
-    test("onStopRequested is delivered once, and the actor decides when to halt", async () => {
+    test("onStopRequested is delivered once, and the hosted code decides when to halt", async () => {
       const one = await start({ onStopRequested: (cx) => cx.halt(0, "asked to") });
       one.requestStop();
       await world.until(() => one.exit() !== undefined);
@@ -293,7 +293,7 @@ describe.each([
       await world.until(() => server.probe.text(FIRST) === "one two");
     });
 
-    test("pause within onReceived holds back later bytes, unless the same event resumes", async () => {
+    test("pause() inside onReceived holds back later bytes, unless the same event calls resume()", async () => {
       const server = await start({
         onReceived(cx, conn, chunk) {
           cx.pause(conn);
@@ -376,7 +376,7 @@ describe.each([
     });
 
     // The kernel's send buffer takes the smaller one whole, and megabytes of the larger one.
-    test.each([1, 32])("a close whose time is up discards %i MiB that its peer has not read", async (mebibytes) => {
+    test.each([1, 32])("a close that times out discards %i MiB that the peer has not read", async (mebibytes) => {
       const server = await start({
         onReceived(cx, conn) {
           cx.send(conn, new Uint8Array(mebibytes << 20));
@@ -461,7 +461,7 @@ describe.each([
       expect(outcomes.map((one) => one.kind === "failed" && one.error)).toEqual(Array(5).fill("missing"));
     });
 
-    test("list includes files appended before it, sorted by code unit; a missing directory is empty", async () => {
+    test("list() includes files appended before it, in code unit order, and a missing directory is empty", async () => {
       const one = await start();
       const names = ["log.a", "log.10", "log.9", "snapshot.1", "Log.z", "log.A"];
       const [listed, nothing] = await disk(one, (cx) => {
@@ -497,7 +497,7 @@ describe.each([
       expect(listed).toEqual({ kind: "listed", files: [{ name: "a", size: 6 }] });
     });
 
-    test("truncate drops the tail, and appends continue at the new end", async () => {
+    test("truncate() drops the tail, and appends continue at the new end", async () => {
       const one = await start();
       const [, read] = await disk(one, (cx) => {
         cx.append(A, bytes("abcdef"));
@@ -510,7 +510,7 @@ describe.each([
       expect(textOf(read)).toBe("abX\0\0\0");
     });
 
-    test("rename replaces the target, and appends follow the file to its new name", async () => {
+    test("rename() replaces the target, and later appends go to the file under its new name", async () => {
       const one = await start();
       const [, , read, listed] = await disk(one, (cx) => {
         cx.append(B, bytes("old"));
@@ -584,7 +584,7 @@ describe.each([
   });
 
   describe("halting", () => {
-    test("halt with code 0 delivers what was sent before it, and no event follows", async () => {
+    test("halt() with code 0 delivers the bytes sent before it, and no event follows", async () => {
       const server = await start({
         onReceived(cx, conn) {
           cx.send(conn, bytes("last words"));

@@ -228,7 +228,7 @@ test("operations on a nonexistent file fail as missing", async () => {
   expect(await bench.settle()).toEqual([1, 2, 3, 4, 5].map((op) => `${op} failed missing`));
 });
 
-test("an append that failed surfaces at the next sync of its file, once", async () => {
+test("a failed append is reported once, by the next sync of its file", async () => {
   const bench = start();
   fs.mkdirSync(path.join(bench.directory, "version-2/a"));
   bench.append(A, "x");
@@ -243,7 +243,7 @@ test("an append that failed surfaces at the next sync of its file, once", async 
   expect(bench.text(A)).toBe("z");
 });
 
-test("a sync that must fail is reported after the operations requested before it", async () => {
+test("a sync after a failed append reports its error only after earlier operations have completed", async () => {
   const bench = start();
   fs.mkdirSync(path.join(bench.directory, "version-2/a"));
   bench.append(A, "x");
@@ -302,7 +302,7 @@ test("closing the disk during a rename calls back exactly once", async () => {
   expect(closed).toBe(1);
 });
 
-test("many files may be used although few are kept open", async () => {
+test("more files can be in use than the number of descriptors that are kept open", async () => {
   const bench = start();
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 30; i++) {

@@ -211,7 +211,7 @@ test("a slow reader grows the send queue, and onDrained fires once", async () =>
   expect(drained).toBe(1);
 });
 
-test("a past deadline fires after the turn's bytes are delivered, never within an event", async () => {
+test("a deadline in the past fires after pending input is delivered, and never inside another event", async () => {
   const order: string[] = [];
   let wanted = Infinity;
   let depth = 0;
@@ -234,7 +234,7 @@ test("a past deadline fires after the turn's bytes are delivered, never within a
   expect(order).toEqual(["received", "deadline 0 true"]);
 });
 
-test("a deadline in the future comes at or after its instant", async () => {
+test("a timer with a future deadline fires at or after that time, never before", async () => {
   const seen: number[] = [];
   let wanted = Infinity;
   const host = await start({

@@ -122,7 +122,7 @@ describe("with an open ACL on /", () => {
     expect(site.log).toMatch(/snapshot failed .*denies the caller READ/);
   });
 
-  test.each(["/", "/a"])("an ACL that is set on %s during the upload stops the restore", async (path) => {
+  test.each(["/", "/a"])("an ACL set on %s during the upload stops the restore", async (path) => {
     const site = await newSite().start();
     const [zk, empty] = [await site.connect(AS_SUPER), await backup(site)];
     await zk.create("/a", "");

@@ -48,7 +48,7 @@ test.each([
   expect([await isServed(site, client, "server.pem"), await isServed(site, "server.pem")]).toEqual([true, false]);
 });
 
-test("members that pin a leaf certificate form an ensemble", async () => {
+test("members whose trust stores hold only leaf certificates form an ensemble", async () => {
   const sites = await threeSites([
     "sslQuorum=true",
     ...["key", "trust"].map((store) => `ssl.quorum.${store}Store.location=${certificate("server.pem")}`),
@@ -72,7 +72,7 @@ test("clientHostnameVerification refuses a certificate that does not name the cl
   expect([await isServed(site, "server.pem"), await isServed(site, "elsewhere.pem")]).toEqual([true, false]);
 });
 
-test("changed stores are reloaded, and a half-written one is not", async () => {
+test("key stores are reloaded when they change, but a half-written one is not", async () => {
   const site = await secureSite("server.pem", "ca.pem", "client.certReload=true").start();
   site.write("keyStore.jks", "");
   expect(await isServed(site, "client.pem")).toBe(true);

@@ -110,7 +110,7 @@ test("a refused certificate is logged with address and reason, and a bare TCP pr
   }
 });
 
-test("clientAuth=want takes clients without a certificate, but no wrong one", async () => {
+test("clientAuth=want accepts clients without a certificate, but not with an untrusted one", async () => {
   const host = await start({ ...SERVER, clientAuth: "want" });
   expect(await talk(host, {}, "x")).toBe("secureClient nobody\nx");
   const stranger = { cert: read("stranger.pem"), key: read("stranger.pem") };

@@ -26,7 +26,7 @@ test("a chaos run's timeout clock stops while a session is kept disconnected to 
   expect(clock.elapsed).toBe(8000);
 });
 
-test("a command that keeps requesting faults still times out", () => {
+test("a command that keeps requesting faults through the control API still times out", () => {
   const clock = newClock();
   for (let now = 0; now <= 70_000; now += 1000) clock.struck(pause(1000), now);
   expect(clock.elapsed).toBe(10_000);

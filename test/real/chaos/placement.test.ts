@@ -127,7 +127,7 @@ test("20 runs use every fault category, and their schedules are valid schedule f
   expect(search(LOCK).schedules).toEqual(result.schedules);
 });
 
-test.each(CATEGORIES)("--faults %s places that fault in every run, and no other", (category) => {
+test.each(CATEGORIES)("--faults %s injects that fault in every run, and no other", (category) => {
   const result = search(LOCK, { faults: [category], runs: 5 });
   expect(categoriesOf(result)).toEqual(new Set([category]));
   for (const { faults, containerCheck } of result.schedules) {
@@ -183,7 +183,7 @@ test("a fault that had no effect is not counted as tried in the fault coverage",
   expect(new Set(Object.values(placer.coverage).map((faults) => faults["pause"]))).toEqual(new Set([0]));
 });
 
-test("a service that only holds its session gets faults while it is idle", () => {
+test("a service that only keeps a session open still gets faults while it is idle", () => {
   const baseline = play([SESSION], { ...DEFAULTS, faults: [] });
   const placer = new Placer({ ...baseline, recording: { ...baseline.recording, end: 5000 } }, 1, {
     runs: 1,

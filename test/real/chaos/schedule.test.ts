@@ -14,7 +14,7 @@ function read(text: string | Buffer, given = {}, others = 0) {
 }
 const one = (fault: unknown, when: unknown = { at: 0 }) => JSON.stringify([{ when, fault }]);
 
-test("a schedule file without containerCheck or duration keeps Apache's container interval, and runs no service", () => {
+test("a schedule file without containerCheck or duration gets Apache's container interval and no duration", () => {
   expect(read('{ "version": 1, "faults": [] }')).toEqual({ ...DEFAULTS, faults: [] });
   const schedule = { ...DEFAULTS, duration: 5, containerCheck: 20, faults: [] };
   expect(read(formatSchedule(schedule))).toEqual(schedule);

@@ -37,7 +37,7 @@ function violationsIn(
 
 const EPOCH = 0x1_0000_0000;
 
-test("the checks report two leaders in one epoch, and digests that differ after the same txn", () => {
+test("the checks on real servers report two leaders in one epoch, and digests that differ at one zxid", () => {
   expect(violationsIn([1, "server1", "established", 1], [2, "server2", "established", 1])).toEqual([
     "I2: server2 leads epoch 1, which server1 has led",
   ]);
@@ -46,7 +46,7 @@ test("the checks report two leaders in one epoch, and digests that differ after 
   ]);
 });
 
-test("events are checked in the order of their timestamps, not of their arrival", () => {
+test("events of real servers are checked in the order of their timestamps, not of their arrival", () => {
   expect(violationsIn([5, "server1", "proposed", EPOCH + 1], [1, "server1", "established", 1])).toEqual([]);
   expect(violationsIn([1, "server1", "proposed", EPOCH + 1], [5, "server1", "established", 1])).toEqual([
     "I1: server1 proposed 1:1, but that epoch has no leader yet",

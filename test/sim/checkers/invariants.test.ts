@@ -10,7 +10,7 @@ const files = readdirSync(SIM, { recursive: true, encoding: "utf8" }).filter(
   (name) => name.endsWith(".ts") && !name.endsWith("standalone.ts"),
 );
 
-test("every invariant id that a checker reports is in the table, and every id in the table is reported", () => {
+test("every invariant id that a checker reports is in the table of invariants, and the reverse", () => {
   const violations = new Set<string>();
   for (const file of files) {
     const text = readFileSync(SIM + file, "utf8");
@@ -20,7 +20,7 @@ test("every invariant id that a checker reports is in the table, and every id in
   expect(INVARIANTS.map(({ id }) => id).filter((id) => !violations.has(id))).toEqual([]);
 });
 
-test("the manual lists every invariant as reports print it", () => {
+test("the manual describes every invariant in the same words as violation reports", () => {
   const page = readFileSync(`${SIM}../docs/invariants.md`, "utf8").replace(/ +/g, " ");
   for (const { id, name, holds } of INVARIANTS) expect(page).toContain(`| ${id} | ${name} | ${holds} |`);
 });

@@ -3,7 +3,7 @@ import type { Scenario } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 
-test("rate-limited removal of many empty containers is not a violation", () => {
+test("slow, rate-limited cleanup of many empty containers is not reported as a violation", () => {
   const steps = Array.from({ length: 28 }, (_, i): Step[] => [
     { at: 2500, op: "create", path: `/c${i}`, mode: "container" },
     { at: 2500, op: "create", path: `/c${i}/x` },

@@ -26,7 +26,7 @@ function shard(number: number, of: number, choices: Choices = {}): CampaignRepor
 }
 const named = (report: CampaignReport, name = "one"): { name: string; report: CampaignReport } => ({ name, report });
 
-test("shards: the merged reports equal the report of the whole campaign", () => {
+test("merging the reports of a campaign's shards gives the report of the whole campaign", () => {
   const whole = shard(1, 1);
   const joined = joinReports([3, 1, 2].map((number) => named(shard(number, 3), `shard ${number}`)));
   expect(joined).toEqual({ ...whole, seconds: 3, seeds: joined.seeds });
@@ -146,7 +146,7 @@ test("--set: the settings apply to every scenario, and the report records them",
   expect(report.choices).toEqual(settings);
 });
 
-test("the determinism check reports the first event that unseeded randomness changes", () => {
+test("the determinism check reports the first event that differs because of unseeded randomness", () => {
   // The tripwires guard the name; what was taken before they are laid goes past them.
   const { random } = Math;
   let wakeAt = 0;

@@ -53,7 +53,7 @@ test("slowDisk: delays operations until the fault ends", () => {
   expect(synced.map((at) => at % 10)).toEqual([0, 0, 0, 0, 0, 0, 4, 8, 4, 8, 4, 8, 0, 0, 0, 0, 0, 0]);
 });
 
-test("lyingSync: a power loss during the fault loses synced data, and one after it does not", () => {
+test("lyingSync: a power loss while fsync is ignored loses synced data, and a later one does not", () => {
   const lying: ScheduledFault = { when: { at: 25 }, fault: { kind: "lyingSync", host: "one", lasts: 30 } };
   expect(writer([], 48).log).toBe("abcde");
   expect(writer([{ when: { at: 47 }, fault: powerLoss }], 48).log).toBe("abcde");

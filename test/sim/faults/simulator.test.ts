@@ -96,7 +96,7 @@ test("pause: the process handles all its input and deadlines after it resumes", 
   expect(after(log, 135).length).toBeGreaterThan(2);
 });
 
-test("stepWall: a step of the wall clock moves no deadline", () => {
+test("a step of the wall clock moves no timer's deadline", () => {
   const walls: number[] = [];
   const nows: number[] = [];
   const world = new Simulator({

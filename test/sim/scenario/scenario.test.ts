@@ -17,7 +17,7 @@ test("a scenario file may begin with a byte-order mark", () => {
   expect(readScenario('\uFEFF{"seed": 2}').seed).toBe(2);
 });
 
-test("a partition is two-way by default", () => {
+test("a partition in a scenario file blocks both directions by default", () => {
   const groups = [["server3"], ["server1", "server2"]];
   const runOf = (more: object): number => {
     const fault = { kind: "partition", groups, lasts: 1000, ...more };

@@ -11,7 +11,7 @@ const at = (time: number, fault: object): object => ({ when: { at: time }, fault
 describe("faults that name a role such as leader", () => {
   const kill = { kind: "crash", host: "leader", down: 500 };
 
-  test("the role is resolved at injection, and the fault waits while no server has it", () => {
+  test("the role is resolved when the fault is injected, and the fault waits while no server has it", () => {
     const text = tell({ faults: [at(500, kill), at(501, kill)] });
     expect(text).toMatch(/0\.500 +server3 is killed[^]*server2 leads epoch 2[^]*server2 is killed/);
     expect(text).not.toContain("never triggered");
@@ -129,7 +129,7 @@ describe("invariants that are waived because a fault destroys data", () => {
     faults: [at(600, { kind: "partition", groups, lasts: 2000 }), wipe("server1"), wipe("server2")],
   };
 
-  test("the verdict says what was lost and what was not checked", () => {
+  test("the run's verdict says which data was lost and which invariants were not checked", () => {
     const { report, verdict } = run(twoDisksLost);
     expect(report.violation).toBeUndefined();
     expect(verdict[0]).toMatch(/^Passed only with waivers: /);

@@ -97,7 +97,7 @@ test("shrink: removes client requests first, and terminates even with no limit o
   expect(shrunk.runs).toBeLessThan(500);
 });
 
-test("delta debugging removes halves first, and ends when every remaining item is needed", () => {
+test("delta debugging removes halves of the list first, and ends when every remaining item is needed", () => {
   const items = Array.from({ length: 64 }, (_, i) => i);
   let attempts = 0;
   let left: readonly number[] = items;

@@ -105,7 +105,7 @@ test("a long timeline keeps its end, and shows the servers' states where it omit
   expect(full.lines).toEqual(expect.arrayContaining(short.lines.slice(-10).filter(({ weight }) => weight === "turn")));
 });
 
-test("repeated lines are collapsed", () => {
+test("repeated lines of a timeline are collapsed", () => {
   const full = { when: { at: 500 }, fault: { kind: "diskFull", host: "server2", room: 0, lasts: 3000 } } as const;
   const kill = { when: { at: 600 }, fault: { kind: "crash", host: "server3", seed: 1, down: 100 } } as const;
   const { lines } = timelineOf(

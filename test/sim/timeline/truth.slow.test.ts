@@ -59,7 +59,7 @@ test("a timeline states every write's outcome, watch event, leader and reconfig 
   expect(seen).toEqual(new Set(["reconfig", "no reply", "failed multi"]));
 });
 
-test("a watch violation names the kind of watch and the reconnect", () => {
+test("the report of a watch violation names the kind of watch and the client's reconnect", () => {
   const steps = [
     { at: 100, op: "getChildren", path: "/", watch: true },
     { at: 200, op: "reconnect", to: "server2" },

@@ -164,7 +164,7 @@ test("a scenario is refused if a client that uses the library accepts read-only 
   expect(() => readScenario('{ "clients": [{ "library": true, "readOnly": true }] }')).toThrow("cannot be combined");
 });
 
-test("withLibraryClients keeps only the steps that the library supports, and its result can be saved", () => {
+test("withLibraryClients() keeps only the steps that the client library supports, and can be saved", () => {
   const steps = INEXPRESSIBLE.flatMap(([act]) => at(0, act));
   const converted = withLibraryClients(scenario({ clients: [{ readOnly: true, steps }, { steps }] }), new Prng(1));
   expect(converted.clients).toMatchObject([{ steps }, { library: true }]);

@@ -177,7 +177,7 @@ test("state that leaks from one run to the next is detected when the first seed 
   expect(warnings.join()).toContain("Seed 1 behaved differently when repeated");
 });
 
-test("a timer left by an earlier run is reported", async () => {
+test("a timer that an earlier run of the test left behind is reported", async () => {
   let timer: NodeJS.Timeout | undefined;
   const main = () => void (timer?.refresh() ?? (timer = setTimeout(() => {}, 10)));
   expect(await warningsOf(ann(main), 2)).toMatch(

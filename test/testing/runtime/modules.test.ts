@@ -21,7 +21,7 @@ import { zookeeper } from "../../support/node-zookeeper-client.ts";
 type Fill = (into: Uint16Array, done: (error: Error | null, filled: Uint16Array) => void) => void;
 const FEW = { runs: 5, faults: [] };
 
-test("node-zookeeper-client connects to the simulated ensemble unmodified", async () => {
+test("the unmodified node-zookeeper-client package connects to the simulated ensemble", async () => {
   await simulate(FEW, async (world) => {
     const created = world.process("ann", async () => {
       const zk = zookeeper.createClient("zk1.example.com:2181,server2", { sessionTimeout: 1000 });
