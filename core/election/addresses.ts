@@ -1,4 +1,4 @@
-/** The addresses of another server's election port: from the configurations, and from its greeting. */
+/** The addresses of another server's election port: from the configurations, and from its greeting (InitialMessage). */
 import type { Address } from "../actor.ts";
 import type { QuorumView } from "../quorum/view.ts";
 

@@ -1,7 +1,8 @@
 /**
  * A server's part in leader election, for as long as it runs: its phase, and what it does with a notification in each
  * (Java: FastLeaderElection.WorkerReceiver). The votes are counted in fast-leader-election.ts. The result only names a
- * prospective leader: Zab's discovery phase establishes it. docs/internals/election.md describes the additions.
+ * prospective leader: Zab's discovery phase establishes it. A server "has a role" when it leads, follows or observes,
+ * and "abstains" (casts no vote for a while) after it has failed to lead.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -28,10 +29,10 @@ export interface ElectionHost {
   readonly myId: number;
   readonly ensemble: EnsembleConfig;
   readonly view: QuorumView;
-  /** Of the durable history. -1 if that is damaged or missing, so that this server may not vote. */
+  /** The last zxid on disk. -1 if the data is damaged or missing, so that this server may not vote. */
   lastZxid(): Zxid;
   currentEpoch(): number;
-  /** The vote of a server without a history, once a loss of data is accepted. */
+  /** The vote that a server without data casts for the best remaining copy, once a loss of data is accepted. */
   proxyVote?(): Omit<Vote, "round"> | undefined;
   /** The server is to take its role. Called from {@link Election.onDeadline} only. */
   onElected(cx: Context, vote: Vote): void;
@@ -49,7 +50,7 @@ export interface ElectionHost {
   onVoteNeeded(cx: Context): void;
   /** Sees each notification first. If absent, all of them count. */
   screen?(cx: Context, from: number, n: Notification): Screened;
-  /** Appended to each notification as it is sent. */
+  /** A description of this server's data, which is appended to each notification. */
   report?(): MemberReport;
 }
 
@@ -59,7 +60,7 @@ export type Screened = "counts" | "no-history" | "ignored";
 type Phase =
   /** `idle`: before the first election, and between a role and the next election. It answers no notification. */
   | { readonly kind: "idle" | "looking" }
-  /** The server has a role, or is told to take one at `announceAt`. */
+  /** The server has a role, or `onElected` will give it one at `announceAt`. */
   | { readonly kind: "settled"; readonly state: PeerState; announceAt: Millis }
   | { readonly kind: "abstaining"; readonly abstention: Abstention };
 
@@ -138,7 +139,7 @@ export class Election {
     if (this.#phase.kind === "settled") this.messenger.replaceLast(this.#phase.state, this.vote);
   }
 
-  /** Sends the present vote to every voter, for the sake of the report that goes with it. */
+  /** Sends the present vote to every voter again, so that they get the new {@link ElectionHost.report}. */
   announceReport(cx: Context): void {
     if (this.looking) return this.messenger.broadcast(cx, this.#algorithm.proposal, this.#algorithm.round);
     if (this.#phase.kind !== "settled") return;
@@ -174,7 +175,8 @@ export class Election {
   #onFrame(cx: Context, from: number, bytes: Uint8Array, start: number, end: number): void {
     const sent = this.messenger.read(cx, from, bytes, start, end);
     if (sent === undefined) return;
-    // First the configuration: a server that has an old one would wait for voters that are gone.
+    // The configuration is handled first: a server with an old one would wait for voters that are gone. It is ignored
+    // if the sender's history has diverged from the ensemble's (`isOther`).
     if (this.looking || (this.bugs.gossipAdoptedWhileServing && this.#phase.kind !== "abstaining")) {
       const config = sent.report?.standing?.isOther ? undefined : this.messenger.newerConfig(cx, from, sent);
       if (config !== undefined && this.host.onNewerConfig(cx, config) && this.looking) return this.lookForLeader(cx);

@@ -1,11 +1,16 @@
-/** The records of links.ts, one for each connection and one for each other server, and its timeouts. */
+/**
+ * The state of the election port's connections (Java: QuorumCnxManager): a record for each connection and for each
+ * other server. The greeting is a connection's first message, which gives the sender's id and addresses.
+ */
 import type { Address, ConnId, Millis } from "../actor.ts";
 import { FrameBuffer } from "../jute/frames.ts";
 import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 
 /** For the greeting on an accepted connection. Java waits `tickTime * syncLimit`, and blocks its listener meanwhile. */
 export const GREETING_TIMEOUT: Millis = 3000;
-/** A greeted peer with a larger id gets this long to connect back. A greeting does not replace a younger link. */
+/**
+ * A server with a larger id gets this long to connect back after a greeting. A newer link than this is not replaced.
+ */
 export const CALLBACK_WAIT: Millis = 1000;
 /** The delay between attempts to connect to one peer doubles from the first of these up to the second. */
 export const RETRY_MIN: Millis = 100;
@@ -24,9 +29,9 @@ export class Link {
   peer: RemotePeer | undefined;
   /** The timeout of dialing or greeting. */
   until: Millis;
-  /** Dialing: the addresses to try if this one fails. */
+  /** While dialing: the addresses to try if this one fails. */
   fallbacks: readonly Address[] = [];
-  /** Greeting: its bytes so far. */
+  /** The bytes of the greeting that have arrived so far. */
   head: Uint8Array = NO_BYTES;
   /** Bytes have arrived after the greeting. */
   wasHeard = false;
@@ -41,7 +46,7 @@ export class Link {
   }
 }
 
-/** Another server, for as long as it belongs to the view or has a connection. */
+/** Another server, for as long as it is in the active or proposed configuration, or has a connection. */
 export class RemotePeer {
   readonly id: number;
   link: Link | undefined;

@@ -1,6 +1,6 @@
 /**
- * The connections of the election port (Java: QuorumCnxManager). Each pair of servers has one, opened by the larger id and
- * used both ways, with at most one queued message. docs/internals/election.md lists the differences from Java.
+ * The connections of the election port (Java: QuorumCnxManager). Each pair of servers has one link, opened by the
+ * larger id and used both ways, with at most one queued message. It begins with a greeting (Java: InitialMessage).
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -15,7 +15,7 @@ import { CALLBACK_WAIT, GREETING_TIMEOUT, NO_BYTES, RETRY_MAX, RETRY_MIN, SILENC
 import { Link, RemotePeer } from "./link.ts";
 
 interface LinksListener {
-  /** `bytes` are borrowed. `id` is negative for an observer without one. */
+  /** `bytes` are valid during the call only. `id` is negative for an observer without an id. */
   onFrame(cx: Context, id: number, bytes: Uint8Array, start: number, end: number): void;
   /** A link came up or broke, or an attempt failed. */
   onReachabilityChanged(cx: Context): void;
@@ -244,7 +244,7 @@ export class Links {
     const [place] = addressesOf(this.#host.view, peer.id, peer.advertised);
     cx.facts.log(isNews ? "warn" : "debug", "cannot connect for elections", { server: peer.id, place, cause });
     peer.down = true;
-    // Only a silent link is dialed again.
+    // If there still is a link, it was being replaced because it had gone silent.
     if (peer.link !== undefined) this.#drop(cx, peer.link);
     peer.link = undefined;
     peer.wanted &&= this.#reconnects;
@@ -253,7 +253,9 @@ export class Links {
     this.#listener.onReachabilityChanged(cx);
   }
 
-  /** True once, at the longest pause. A warning before that would come whenever servers start together. */
+  /**
+   * Doubles the retry pause. True when it first reaches its maximum: an earlier warning would come at every startup.
+   */
   #lengthenPause(peer: RemotePeer): boolean {
     const before = peer.retryPause;
     peer.retryPause = Math.min(Math.max(before * 2, RETRY_MIN), RETRY_MAX);
@@ -308,7 +310,7 @@ export class Links {
     peer.down = false;
     if (peer.id > myId) return peer;
     this.#drop(cx, link);
-    // A young link may have crossed this greeting. An older one is broken on the side of the peer.
+    // A recent link may have been opened while this greeting was in flight. An older one is broken on the peer's side.
     if (peer.link !== undefined) {
       if (cx.now - peer.link.since < CALLBACK_WAIT) return undefined;
       this.#drop(cx, peer.link);

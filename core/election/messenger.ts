@@ -34,7 +34,7 @@ export class Messenger {
     for (const id of this.#view.voters()) if (id !== this.#view.myId) this.#links.send(cx, id, message);
   }
 
-  /** A voter that reconnects gets the settled vote, in place of a vote of the election that is over. */
+  /** After an election, a voter that reconnects is sent the result instead of this server's last LOOKING vote. */
   replaceLast(state: PeerState, vote: Vote): void {
     const message = this.#encode(state, vote, vote.round);
     for (const id of this.#view.voters()) this.#links.replaceLast(id, message);

@@ -1,10 +1,11 @@
 /**
  * Recovery after a quorum of the voters has lost data. The ensemble waits, and logs why (waiting.ts), until the loss is
- * accepted: by the operator's command at any voter, or by `recoverFromBestCopy` once every voter is present. Then:
+ * accepted: by `vivarium data accept-loss` at any voter, or by `recoverFromBestCopy` once every voter is present. Each
+ * voter describes its data (its `Standing`) in its election messages, and the newest data is the best copy. Then:
  *
- * 1. If the best copy of the data is a damaged one, its member salvages it, and votes.
- * 2. The other members without a history vote for the holder of the best copy, never for themselves. That leader treats
- * them as empty servers and repairs them. It needs no support for this, so it may be Apache's.
+ * 1. If the best copy is damaged, its server keeps the readable part ("salvages" it), and votes.
+ * 2. The other servers without a history vote for the holder of the best copy (`proxyVote`). That leader treats them as
+ * empty servers and repairs them. It needs no support for this, so it may be an Apache server.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -48,7 +49,7 @@ export class AcceptedLoss {
   checkAt: Millis = Infinity;
   readonly #host: Host;
   readonly #life: Lifecycle;
-  /** The operator's command applies to the best copy at that moment. If its member fails, an older copy is not used. */
+  /** The operator accepted the copy that was best at that moment. If its server fails, an older copy is not used. */
   #command: { readonly best: Zxid; readonly until: Millis } | undefined;
   #isPolling = false;
   #refusal: Waiting | undefined;
@@ -82,7 +83,7 @@ export class AcceptedLoss {
     });
   }
 
-  /** At a start, and when a role has ended in which this server served. */
+  /** Called at startup, and when a role ends in which this server served clients. */
   onUnavailable(cx: Context): void {
     this.checkAt = cx.now + Math.min(GRACE_MAX, this.#host.ensemble.syncLimit * this.#host.config.tickTime);
   }
@@ -135,7 +136,7 @@ export class AcceptedLoss {
     return this.#standings.some(({ acceptsLossAfter }) => acceptsLossAfter >= 0 && acceptsLossAfter <= reached);
   }
 
-  /** Only an operator can choose between two histories. */
+  /** Whether `recoverFromBestCopy` applies. If histories have diverged (`isOther`), only an operator can choose. */
   get #isUnattended(): boolean {
     const { view, config } = this.#host;
     const standings = this.#standings;
@@ -169,8 +170,9 @@ export class AcceptedLoss {
   }
 
   /**
-   * An absent member may have later epochs, and so may the volume of one that is present without it. The next leader must
-   * neither reuse their zxids nor be outvoted. The smaller jump leaves epochs for a thousand unattended recoveries.
+   * An absent member may have later epochs, and so may a disk that is not mounted. The next leader must neither reuse
+   * their zxids nor be outvoted, so epochs are skipped. With all members present the jump is smaller, which leaves
+   * enough epochs for a thousand automatic recoveries.
    */
   get #epochToAccept(): number {
     const { view, epochs } = this.#host;

@@ -45,7 +45,7 @@ export class Database {
     this.#fuzzyUntil = -1;
   }
 
-  /** Another history takes the place of this one (SNAP, TRUNC). */
+  /** Replaces the whole history, after SNAP or TRUNC. */
   replace(cx: Context, recovered: Recovered): void {
     this.#fuzzyUntil = recovered.fuzzyUntil ?? -1;
     this.tree = recovered.tree;

@@ -11,7 +11,7 @@ import type { TxnLog } from "../storage/txn-log.ts";
 /** Recovery, purge and Apache's tools ignore this name. */
 const PROBE = "log/version-2/probe.tmp" as FileName;
 
-/** `tail`: the truncation failed, and will be retried. */
+/** `roomy`: writes are accepted. `cutting`: the log is being truncated. `tail`: that failed, and will be retried. */
 type Phase = "roomy" | "tail" | "cutting" | "waiting" | "probing";
 
 export class DiskSpace {

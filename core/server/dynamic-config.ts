@@ -33,7 +33,7 @@ export class DynamicConfigFiles {
   readonly #serverId: number;
   readonly #configFile: string | undefined;
   readonly #configDirectory: string | undefined;
-  /** Of the newest configuration that was ever proposed to this server. */
+  /** The version of the newest configuration that was ever proposed to this server. */
   #proposed: Zxid;
   #waiting: Job[] = [];
   #job: Job | undefined;
@@ -49,7 +49,7 @@ export class DynamicConfigFiles {
     this.#proposed = "error" in left ? ZXID_ZERO : left.version;
   }
 
-  /** At a start: the last process may have ended between a rename and its sync. */
+  /** Called at startup, because the last process may have ended between a rename and its fsync. */
   *makeDurable(io: DiskIo): DiskJob {
     if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
   }

@@ -16,7 +16,7 @@ export class EarlyLearners {
     cx.pause(conn);
   }
 
-  /** False when `conn` is not one of them. */
+  /** False if `conn` is not a waiting connection. */
   onClosed(conn: ConnId): boolean {
     return this.#waiting.delete(conn);
   }

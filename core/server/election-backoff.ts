@@ -1,4 +1,7 @@
-/** Counts the roles that failed before they served clients, and derives the delay before the next election. */
+/**
+ * Counts how often in a row this server began to lead or follow (a "role") and failed before it served clients, and
+ * derives the delay before the next election.
+ */
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 import type { EnsembleConfig } from "../config.ts";
@@ -15,7 +18,7 @@ export class ElectionBackoff {
   #failedRoles = 0;
   readonly #failedAttempts: Map<number, number> = new Map();
   #ledLast = false;
-  /** One of the failed roles was that of the leader. */
+  /** In one of the failed roles this server was the leader. */
   hasFailedToLead = false;
 
   constructor(ensemble: EnsembleConfig, tickTime: Millis, bugs: Bugs) {
@@ -39,8 +42,9 @@ export class ElectionBackoff {
   }
 
   /**
-   * Grows exponentially from the second failure. A server that has failed to lead abstains until the others have had time
-   * to elect another leader, or for half of that if it has failed to follow one since. Observers let the voters go first.
+   * The delay grows exponentially from the second failure. A server that has failed to lead casts no vote until the
+   * others have had time to elect another leader. It waits half as long if its latest failure was as a follower.
+   * Observers let the voters go first.
    */
   delay(isObserver: boolean, prng: Prng): Millis {
     const failures = this.#failedRoles;

@@ -1,6 +1,7 @@
 /**
- * Which voters have ever adopted a leader's history. An empty directory cannot tell a first start from a wiped volume,
- * but the other members can: each keeps this set in `version-2/joinedMembers`, and sends it with every election message.
+ * The set of voters that have "joined", that is, have ever synchronized with a leader. A server with an empty directory
+ * cannot tell a first start from a wiped disk, but the other members can: each keeps this set in
+ * `version-2/joinedMembers`, and appends it to every election message as part of its `MemberReport`.
  */
 import type { Context, FileName, Millis } from "../actor.ts";
 import { DISK_RETRY_INTERVAL } from "../limits.ts";
@@ -14,7 +15,7 @@ import { readSmallFile, smallFileText, SmallFileWriter, writeSmallFile } from ".
 
 export const JOINED_MEMBERS: FileName = fileIn(SNAPSHOT_DIRECTORY, "joinedMembers");
 
-/** For a single server in a former member's directory: an ensemble that grows from it has new members. */
+/** Clears the set when a standalone server runs in a former member's directory: an ensemble grown from it is new. */
 export function* forgetMembers(io: DiskIo): DiskJob {
   if ((yield* storedCurrentEpoch(io)) > 0) yield* attempt(writeSmallFile(io, JOINED_MEMBERS, "\n"));
 }
@@ -28,8 +29,8 @@ export class JoinedMembers {
   /** Members whose last election message had no {@link MemberReport}: Apache's servers, and earlier releases. */
   readonly #withoutReport = new Set<number>();
   /**
-   * The set in a data directory that was copied to an ensemble with other addresses. It counts only once there is a
-   * leader, which can repair those members. Before that it would keep the copy's empty members from voting.
+   * The set found in a data directory that was copied from an ensemble with other addresses. It is used only once there
+   * is a leader to repair those members. Before that it would keep the new ensemble's empty members from voting.
    */
   #inCopiedData: readonly number[] = [];
   #retryAt: Millis = Infinity;
@@ -57,7 +58,7 @@ export class JoinedMembers {
     return this.#withoutReport.has(id);
   }
 
-  /** `presumed` stands in for a file that is missing, as in Apache's directories, or unusable. Returns whether there was one. */
+  /** `presumed` is used if the file is unusable or missing, as in Apache's directories. Returns whether it existed. */
   *load(io: DiskIo, presumed: readonly number[], mayBeClone: boolean): DiskJob<boolean> {
     const text = smallFileText(yield* io.outcome(readSmallFile(io.cx, JOINED_MEMBERS)));
     const isUsable = typeof text === "string" && /^[\d\s]*$/.test(text);
@@ -78,7 +79,7 @@ export class JoinedMembers {
     this.#addAll(cx, report.joined);
   }
 
-  /** This server serves under `leader`. Voters that send no report cannot say that they have joined, so they count as such. */
+  /** This server now serves under `leader`. Voters that send no report are assumed to have joined. */
   onServing(cx: Context, leader: number): void {
     this.add(
       cx,

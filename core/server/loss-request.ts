@@ -1,6 +1,7 @@
 /**
- * How `vivarium data accept-loss` reaches a running member: by a file in its dataDir, so that it needs no port and no other
- * permission than the data does. The file holds its wall-clock time, so that a leftover accepts no later loss.
+ * `vivarium data accept-loss` lets an ensemble continue after a quorum has lost data. It reaches a running server
+ * through a file in dataDir, so it needs no port and no extra permission. The file holds the time of the request, so
+ * that a leftover file cannot accept a later loss.
  */
 import type { FileName, Millis } from "../actor.ts";
 import type { DiskIo, DiskJob } from "../storage/disk-runner.ts";

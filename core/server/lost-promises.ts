@@ -11,11 +11,11 @@ import type { QuorumView } from "../quorum/view.ts";
 export class LostPromises {
   /** The highest epoch that a voter has reported. */
   epoch = 0;
-  /** By then every leader that got a promise from this member has its quorum or has given up. */
+  /** By this time, every leader that got a promise from this member has reached its quorum or given up. */
   settledAt: Millis = Infinity;
   readonly #view: QuorumView;
   readonly #heard = new Set<number>();
-  /** Voters that have their own promises, and reported them after {@link settledAt}. */
+  /** Voters that still have their epoch files, and reported their acceptedEpoch after {@link settledAt}. */
   readonly #witnesses = new Set<number>();
 
   constructor(view: QuorumView) {
@@ -29,7 +29,10 @@ export class LostPromises {
     if (now >= this.settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
   }
 
-  /** {@link epoch} covers every promise that matters: all voters were heard, or every quorum includes a witness. */
+  /**
+   * Whether {@link epoch} is at least any lost promise that matters: all voters, or a witness in every quorum,
+   * answered.
+   */
   get areCovered(): boolean {
     const view = this.#view;
     if (view.voters().every((id) => id === view.myId || this.#heard.has(id))) return true;

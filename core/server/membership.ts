@@ -1,7 +1,8 @@
 /**
  * Keeps this server's configuration consistent in memory, on disk and in /zookeeper/config (Java:
  * QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier, processReconfig). With reconfiguration disabled,
- * configurations from other servers are ignored.
+ * configurations from other servers are ignored. Snapshots and logs may be copied from another ensemble, so a
+ * configuration found in them is used ("counts") only if this ensemble proposed it (`isOwn`; own-members.ts decides).
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -55,7 +56,7 @@ export class Membership {
     if (!current.has(serverId)) this.failure = `myid is ${serverId}, but there is no line server.${serverId}`;
   }
 
-  /** By the active configuration. A removed server keeps following, without a vote. */
+  /** Whether the active configuration lists this server as an observer. A removed server follows, without a vote. */
   get isObserver(): boolean {
     return this.view.current.members.get(this.view.myId)?.role === "observer";
   }
@@ -71,8 +72,9 @@ export class Membership {
   }
 
   /**
-   * `tree` is now this server's data, after a start or from its leader. If it holds a reconfig of this ensemble, that
-   * counts as proposed, even if the `.next` file was never written and NEWLEADER has not announced it yet.
+   * Called when `tree` becomes this server's data, at startup or from its leader. A newer configuration of this
+   * ensemble in the tree is treated as proposed, even if no `.next` file was written and NEWLEADER has not announced it
+   * yet.
    */
   onRecovered(cx: Context, tree: DataTree): void {
     const logged = configIn(tree);
@@ -89,13 +91,13 @@ export class Membership {
 
   onServing(cx: Context, epoch: number, tree: DataTree): void {
     if (!this.#enabled) return;
-    // A DIFF may have brought a reconfig that does not count.
+    // A DIFF may have written another ensemble's configuration into the config node.
     const logged = configIn(tree)?.version ?? ZXID_ZERO;
     if (logged > this.view.lastSeen.version) this.#initConfigNode(cx, tree);
     this.#own.onServing(cx, packZxid(epoch, 0));
   }
 
-  /** The operator gives up the pending configuration, although the history has it. */
+  /** Drops the pending configuration at the operator's command, although the log contains it. */
   dropProposed(cx: Context, tree: DataTree): void {
     cx.facts.log("error", "a loss of data is accepted: dropping a configuration", {
       version: zxidHex(this.view.lastSeen.version),

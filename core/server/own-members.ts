@@ -1,7 +1,7 @@
 /**
- * Decides whether a configuration in the snapshots and logs, newer than the one in this server's configuration files,
- * belongs to this ensemble. It does if it was proposed here before the files could be written. It does not if the data
- * is a copy, or the operator has changed the members.
+ * The snapshots and logs may hold a configuration that is newer than this server's configuration files. This file
+ * decides whether it belongs to this ensemble ("counts"). It does if this ensemble proposed it, and the server stopped
+ * before writing the files. It does not if the data was copied from elsewhere, or the operator has edited the members.
  *
  * The file `version-2/ownMembers` distinguishes these cases. It holds the first zxid at which the directory belonged to
  * this ensemble, and a checksum of each member list since. It exists only with reconfigEnabled.
@@ -27,7 +27,7 @@ export interface FoundData {
   readonly isEmpty: boolean;
   /** The configuration in its tree. */
   readonly logged: QuorumConfig | undefined;
-  /** A member of release ecc76f8 or later has run on it. */
+  /** A Vivarium ensemble member has run on this directory (releases before ecc76f8 left no trace). */
   readonly wasMember: boolean;
 }
 
@@ -58,7 +58,7 @@ export class OwnMembers {
       /^since (\S+)\nlists ([0-9a-f ]+)\n$/.exec(typeof text === "string" ? text : "") ?? [];
     this.#lists = lists.match(/\S+/g) ?? [];
     this.#since = since === undefined ? 0 : (parseZxidHex(since) ?? Infinity);
-    // The record may lag behind a dynamic file, and earlier releases kept none.
+    // The ownMembers file may lag behind the dynamic configuration file, and earlier releases did not write it.
     const mayLackRecord = own.version > 0 || (since === undefined && wasMember);
     const isNearby = logged !== undefined && sharesAddress(own, logged);
     if (!this.#lists.includes(checksumOf(own)) && !(mayLackRecord && isNearby)) {
@@ -82,7 +82,7 @@ export class OwnMembers {
     this.#file.store(cx);
   }
 
-  /** No configuration in the present history counts any more. */
+  /** Marks every configuration in the present history as not belonging to this ensemble. */
   disown(cx: Context): void {
     this.#since = Infinity;
     this.#file.store(cx);
@@ -99,7 +99,7 @@ export class OwnMembers {
   }
 }
 
-/** Some member has the same id and address in both. A wildcard is the same in every ensemble, and shows nothing. */
+/** Whether some member has the same id and address in both. Wildcard addresses prove nothing, and are ignored. */
 export function sharesAddress(one: QuorumConfig, other: QuorumConfig): boolean {
   return [...one.members.values()].some(({ id, quorumAddresses }) =>
     usableAddresses(quorumAddresses).some((address) => other.members.get(id)?.quorumAddresses.includes(address)),

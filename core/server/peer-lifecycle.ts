@@ -1,6 +1,7 @@
 /**
- * Moves a member through the phases of peer-phase.ts: recover, elect, take a role, serve, settle, and elect again (Java:
- * QuorumPeer.run). No other file changes the phase.
+ * The main loop of an ensemble member (Java: QuorumPeer.run): recover, elect, take a role (lead, follow or observe),
+ * serve, settle (finish the role's disk writes), and elect again. No other file changes the phase (peer-phase.ts). A
+ * member with lost or damaged data does not vote until it has a leader's snapshot: see `rejoin`, `repair` and `loss`.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
@@ -43,11 +44,11 @@ export class PeerLifecycle {
   readonly loss: AcceptedLoss;
   readonly earlyLearners: EarlyLearners = new EarlyLearners();
   phase: Phase = { kind: "recovering" };
-  /** {@link phase} if it has a role. Each message reads this field, which has one shape where `phase` has many. */
+  /** Equals {@link phase} while there is a role. Every message reads it, and V8 is faster on a field with one shape. */
   active: InRole | undefined;
   /** Undefined while recovering. */
   database: Database | undefined;
-  /** Of the latest role. A role reads these two before its phase begins, and may read them after it ends. */
+  /** `state` and `rolePrng` belong to the latest role, which also reads them just before and after its phase. */
   state: ServerState | undefined;
   rolePrng: Prng;
   readonly #host: Host;
@@ -78,7 +79,7 @@ export class PeerLifecycle {
     invariant(this.database !== undefined, "the database is recovered");
     return this.database;
   }
-  /** In an election, or about to begin one. No role can use the disk. */
+  /** In an election, or about to begin one, so no role is using the disk. */
   get isElecting(): boolean {
     return this.electingSince !== Infinity || this.phase.kind === "waiting";
   }
@@ -258,7 +259,7 @@ export class PeerLifecycle {
     port.serve(cx, roleState.state, roleState.reads);
     if (kind === "leading") {
       roleState.startExpiry(cx, role);
-      // By a txn, so that all trees stay equal. Java's leader removes their ephemerals from its own tree only.
+      // Closed by txns, so that all trees stay equal. Java's leader removes the ephemerals from its own tree only.
       for (const session of deadSessions(cx, sessions, tree)) roleState.closeSession(cx, session);
     }
     const leader = role.describe().leader ?? this.#host.myId;
@@ -343,7 +344,8 @@ export class PeerLifecycle {
   }
 
   /**
-   * The log does not record which txns are committed, so the lineage file does. A failure to write it loses no data.
+   * The log does not record which txns are committed, so a clean stop writes that to the `lineage` file, which
+   * describes the history. A failure to write it loses no data.
    */
   #halt(cx: Context): void {
     const { lineage, repair, disk } = this.#host;

@@ -12,7 +12,9 @@ export type Phase =
   | { readonly kind: "read-only"; readonly since: Millis }
   | InRole
   | Settling
-  /** Delays the next election (election-backoff.ts). While `abstaining`, it follows a leader that the others elect. */
+  /**
+   * Both phases delay the next election. An `abstaining` server casts no vote, but follows a leader that others elect.
+   */
   | { readonly kind: "waiting"; readonly until: Millis }
   | { readonly kind: "abstaining"; readonly since: Millis; readonly until: Millis }
   | { readonly kind: "stopped" };

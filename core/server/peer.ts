@@ -1,6 +1,7 @@
 /**
  * A member of an ensemble (Java: QuorumPeer). This class routes each event to its owner, and is the interface that the
- * roles (zab/), the election (election/) and the client port call. peer-lifecycle.ts decides what the member does next.
+ * roles (leader and learner, in zab/), the election and the client port call. Most methods only delegate, and are
+ * documented in those interfaces. peer-lifecycle.ts decides what the member does next.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { Prng } from "../base/prng.ts";
@@ -58,7 +59,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   readonly replies: Replies;
   /** @deprecated Internal. */
   readonly epochs: Epochs;
-  /** @deprecated Internal. */
+  /** @deprecated Internal. Records which leader wrote each range ("span") of zxids, to detect diverged histories. */
   readonly lineage: Lineage = new Lineage();
   /** @deprecated Internal. */
   readonly disk: DiskRunner;
@@ -99,12 +100,12 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
     return this.#life.active?.role;
   }
 
-  /** Why this member has no leader, if that is known, and what ends the wait. */
+  /** Why this member has no leader, if that is known, and what the operator can do. */
   get waiting(): Waiting | undefined {
     return this.#life.loss.waiting;
   }
 
-  /** Replaces the data of the whole ensemble. It begins at the next deadline. */
+  /** Replaces the data of the whole ensemble with a backup. The restore begins at the next deadline. */
   requestRestore(request: RestoreRequest): void {
     this.restore.request(request);
   }
@@ -363,7 +364,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       this.#life.recovered.tree,
     );
     this.#life.election.viewChanged(cx);
-    // A new voter counts as joined now: it synchronized before it got its vote, and will not start another role.
+    // A new voter is recorded as having had data now: it synchronized before it got its vote, and will not do so again.
     const synced = this.role?.describe().learners.flatMap(({ id, synced: isSynced }) => (isSynced ? [id] : [])) ?? [];
     if (this.#life.active?.kind === "serving")
       this.#life.rejoin.joined.add(
@@ -389,7 +390,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
   proxyVote(): Omit<Vote, "round"> | undefined {
     return this.repair.proxyVote;
   }
-  /** @deprecated Internal. */
+  /** @deprecated Internal. Describes this server's data to the others. It is appended to each election message. */
   report(): MemberReport {
     const { epochs, lineage, repair } = this;
     const { rejoin, loss, recovered, active } = this.#life;
@@ -403,7 +404,7 @@ export class Peer implements Actor, PortServer, RoleHost, ElectionHost {
       acceptsLossAfter: loss.acceptedAfter,
       servedSpanId: (servesTxns && spanOf(lineage.spans, packZxid(epochs.current, 0))?.id) || 0,
     };
-    // The others do not count the vote of a member that has joined and reports 0.
+    // A server that has had data and reports epoch 0 has lost its disk, so the others do not count its vote.
     const currentEpoch = Math.max(rejoin.hasAdopted ? epochs.current : 0, repair.countsAsEmpty ? 1 : 0);
     return { acceptedEpoch: epochs.accepted, currentEpoch, joined: rejoin.joined.ids, standing };
   }

@@ -1,8 +1,9 @@
 /**
- * Detects that this member has lost its data, and decides when it may take part again. A member whose directory has
- * never adopted an epoch is new, or has lost its disk. It votes as a new member until another one reports that it has
- * joined before. Then it needs a repair (repair.ts), and follows no leader until it has rebuilt its acceptedEpoch
- * (lost-promises.ts). A member whose history has diverged from the ensemble's needs a repair too.
+ * Detects that this member has lost its data, and decides when it may take part again. A member whose directory has no
+ * currentEpoch is either new or has lost its disk. It votes as a new member until another one reports that it has been
+ * in the ensemble before. Then it needs a repair (a leader's snapshot; repair.ts), and follows no leader until it has
+ * rebuilt its acceptedEpoch (its "promises") from the other voters'. A member whose history has diverged from the
+ * ensemble's (`isOther`) needs a repair too. The `lineage` reveals that: it gives each epoch's leader a random id.
  */
 import type { Context } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
@@ -60,14 +61,16 @@ export class Rejoin {
     this.#promises = new LostPromises(host.view);
   }
 
-  /** An epoch derived from copied-in ("seeded") data does not show that this member ever followed a leader. */
+  /**
+   * Whether this member has ever taken a leader's epoch. An epoch derived from copied-in ("seeded") data is no proof.
+   */
   get hasAdopted(): boolean {
     const { epochs, lineage } = this.#host;
     return epochs.current > 0 && epochs.current !== lineage.seededEpoch;
   }
   /**
    * With `recoverFromBestCopy`, an empty member does not vote before it has heard from every voter, or from one with a
-   * history. Members then start in any order, and the one with data to load is the slowest.
+   * history. Members may start in any order, and the one that has data to load starts slowest.
    */
   get awaitsVoters(): boolean {
     return this.#awaitsVoters && !this.hasAdopted;
@@ -102,7 +105,7 @@ export class Rejoin {
     if (this.#phase === "unnoted") this.#advance(cx);
   }
 
-  /** For an accepted loss. This server accepts `epoch`, and follows no leader until `then` has called `done`. */
+  /** Called once a loss of data is accepted. Stores `epoch`, and follows no leader until `then` has called `done`. */
   acceptEpochAfterLoss(cx: Context, epoch: number, then: (cx: Context, done: (cx: Context) => void) => void): void {
     const { epochs } = this.#host;
     this.#phase = "writing";
@@ -139,13 +142,14 @@ export class Rejoin {
     if (this.hasAdopted || !view.has(from) || (n.report?.acceptedEpoch ?? n.peerEpoch) > EPOCHS_AHEAD_MAX) return false;
     this.#promises.onHeard(cx.now, from, n);
     if (repair.isNeeded || view.isAlone || this.#phase !== "ready") return false;
-    // Apache's servers and earlier releases keep no list. If they have had a leader, this voter may have been there.
+    // Apache's servers and earlier releases do not list past members. If they have had a leader, this one may be one.
     const mayHaveJoined = epochs.current === 0 && n.peerEpoch > 0 && view.isVoter(view.myId);
     const hasJoined = n.report?.joined.includes(view.myId) ?? mayHaveJoined;
     if (!hasJoined) return false;
     const isSeeded = this.#host.lineage.seededEpoch !== undefined && !this.#isEmpty;
     repair.beginEmpty(cx, from, n.report !== undefined, isSeeded);
-    // A repair note on disk would make the next start treat intact files as damaged. It detects seeded data again.
+    // Seeded data is intact, so no loss is recorded: the next start would treat it as damaged. That start detects it
+    // again.
     this.#phase = isSeeded ? "asking" : "unnoted";
     return true;
   }
@@ -170,7 +174,7 @@ export class Rejoin {
     if (this.#lifecycle.isElecting) this.#lifecycle.lookForLeader(cx);
   }
 
-  /** Runs only between roles, so that it cannot race with a role's writes of the repair note or an epoch. */
+  /** Runs only between roles, so that it cannot race with a role's writes of an epoch or of the record of the loss. */
   #advance(cx: Context): void {
     const { disk, epochs, lineage } = this.#host;
     if (this.#phase === "unnoted") {
@@ -187,7 +191,7 @@ export class Rejoin {
       );
     } else if (this.#phase === "asking") {
       const { epoch, areCovered } = this.#promises;
-      // Each report is stored at once, for an operator's override to build on.
+      // Each higher epoch is stored at once, because `vivarium data accept-loss` starts from the stored one.
       if (!areCovered && epoch <= epochs.accepted) return;
       this.#phase = "writing";
       epochs.setAccepted(cx, Math.max(epochs.accepted, epoch), (then, ok) => {

@@ -45,14 +45,14 @@ const REPAIR_OF_OTHER =
   "the ensemble has another history than this server: it does not vote until it has set its own aside";
 
 export class Repair implements RoleRepair {
-  /** The repair note (storage/repair-files.ts) is being removed. No other role may begin meanwhile. */
+  /** The file that marks an unfinished repair is being removed. No other role may begin meanwhile. */
   isFinishing = false;
   needsSnapshot = false;
   /** Why a repair is needed. */
   damage: string | undefined;
   /** The last txn that would be left of a damaged history. */
   surviving: Zxid = ZXID_ZERO;
-  /** See accepted-loss.ts. It holds until the database is replaced. */
+  /** The vote for the server with the best data, once a loss of data is accepted. Cleared with the database. */
   proxyVote: Omit<Vote, "round"> | undefined;
   readonly #parts: Pick<ServerParts, "config" | "bugs" | "stats" | "disk">;
   #since: Millis = 0;
@@ -93,7 +93,10 @@ export class Repair implements RoleRepair {
     return databaseOf(tree, new Map());
   }
 
-  /** The server `witness` lists this one as joined, or else keeps no such list and has a history. */
+  /**
+   * Begins a repair because `witness` knows this empty server as a past member (`isListed`), or cannot rule that out.
+   * `isSeeded`: the directory holds data that was copied in.
+   */
   beginEmpty(cx: Context, witness: number, isListed: boolean, isSeeded: boolean): void {
     const damage = isListed
       ? `server ${witness} knows this server as a member, so ${isSeeded ? "the data that it had has been replaced" : "its data is lost"}`
@@ -127,7 +130,7 @@ export class Repair implements RoleRepair {
     });
   }
 
-  /** Ends the repair without a leader: this server votes with what is left of its files. It has accepted an epoch. */
+  /** Ends the repair without a leader, once a loss of data is accepted: this server votes with its readable txns. */
   salvage(
     cx: Context,
     { epochs, lineage }: Pick<RoleHost, "epochs" | "lineage">,

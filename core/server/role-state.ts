@@ -1,6 +1,7 @@
 /**
- * What a server builds on one database for one role: the state that its stages share, reads, snapshots, and the expiry of
- * sessions and nodes. A member makes a new one for each role and after SNAP or TRUNC; a standalone server has one.
+ * The objects that a server builds on its database for one role (one term as leader, follower or observer): the request
+ * pipeline's shared state, reads, snapshots, and the expiry of sessions and nodes. An ensemble member makes a new set
+ * for each role and after SNAP or TRUNC; a standalone server has one.
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, NO_IDS } from "../auth/acl.ts";

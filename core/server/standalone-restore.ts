@@ -1,4 +1,4 @@
-/** A standalone server's restore, once its clients are disconnected and its log is durable. */
+/** Restores a backup on a standalone server, once its clients are disconnected and its log is durable. */
 import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
 import { epochOf, packZxid, ZXID_ZERO } from "../base/zxid.ts";
@@ -11,7 +11,9 @@ import { RestoreWriter } from "../storage/restore-files.ts";
 import type { RestoreOutcome } from "../zab/restore.ts";
 import type { ServerParts } from "./server-parts.ts";
 
-/** `last` ends the present history. The restored tree gets a later epoch, so that no client sees a zxid go back. */
+/**
+ * `image` is the backup, and `last` the server's last zxid. The backup gets a later epoch, so that no zxid goes back.
+ */
 export function restoreAlone(
   cx: Context,
   { config, disk }: ServerParts,

@@ -75,7 +75,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
     | { readonly phase: "storing"; readonly job: RunningJob }
     | undefined;
 
-  /** Cheap: nothing is allocated for data before {@link onStarted}. `seed` decides every random choice. */
+  /** No data is loaded before {@link onStarted}. `seed` decides every random choice. */
   constructor(config: ServerConfig, seed: number, options: StandaloneOptions = {}) {
     this.#prng = new Prng(seed);
     this.#parts = new ServerParts(config, bugsOf(options.mutants), this.#prng, this, () => ({
@@ -224,7 +224,7 @@ export class StandaloneServer implements Actor, PortServer, LogSink {
 
   // Restore
 
-  /** Replaces the data. It begins at the next deadline. */
+  /** Replaces the data with a backup. The restore begins at the next deadline. */
   requestRestore(request: RestoreRequest): void {
     const reason = this.#restore === undefined ? whyUnusable(request.image) : ANOTHER_RESTORE;
     if (reason === undefined) this.#restore = { phase: "new", request };
@@ -353,7 +353,7 @@ const NO_DATABASE =
   "there is no database in the data directory and db.autocreate is false; " +
   "put the data there, or create the empty file `initialize` in the log directory to begin with none";
 
-/** Without a txn: there is no other server whose tree would differ. */
+/** Deletes the ephemerals of sessions that no longer exist. No txn is needed, since there is no other server. */
 function closeDeadSessions(cx: Context, sessions: SessionTracker, tree: DataTree): void {
   const zxid = tree.lastProcessedZxid;
   const type = OpCode.closeSession;

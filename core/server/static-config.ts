@@ -34,10 +34,10 @@ export function editStaticConfig(bytes: Uint8Array, dynamicFile: string, clientP
 }
 
 interface Entry {
-  /** Without ZooKeeper's `zookeeper.` before it; empty for blank lines and comments. */
+  /** The key without a `zookeeper.` prefix. Empty for blank lines and comments. */
   readonly key: string;
   readonly start: number;
-  /** After its line end. */
+  /** The offset after the line terminator. */
   readonly end: number;
 }
 
@@ -55,7 +55,7 @@ function entriesOf(bytes: Uint8Array): Entry[] {
   return entries;
 }
 
-/** After the line feed, carriage return, or both, that ends the line at `start`. */
+/** The offset after the line feed, carriage return, or both, that ends the line at `start`. */
 function lineEnd(bytes: Uint8Array, start: number): number {
   for (let i = start; i < bytes.length; i++) {
     if (bytes[i] === LF) return i + 1;

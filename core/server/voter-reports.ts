@@ -1,15 +1,19 @@
-/** The other voters' latest election messages, kept while this member has no leader. */
+/**
+ * The other voters' latest election messages, kept while this member has no leader. A Vivarium server appends a
+ * `report` to each, whose `Standing` describes its data. They show who has the best copy of the data after a loss.
+ */
 import type { Zxid } from "../base/zxid.ts";
 import { epochOf, ZXID_ZERO } from "../base/zxid.ts";
 import type { Notification, Standing } from "../protocol/election-messages.ts";
 import { PeerState } from "../protocol/election-messages.ts";
 import type { QuorumView } from "../quorum/view.ts";
 
-/** A voter's data, ranked as a vote is. */
+/** A voter's copy of the data. Copies are ranked by epoch and zxid, as votes are. */
 export interface Copy {
   readonly id: number;
-  /** It has every txn that it acknowledged, and votes. Otherwise `zxid` is the last one that could be salvaged. */
+  /** The voter has every txn that it acknowledged. Otherwise `zxid` is the last one that it can still read. */
   readonly isIntact: boolean;
+  /** Its history has diverged from the ensemble's. */
   readonly isOther?: boolean;
   readonly epoch: number;
   readonly zxid: Zxid;
@@ -34,7 +38,7 @@ export class VoterReports {
     if (this.#view.isVoter(from)) this.#heard.set(from, n);
   }
 
-  /** This server serves, so all of it is out of date. */
+  /** Called when this server begins to serve, which makes the messages out of date. */
   clear(): void {
     this.#heard.clear();
   }
@@ -57,14 +61,14 @@ export class VoterReports {
     return this.present.find(([, { state }]) => state === PeerState.leading)?.[1];
   }
 
-  /** `hasJoined`: such a voter has lost its data if it reports no epoch, although it may not know yet. */
+  /** A voter that has had data (`hasJoined`) and reports no epoch has lost its data, although it may not know yet. */
   copies(hasJoined: (id: number) => boolean): Copy[] {
     return this.present.map(([id, { report, leader, zxid, peerEpoch }]) => {
       const isEmptied = report?.currentEpoch === 0 && hasJoined(id);
       const standing = report?.standing;
       if (standing !== undefined)
         return copyOf(id, report!.currentEpoch, { ...standing, lacksHistory: standing.lacksHistory || isEmptied });
-      // Apache's servers and earlier releases show their history only while it is the best that they know.
+      // Apache's servers and earlier releases send no report. Their vote shows their data only if it is for themselves.
       const isIntact = zxid >= 0 && !isEmptied;
       return isIntact && leader === id
         ? { id, isIntact, epoch: peerEpoch, zxid }
@@ -72,7 +76,10 @@ export class VoterReports {
     });
   }
 
-  /** The epoch in which a quorum serves, with that epoch's random id (storage/lineage.ts). */
+  /**
+   * The epoch in which a quorum serves clients. `spanId` is a random id that the epoch's leader chose, which tells
+   * apart two histories that used the same epoch number. Each serving voter reports it as `servedSpanId`.
+   */
   get served(): { readonly epoch: number; readonly spanId: number } | undefined {
     const { present } = this;
     for (const [, { report }] of present) {

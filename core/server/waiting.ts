@@ -1,4 +1,6 @@
-/** Why a member has no leader, and what ends that. The log, `vivarium status` and the status page show it. */
+/**
+ * Explains why a member has no leader, and which command helps. The log, `vivarium status` and the status page show it.
+ */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Notification } from "../protocol/election-messages.ts";
@@ -20,13 +22,13 @@ export interface Waiting {
 
 export interface WaitFacts {
   readonly view: QuorumView;
-  /** Of the voters that are present, this server included if it is one. */
+  /** The state of the data on each reachable voter, including this server if it is a voter. */
   readonly copies: readonly Copy[];
   readonly hasLeader: boolean;
   readonly leader: Notification | undefined;
   readonly followed: number | undefined;
   readonly acceptedEpoch: number;
-  /** This server has lost its epochs, and has yet to hear those of the others. */
+  /** This server has lost its epoch files, and has yet to hear the other voters' acceptedEpoch. */
   readonly lacksPromises: boolean;
   readonly dataDir: string;
 }
@@ -99,7 +101,7 @@ function whyRefused({ view, leader, followed, acceptedEpoch }: WaitFacts): strin
   );
 }
 
-/** An intact copy wins a tie, because it needs no salvage. */
+/** The copy with the highest epoch and zxid. An intact copy wins a tie against a damaged one. */
 export function bestCopy(view: QuorumView, copies: readonly Copy[]): Copy | undefined {
   return copies
     .filter(({ id }) => view.weightOf(id) > 0)

@@ -33,27 +33,27 @@ export class CommittedLog {
       this.#payloads.push(recovered[i]!.payload);
     }
     this.#last = recovered.at(-1)!.zxid;
-    // An entry before the stretch may be on the other side of a gap.
+    // The txn before the first entry is unknown, because the recovered log may have a gap there.
     this.#base = undefined;
   }
 
   get length(): number {
     return this.#zxids.length;
   }
-  /** Of the oldest entry; {@link max} when there is none. */
+  /** The zxid of the oldest entry, or {@link max} if there is none. */
   get min(): Zxid {
     return this.length === 0 ? this.#last : this.#zxids[this.#first]!;
   }
-  /** Of the newest entry; where the history ends when there is none. */
+  /** The zxid of the newest entry, or the last zxid of the history if there is none. */
   get max(): Zxid {
     return this.#last;
   }
-  /** Of the txn right in front of the oldest entry; undefined where that is not known. */
+  /** The zxid of the txn just before the oldest entry, if it is known. */
   get base(): Zxid | undefined {
     return this.#base;
   }
 
-  /** `payload` stays as it is from here on. */
+  /** `payload` is kept, and must not be modified afterwards. */
   add(zxid: Zxid, payload: Uint8Array): void {
     invariant(zxid > this.#last, "txns are committed in zxid order");
     this.#last = zxid;
@@ -77,7 +77,7 @@ export class CommittedLog {
     return this.#payloads[this.#place(index)] ?? NOTHING;
   }
 
-  /** Which entry is the first one after `zxid`; {@link length} when none is. */
+  /** The index of the first entry after `zxid`, or {@link length} if there is none. */
   indexAfter(zxid: Zxid): number {
     let low = 0;
     let high = this.length;
@@ -96,7 +96,7 @@ export class CommittedLog {
     return after > 0 && this.zxidAt(after - 1) === zxid;
   }
 
-  /** Whether everything of this history that comes after `zxid` is here. */
+  /** Whether every committed txn after `zxid` is in memory. */
   reaches(zxid: Zxid): boolean {
     return zxid >= (this.#base ?? this.min);
   }

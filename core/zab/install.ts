@@ -1,7 +1,8 @@
 /**
- * Replaces a server's history on disk: with a tree (SNAP, restore), or with its own log, cut and read again (TRUNC) (Java:
- * Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is appended before
- * that. A disk failure halts the server.
+ * Replaces a server's history on disk: with a tree (SNAP, or a restored backup), or with its own truncated log (TRUNC)
+ * (Java: Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is
+ * appended before that. A disk failure halts the server. The `lineage` file, which records the leader of each range
+ * ("span") of zxids, is updated too. Files that are "set aside" are moved to a subdirectory for the operator.
  */
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -36,8 +37,8 @@ export interface Install {
   /** Bytes written so far. */
   readonly written: number;
   /**
-   * Cancels it, unless it may have changed what a restart reads. Then it returns false: memory and disk differ until it
-   * is done, and the server must not vote or log.
+   * Cancels the installation, unless it may already have changed the files that a restart reads. In that case it
+   * returns false: memory and disk differ until it is done, and the server must not vote or log.
    */
   abandon(cx: Context): boolean;
 }
@@ -45,13 +46,13 @@ export interface Install {
 export interface ReceivedSnapshot {
   readonly tree: DataTree;
   readonly sessions: Map<SessionId, Millis>;
-  /** Undefined: the tree is exactly that of its zxid. */
+  /** The last txn that a fuzzy snapshot may reflect. Undefined if the tree is exactly that of its zxid. */
   readonly fuzzyEnd?: FuzzyEnd | undefined;
   /** The leader's lineage, if it keeps one. */
   readonly spans?: Spans | undefined;
-  /** The present snapshots and logs are set aside instead of deleted. A repair keeps them in any case. */
+  /** The present snapshots and logs are set aside instead of deleted. Damaged ones always are. */
   readonly keepsFiles?: boolean;
-  /** The leader's. */
+  /** The leader's epoch. */
   readonly epoch?: number;
 }
 
@@ -78,7 +79,8 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
     yield* explain("the leader's snapshot", writer.writeTemporary(io, 0));
     yield* explain("the history cannot be set aside", replaceKeeping(io, config, writer.file, repair.isNeeded));
     stats.count("histories_set_aside");
-    // Resets the epochs: no leader steps down for an observer's, and with a vote it would win elections with any data.
+    // A diverged server with a higher epoch than the leader's (an observer: no leader steps down for it) resets its
+    // epochs. If it later became a voter, it would otherwise win elections with any data.
     if (lineage.isOther && host.epochs.current > epoch) yield* host.epochs.restart(io, zxid, epoch);
     lineage.reset([]);
     yield* adoptLineage(io, host, spans);
@@ -91,7 +93,7 @@ export function installSnapshot(cx: Context, host: RoleHost, received: ReceivedS
   return writing(job, writer, !isDamaged);
 }
 
-/** Before a DIFF, so that no txn is on disk without the record of its leader. */
+/** Writes the lineage before a DIFF, so that no txn is on disk without the record of its leader. */
 export function installLineage(cx: Context, host: RoleHost, done: Installed): Install {
   const job = run(cx, host, done, function* (io) {
     yield* host.lineage.write(io);
@@ -104,7 +106,9 @@ function* adoptLineage(io: DiskIo, { lineage }: RoleHost, spans: Spans | undefin
   if (lineage.adopt(spans)) yield* lineage.write(io);
 }
 
-/** Makes `image` this server's history, as `zxid`. The ensemble keeps its members: the backup may come from another. */
+/**
+ * Makes the backup `image` this server's history, as `zxid`. The members stay: the backup may be another ensemble's.
+ */
 export function installRestored(cx: Context, host: RoleHost, image: Image, zxid: Zxid, done: Installed): Install {
   const { tree } = image;
   const { current } = host.view;

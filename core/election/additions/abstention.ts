@@ -1,6 +1,6 @@
 /**
  * A server that has failed to lead casts no vote for a while, so that the others elect another. It asks them for their
- * leader, and follows that one. It votes again early if they keep looking, since they may need it for a quorum.
+ * leader, and follows that one. It votes again early if they stay LOOKING, since they may need it for a quorum.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { Notification } from "../../protocol/election-messages.ts";
@@ -54,7 +54,7 @@ export class Abstention {
   onDeadline(cx: Context): void {
     if (cx.now >= this.#checkEndsAt) {
       this.#checkEndsAt = Infinity;
-      // They may have elected another server that fails to lead. With one check, the two would be elected in turn forever.
+      // Check twice: the others may have elected a server that also fails to lead, and the two would alternate forever.
       if (this.#isSecondCheck || this.#lookingVoters.size === 0) return this.#election.host.onVoteNeeded(cx);
       this.#isSecondCheck = true;
       this.#lookingVoters.clear();

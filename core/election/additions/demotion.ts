@@ -1,4 +1,7 @@
-/** Ranks a candidate last after failed attempts to follow it. In Java the best vote wins even if no server can follow it. */
+/**
+ * An addition to FastLeaderElection: a candidate that this server has repeatedly failed to follow is ranked last
+ * ("demoted"). In Java the best vote wins even if no server can follow that candidate.
+ */
 import { epochOf } from "../../base/zxid.ts";
 import type { Election } from "../election.ts";
 import type { Vote } from "../vote.ts";
@@ -15,7 +18,10 @@ export class Demotion {
     this.#election = election;
   }
 
-  /** A demoted candidate loses only to one that this server could follow, given its `own` history. */
+  /**
+   * Whether `vote` beats `than`. A demoted candidate loses only to one whose history is as recent as this server's
+   * `own`.
+   */
   isBetter(vote: Vote, than: Vote, own: Vote): boolean {
     const { view } = this.#election.host;
     const isDemoted = this.isDemoted(vote.leader);

@@ -1,6 +1,7 @@
 /**
- * Joins an existing leader on less evidence than Java's, which is the leader's own notification and a quorum of every
- * configuration. In return, a voter's entry in outofelection is removed when that voter looks again.
+ * An addition to FastLeaderElection: a LOOKING server joins an existing leader on less evidence. Java requires both the
+ * leader's own notification and a quorum of every configuration; each function here accepts less. To keep the evidence
+ * fresh, a voter's entry in outofelection is removed when that voter is LOOKING again.
  */
 import type { Context } from "../../actor.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
@@ -9,7 +10,9 @@ import type { Election } from "../election.ts";
 import type { CastVote, Vote } from "../vote.ts";
 import { coversHistory } from "./demotion.ts";
 
-/** The sender says that it leads, and this server could follow it. The leader just left is not retried at once. */
+/**
+ * The sender says that it leads, and its history is as recent as `own`. A leader that this server just left must wait.
+ */
 export function isLeadersOwnClaim(cx: Context, election: Election, from: number, vote: CastVote, own: Vote): boolean {
   if (vote.state !== PeerState.leading || vote.leader !== from || !coversHistory(vote, own)) return false;
   if (election.bugs.votesComparedStrictly) return false;
@@ -19,8 +22,9 @@ export function isLeadersOwnClaim(cx: Context, election: Election, from: number,
 }
 
 /**
- * A follower names a leader whose election port is down. Without the wait, two servers could follow a dead leader in turn.
- * A server with no epoch may have lost its volume, and is sure to learn that only from a quorum: `heard` and itself.
+ * Whether to join a leader that a follower names, although its election port is down. The election must be overdue, or
+ * two servers could follow a dead leader in turn. A server with no epoch must first hear from a quorum (`heard` and
+ * itself), because only a quorum is sure to tell it if it has lost its disk.
  */
 export function isFollowedButUnreachable(
   cx: Context,

@@ -1,4 +1,4 @@
-/** Skips finalizeWait when no better vote can arrive. Each notification and each change of a link may bring that about. */
+/** An addition to FastLeaderElection: it skips finalizeWait, the wait for a better vote, when none can arrive. */
 import type { Election } from "../election.ts";
 import type { FastLeaderElection } from "../fast-leader-election.ts";
 

@@ -1,4 +1,7 @@
-/** Java ignores a notification with the zxid -1. Here it also withdraws the sender's earlier vote, and is logged once. */
+/**
+ * A server whose data is damaged or missing sends election notifications with the zxid -1. Java ignores them. Here such
+ * a notification also removes the sender's earlier vote, and is logged once.
+ */
 import type { Context } from "../../actor.ts";
 import type { FastLeaderElection } from "../fast-leader-election.ts";
 

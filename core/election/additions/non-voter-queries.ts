@@ -1,10 +1,11 @@
 /**
- * A non-voter that asks during an election gets the proposal, and the result as soon as there is one. Java answers with the
- * previous leader, which may be dead and which vote-relay.ts would spread, and leaves the non-voter to ask again.
+ * Tracks the non-voters (such as observers) that ask for the leader during an election. Each gets this server's
+ * proposed leader, and the result as soon as there is one. Java answers with the previous leader and lets the non-voter
+ * ask again. That leader may be dead, and non-voters here repeat the votes that they hear (vote-relay.ts).
  */
 import type { Millis } from "../../actor.ts";
 
-/** A server without a vote hears only answers, so it asks at least this often. */
+/** Voters only answer a non-voter and never notify it, so it asks at least this often. */
 export const QUERY_INTERVAL_MAX: Millis = 2000;
 /** A non-voter whose round is ahead replies to every answer, so the answers are limited. */
 const ANSWER_INTERVAL_MIN: Millis = 100;

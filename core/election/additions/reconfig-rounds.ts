@@ -1,7 +1,10 @@
 /**
- * A server that votes only in a pending configuration may have the only complete history, or be unknown to the voters that
- * it needs. No server can tell which, so it is a candidate in even rounds only, and rounds end after a few timeouts. A round
- * that is joined gets its full length; otherwise servers that began at different times could skip every even round.
+ * Elections during a reconfig. A server that is a voter only in the pending configuration may have to win, because it
+ * has the only complete history. Or it may be unable to win, because the voters that it needs do not know it. No server
+ * can tell which, so it is a candidate in even election rounds only, and a round ends after a few timeouts.
+ *
+ * A server that joins a round restarts its count of timeouts. Otherwise servers that began at different times could
+ * skip every even round.
  */
 import type { QuorumView } from "../../quorum/view.ts";
 import type { Vote } from "../vote.ts";
@@ -18,7 +21,10 @@ export class ReconfigRound {
   }
 }
 
-/** Java's order, except that a candidate of its round beats a server that is none. */
+/**
+ * Whether `vote` beats `than`: Java's order, except that a server that is a candidate in its round beats one that is
+ * not.
+ */
 export function outranks(view: QuorumView, vote: Vote, than: Vote): boolean {
   if (isCandidate(view, vote) === isCandidate(view, than)) return isBetter(view, vote, than);
   return isCandidate(view, vote) && view.weightOf(vote.leader) > 0;

@@ -1,4 +1,7 @@
-/** Voters that have demoted different candidates may never agree. At each timeout, a voter revises its proposal. */
+/**
+ * Breaks ties in an election. Each voter ranks last ("demotes") the candidates that it has failed to follow, so voters
+ * may rank differently and never agree. At each timeout, a voter therefore chooses its proposed leader again.
+ */
 import type { Millis } from "../../actor.ts";
 import type { Prng } from "../../base/prng.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
@@ -11,7 +14,10 @@ import { outranks } from "./reconfig-rounds.ts";
 export class SplitVote {
   #revisions = 0;
 
-  /** Returns the next proposal. While that stays the same, ever more failures are tolerated, until none demotes. */
+  /**
+   * Returns the vote to propose next. If the choice is unchanged, the number of failures that demotes a candidate
+   * doubles, so eventually no reachable candidate is demoted for failures and the voters rank alike.
+   */
   resolve({ host, links }: Election, { received, outOfElection, own, proposal, demotion }: FastLeaderElection): Vote {
     const votes = new Map([...received].filter(([, { state }]) => state === PeerState.looking));
     if (!host.view.containsQuorum([...votes.keys()])) return proposal;
@@ -24,15 +30,16 @@ export class SplitVote {
     return best;
   }
 
-  /** Shortens the timeout after a revision. Two voters whose timers run in step would swap their votes forever. */
+  /** How much to shorten the timeout after a changed vote. Two voters with timers in step would swap votes forever. */
   jitter(prng: Prng, timeout: Millis): Millis {
     return ++this.#revisions > 1 ? prng.below(1 + (timeout >> 1)) : 0;
   }
 }
 
 /**
- * The candidates that no quorum of `voters` would follow; none, if that were all of them. A voter rejects a candidate if it
- * votes for a worse one. A rejected candidate that still votes for itself does not hear the others, and follows none.
+ * The candidates that no quorum of `voters` would follow, or the empty set if all are. A voter rejects a candidate if
+ * it votes for a worse one. A rejected candidate that still votes for itself evidently hears no others, so it follows
+ * none.
  */
 function rejectedCandidates(view: QuorumView, voters: number[], votes: ReadonlyMap<number, Vote>): Set<number> {
   const rejected = new Set<number>();

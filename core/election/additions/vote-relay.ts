@@ -1,4 +1,7 @@
-/** A non-voter repeats the best vote that it hears. A pending configuration that it has not seen may count on its vote. */
+/**
+ * In an election, a server that is not a voter repeats the best vote that it hears. It may be a voter in a pending
+ * configuration that it has not seen yet, and the others may then need its vote for a quorum.
+ */
 import type { Context } from "../../actor.ts";
 import { ZXID_NONE } from "../../protocol/quorum-packets.ts";
 import type { QuorumView } from "../../quorum/view.ts";

@@ -1,8 +1,14 @@
-/** A voter that sends a worse vote has missed the proposal, perhaps while it had a role. It is sent the proposal again. */
+/**
+ * A voter that sends a worse vote than this server's has missed this server's notification, perhaps because it was not
+ * LOOKING yet. The election sends the notification again, and this class remembers to whom.
+ */
 export class VoteReminders {
   readonly #reminded: Set<number> = new Set();
 
-  /** True once for each voter and proposal: two voters that rank differently would remind each other forever. */
+  /**
+   * True once per voter and proposed leader. Two voters that rank candidates differently would otherwise resend
+   * forever.
+   */
   take(id: number): boolean {
     if (this.#reminded.has(id)) return false;
     this.#reminded.add(id);

@@ -74,7 +74,7 @@ export class ClientAuth {
 
   /** One step of a SASL exchange. Java: ZooKeeperServer.processSasl. */
   onSasl(cx: Context, link: ClientLink, xid: number, reader: Reader): void {
-    // Only after the client has closed its socket, when held input is parsed too.
+    // This happens only after the client has closed its socket, because held input is then parsed too.
     if (this.#pending.has(link)) return;
     const token = reader.buffer();
     if (reader.failed || token === null) return this.#connections.close(cx, link);

@@ -19,7 +19,7 @@ const ZXID_NONE = -1 as Zxid;
 export const Hold = {
   /** Its session is being created or revalidated. Pipelined requests wait. */
   connecting: 1,
-  /** Too many requests in process (globalOutstandingLimit), or too large reads behind a write of its own. */
+  /** Too many requests are in process (globalOutstandingLimit), or too many reply bytes wait behind its own write. */
   outstanding: 2,
   /** Its output has not been sent yet. */
   drain: 4,
@@ -27,7 +27,7 @@ export const Hold = {
   word: 8,
   /** A step of its SASL login is pending. */
   login: 16,
-  /** The turn's budget is spent. */
+  /** This turn of the event loop has done its maximum of work. */
   turn: 32,
 } as const;
 
@@ -39,7 +39,7 @@ export type LinkPhase =
   /** After closeSession, an error or a close by the server: queued output is sent, and no more input is parsed. */
   | "closing";
 
-/** The operations of port.ts on connections, for the other files here. */
+/** The operations that port.ts offers to the other files of this directory. */
 export interface ConnectionControl {
   /** Closes `link`. Its queued output is still sent, within a time limit if it has a session. */
   close(cx: Context, link: ClientLink): void;
@@ -76,11 +76,11 @@ export class ClientLink implements Origin {
   outstanding = 0;
   /** Unanswered writes and syncs (barriers), and the reads behind them, in order of arrival. */
   readonly parked: Deque<Request> = new Deque<Request>();
-  /** Writes and barriers among them that have no answer yet. */
+  /** How many requests in `parked` are writes or syncs that are still in the pipeline. */
   inFlight = 0;
-  /** The sum of {@link Request.replyBytes} among them. */
+  /** The sum of {@link Request.replyBytes} in `parked`. */
   parkedBytes = 0;
-  /** The largest write among them: a read behind it may return as much. */
+  /** The size of the largest write in `parked`: a read behind it may return as much. */
   largestWrite = 0;
   backlog: Backlog | undefined = undefined;
   /** Its client has sent closeSession, and so no longer relies on the session. */
@@ -145,7 +145,7 @@ export class ClientLink implements Origin {
     return this.#latencyCount === 0 ? 0 : Math.floor(this.#latencySum / this.#latencyCount);
   }
 
-  /** `crst`. */
+  /** For the four-letter word `crst`. */
   resetStats(): void {
     this.packetsReceived = 0;
     this.packetsSent = 0;

@@ -1,11 +1,12 @@
 /**
- * Bounds how long a client can believe that its session is alive. It does so while bytes arrive, even old ones, so:
+ * Bounds how long a client can believe that its session is alive. A client believes so as long as it receives bytes,
+ * even old ones. Therefore:
  *
- * - A member serves a global session only while it knows that the leader renews it. That lease lasts two thirds of the
+ * - A server serves a global session only while it knows that the leader renews it. This lease lasts two thirds of the
  * session's timeout, because the client may have been silent for the other third.
- * - When the server closes a session's connection, the client gets a short time to read, and then a reset.
+ * - When the server closes a session's connection, the client gets a short time to read, and then a TCP reset.
  *
- * Apache has neither rule. Its members serve until `syncLimit`, whatever a session's timeout is.
+ * Apache has neither rule. Its servers serve until `syncLimit`, whatever a session's timeout is.
  */
 import type { ConnId, Context, Millis } from "../../actor.ts";
 import type { ServerConfig } from "../../config.ts";
@@ -24,7 +25,7 @@ export class SessionLeases {
   readonly #tickTime: Millis;
   readonly #server: Confirming;
   #bugs: Bugs = NO_BUGS;
-  /** The last value of {@link Confirming.confirmedAt}. It is read again before a lease ends. */
+  /** When a quorum last confirmed this server's leader. Cached, and read again before a lease ends. */
   #confirmedAt: Millis = 0;
   /** No open connection with a global session has a shorter timeout. */
   #shortest: Millis = Infinity;
@@ -42,7 +43,7 @@ export class SessionLeases {
     this.#shortest = Infinity;
   }
 
-  /** For every packet of an open connection: a local session may have become global. */
+  /** Called for every packet of an open connection, because a local session may have become global. */
   watch(link: ClientLink): void {
     if (link.timeout < this.#shortest && !link.tracked!.local) this.#shortest = link.timeout;
   }
@@ -73,7 +74,7 @@ export class SessionLeases {
     return expired;
   }
 
-  /** How long the client of a connection that closes now may read on. Undefined if it relies on no session. */
+  /** How long the client may still read if its connection closes now. Undefined if it relies on no session. */
   graceOf(cx: Context, link: ClientLink): Millis | undefined {
     if (link.phase !== "open" || link.hasAskedToClose) return undefined;
     const session = link.tracked!;
@@ -83,7 +84,7 @@ export class SessionLeases {
     return session.local ? grace : Math.max(0, Math.min(grace, this.#leftOf(cx, link.timeout)));
   }
 
-  /** Exact if it is below {@link CLOSE_GRACE_MAX}, and else a lower bound. */
+  /** The time left of a lease: exact if it is below {@link CLOSE_GRACE_MAX}, and otherwise a lower bound. */
   #leftOf(cx: Context, timeout: Millis): Millis {
     if (this.#endOf(timeout) - cx.now < CLOSE_GRACE_MAX) {
       this.#confirmedAt = Math.max(this.#confirmedAt, this.#server.confirmedAt(cx.now));

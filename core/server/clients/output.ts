@@ -1,7 +1,7 @@
 /**
- * Output that a client did not ask for piece by piece: watch events and long answers to four-letter words. It goes to
- * the host at once while the turn and the connection have room. The rest waits in the connection's backlog, which is
- * sent in later turns as fast as the client reads.
+ * Sends watch events and long answers to four-letter words, which can be far larger than the request that caused them.
+ * Output goes to the socket (through the host runtime) at once, unless its send queue is full or this turn of the event
+ * loop has done its maximum of work. The rest waits in the connection's backlog, and is sent as the client reads.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { Buckets } from "../../base/buckets.ts";
@@ -20,13 +20,13 @@ export class ClientOutput {
   readonly #queueBytes: number;
   readonly #batchBytes: number;
   readonly #backlogMax: number;
-  /** When closing connections are given up, unless their client reads. An open one has its session's timeout. */
+  /** When each closing connection is aborted unless its client reads. An open one has its session's timeout instead. */
   readonly #unread = new Buckets<ClientLink>(1000);
   /** Connections whose backlog has grown in this turn. */
   readonly #grown = new Set<ClientLink>();
   readonly #onSent: (cx: Context, link: ClientLink) => void;
 
-  /** `onSent` is told when the host has all of an open connection's backlog. */
+  /** `onSent` is called when the whole backlog of an open connection has gone to the socket. */
   constructor(limits: Limits, replies: Replies, onSent: (cx: Context, link: ClientLink) => void) {
     this.#replies = replies;
     this.#turns = new RoundRobin(limits.turnWork);
@@ -36,7 +36,7 @@ export class ClientOutput {
     this.#onSent = onSent;
   }
 
-  /** Whether the host holds so much for `link` that more has to wait until it has drained. */
+  /** Whether the send queue of `link` is so long that further output must wait. */
   isFull(cx: Context, link: ClientLink): boolean {
     return cx.queued(link.conn) + this.#replies.sizeFor(link.conn) > this.#queueBytes;
   }
@@ -95,7 +95,7 @@ export class ClientOutput {
     this.#grown.delete(link);
   }
 
-  /** For a connection that has a backlog. */
+  /** The send queue of a connection with a backlog has drained. */
   onDrained(cx: Context, link: ClientLink): void {
     this.#unread.remove(link);
     this.#send(cx, link);

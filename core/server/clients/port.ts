@@ -33,12 +33,11 @@ import { ClientTimeouts } from "./timeouts.ts";
 import { Turns } from "./turns.ts";
 import { isWhitelisted } from "../monitoring/four-letter-words.ts";
 
-/** The answer to a four-letter word is still being looked up: {@link ClientPort.answerWordLater} brings it. */
+/** The answer to a four-letter word is not ready yet, and will be passed to {@link ClientPort.answerWordLater}. */
 export const LATER: unique symbol = Symbol("later");
 /** Undefined closes the connection without a byte. A generator is run in slices, over several turns. */
 export type WordAnswer = string | Generator<string> | typeof LATER | undefined;
 
-/** What a server is to its clients. */
 export type ServerMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
 /** The server, as the client port sees it. */
@@ -57,7 +56,7 @@ export interface PortServer {
    * unless the port stops serving first. If the session is valid, this server owns it from then on.
    */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
-  /** As `Role.confirmedAt`. `now` for a server that needs no other to keep its sessions. */
+  /** When a quorum last confirmed this server's leader. `now` for a server that keeps its sessions alone. */
   confirmedAt(now: Millis): Millis;
   /** Writes cannot be taken now: the disk is full. */
   readonly refusingWrites: boolean;
@@ -65,7 +64,7 @@ export interface PortServer {
   answerWord(cx: Context, link: ClientLink, word: Word, rest: Uint8Array): WordAnswer;
 }
 
-/** What a request begins with, before its type. */
+/** A request begins with its xid, followed by its type. */
 const XID_BYTES = 4;
 const LENGTH_BYTES = 4;
 /** Refused clients retry at once, so at most one line is logged in this time. */
@@ -159,7 +158,7 @@ export class ClientPort implements ConnectionControl {
   get connectionCount(): number {
     return this.#links.size;
   }
-  /** While the server serves. */
+  /** The drop rate of the connection throttle. Valid while the server serves. */
   get dropProbability(): number {
     return this.#sessions.dropProbability;
   }
@@ -229,7 +228,7 @@ export class ClientPort implements ConnectionControl {
     else this.#output.onDrained(cx, link);
   }
 
-  /** Clears a hold that also delayed replies. */
+  /** Clears a hold (a reason not to parse the connection's input) that also delayed replies. */
   #resume(cx: Context, link: ClientLink, hold: number): void {
     if (link.phase === "closing") return;
     link.holds &= ~hold;
@@ -241,7 +240,7 @@ export class ClientPort implements ConnectionControl {
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): void {
     const link = this.#links.get(conn);
     if (link === undefined) return;
-    // Without the wait for a turn, these requests would have run before the reset.
+    // Requests that only waited for a later turn of the event loop arrived before the reset, so they still run.
     if (cause === "peer" || (link.holds & Hold.turn) !== 0) this.#finish(cx, link);
     if (cause === "peer" && link.phase !== "closing" && link.tracked?.closing !== true) {
       this.#stats.count("connection_drop_count");
@@ -361,7 +360,7 @@ export class ClientPort implements ConnectionControl {
     this.applyBackpressure(cx, link);
   }
 
-  /** Replies too small to fill a batch add up as well. */
+  /** Stops parsing while the send queue is full. Replies too small to fill a batch count as well. */
   applyBackpressure(cx: Context, link: ClientLink): void {
     if (this.#output.isFull(cx, link)) link.holds |= Hold.drain;
   }
@@ -423,19 +422,19 @@ export class ClientPort implements ConnectionControl {
 
   // Callbacks from the pipeline
 
-  /** A write or a barrier of `request.origin` has been answered. */
+  /** A write or a sync of `request.origin` has been answered. */
   onAnswered(cx: Context, request: Request): void {
     this.#requests.onAnswered(cx, request);
   }
-  /** `request`'s session exists. */
+  /** The createSession `request` has been applied. */
   onSessionCreated(cx: Context, request: Request): void {
     this.#sessions.onCreated(cx, request);
   }
-  /** `request`'s session has ended, by its client, here or elsewhere, or by expiry. */
+  /** The session of `request` was closed, on any server, or has expired. */
   onSessionClosed(cx: Context, request: Request): void {
     this.#sessions.onClosed(cx, request.session);
   }
-  /** A write that will never be durable. */
+  /** The write `request` will never be durable. */
   onLost(cx: Context, request: Request): void {
     this.#requests.onLost(cx, request);
   }

@@ -1,7 +1,8 @@
 /**
  * Keeps each connection's requests in order, and applies flow control (Java: ZooKeeperServer.processPacket,
- * CommitProcessor's queues per session). A read is answered straight from the frame, unless it must wait ("is parked")
- * behind a write of its connection. Writes go to the pipeline.
+ * CommitProcessor's queues per session). A read is answered at once, unless it must wait ("is parked") behind a write
+ * of its connection. Writes go to the pipeline. A `Hold` is a reason to stop parsing a connection's input, and a turn
+ * is one iteration of the event loop, whose work is limited.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -26,7 +27,7 @@ import type { PortServer } from "./port.ts";
 import type { ClientSessions } from "./sessions.ts";
 import type { Turns } from "./turns.ts";
 
-/** A connection with one of these holds gets no reply that can wait. */
+/** While a connection has one of these holds, its replies are delayed if possible. */
 const NO_REPLIES = Hold.drain | Hold.turn;
 /** The zxid of a reply to an unknown opcode (Java: UnimplementedRequestProcessor). */
 const ZXID_UNKNOWN = -1 as Zxid;
@@ -112,7 +113,7 @@ export class ClientRequests implements ThrottleSink {
 
   // Dispatch
 
-  /** Whether the turn has room for the request. If not, `link` is held. Consumes `reader`, which stands at the header. */
+  /** Whether this turn has room for the request. If not, `link` is held. Consumes `reader`, which is at the header. */
   hasTurn(link: ClientLink, reader: Reader, size: number): boolean {
     reader.int();
     const type = reader.int();
@@ -165,7 +166,7 @@ export class ClientRequests implements ThrottleSink {
     if (type === OpCode.closeSession && link.tracked!.local) return this.#endLocal(cx, link, request);
     const refusal = this.#refusalOf(cx, link, type, body);
     if (refusal !== Code.OK) return this.refuse(cx, request, refusal);
-    // A leader may have stepped down over the upgrade of a session.
+    // Upgrading a local session may have made the leader step down, which closes the connection.
     if (link.phase === "closing") return;
     this.#park(cx, link, request, size);
     if (type === OpCode.sync || this.#config.audit !== undefined)
@@ -176,7 +177,7 @@ export class ClientRequests implements ThrottleSink {
     }
     this.#turns.spend(workOf(type, size));
     if (type === OpCode.closeSession) link.hasAskedToClose = true;
-    // On a leader or a standalone server, prepare does this in the same event.
+    // On a leader or a standalone server, the prepare stage does this in the same event.
     if (this.#isLearner && type === OpCode.closeSession) this.#state.sessions.setClosing(link.session);
     this.#server.submitWrite(cx, request, body);
   }
@@ -186,7 +187,7 @@ export class ClientRequests implements ThrottleSink {
     if (this.#readOnly) return Code.NOTREADONLY;
     if (type === OpCode.sync) return Code.OK;
     if (this.#server.refusingWrites) return Code.NOTREADONLY;
-    // The one request that Java decodes before it gives a zxid.
+    // reconfig is the only request that Java decodes before it assigns a zxid.
     if (type === OpCode.reconfig) {
       const copy = new Reader(body.bytes, body.offset, body.end, body.lengthMax);
       readReconfigRequest(copy);
@@ -228,7 +229,7 @@ export class ClientRequests implements ThrottleSink {
     return body === undefined ? 0 : this.#reads.estimate(type, this.#waitingReader.reset(body, 0, body.length));
   }
 
-  /** Counts towards largeRequestMaxBytes until it is forgotten: in the throttle, and then in process. */
+  /** A large request counts towards largeRequestMaxBytes while it is in the throttle or in process. */
   #noteLarge(request: Request, size: number): void {
     const { largeRequestThreshold } = this.#config;
     if (largeRequestThreshold < 0 || size <= largeRequestThreshold) return;
@@ -305,7 +306,7 @@ export class ClientRequests implements ThrottleSink {
     return this.#turns.admit(link, workOf(read.type, read.body?.length ?? 0) + this.#estimate(read));
   }
 
-  /** The connection has drained, or has its turn. */
+  /** Called when the connection's send queue has drained, or a later turn has room for it. */
   resume(cx: Context, link: ClientLink): void {
     this.answerParked(cx, link);
     if ((link.holds & Hold.outstanding) === 0 || this.#isOverLimit(link)) return;
@@ -346,7 +347,7 @@ export class ClientRequests implements ThrottleSink {
     link.ids = ids;
   }
 
-  /** Answers `request` with nothing but `err`, in its turn. */
+  /** Answers `request` with the error `err`, after the earlier requests of its connection. */
   refuse(cx: Context, request: Request, err: number): void {
     this.#forgetLarge(request);
     const link = request.origin as ClientLink;
@@ -370,7 +371,9 @@ export class ClientRequests implements ThrottleSink {
     this.#heldBack.add(link);
   }
 
-  /** Large reads hold their connection so that no write follows them, and they can wait for a turn. */
+  /**
+   * Large parked reads also stop the parsing. No write can then queue behind them, so they can wait for a later turn.
+   */
   #isOverLimit(link: ClientLink): boolean {
     if (link.parkedBytes > this.#state.limits.parkedReplyBytes) return true;
     return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
@@ -443,7 +446,7 @@ export function isRead(type: number): boolean {
   return READS.has(type) || type === OpCode.sync;
 }
 
-/** Whether `request` is answered from here once it has its turn, rather than by the pipeline. */
+/** Whether this class answers `request` when it reaches the head of its queue. The pipeline answers the others. */
 function isAnsweredHere(request: Request): boolean {
   return request.refusal !== Code.OK || request.ending || READS.has(request.type);
 }

@@ -211,7 +211,7 @@ export class ClientSessions {
     this.#respond(cx, link, link.timeout, link.session, sessionPassword(link.session));
   }
 
-  /** Expired, unknown or the wrong password: one answer for all. */
+  /** An expired session, an unknown one and a wrong password all get the same answer. */
   #refuse(cx: Context, link: ClientLink): void {
     this.#respond(cx, link, 0, SESSION_NONE, ZERO_PASSWORD);
     this.#connections.close(cx, link);

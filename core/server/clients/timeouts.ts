@@ -15,14 +15,14 @@ const LATENESS_MIN: Millis = 50;
 export class ClientTimeouts {
   /** When each connection is closed. The buckets are as wide as Java's (NIOServerCnxnFactory, cnxnExpiryQueue). */
   readonly idle: Buckets<ClientLink>;
-  /** While the server serves. */
+  /** Set while the server serves. */
   sessions: SessionTracker | undefined;
   readonly #output: ClientOutput;
   /** A little longer than the time between a leader's pings, so that a member needs no timer of its own. */
   readonly #interval: Millis;
   readonly #gapMax: Millis;
   #lastEventAt: Millis = 0;
-  /** Connections with a session that the host does not read. */
+  /** Connections with a session whose socket this server has paused. */
   readonly #paused = new Set<ClientLink>();
   #renewPausedAt: Millis = Infinity;
 
@@ -54,7 +54,7 @@ export class ClientTimeouts {
     this.idle.remove(link);
   }
 
-  /** Call it first in every event. A gap between events is a stall, because {@link deadline} asked for one. */
+  /** Call this first in every event. {@link deadline} requests regular events, so a long gap means a stall. */
   onEvent(cx: Context, server: { readonly serving: boolean }): void {
     const gap = cx.now - this.#lastEventAt;
     this.#lastEventAt = cx.now;

@@ -1,6 +1,7 @@
 /**
- * Shares each turn among the clients' requests. Small and large requests have separate budgets and queues, so a ping
- * never waits for the listings of a thousand other clients. Work is counted in bytes: see docs/internals/limits.md.
+ * Limits the work for client requests in one turn of the event loop, and shares it among the connections. Small and
+ * large requests have separate budgets and queues, so a ping never waits for the large reads of other clients. Work is
+ * counted in bytes: see docs/internals/limits.md.
  */
 import { RoundRobin } from "../../base/round-robin.ts";
 import type { Limits } from "../../limits.ts";
@@ -37,7 +38,7 @@ export class Turns {
     return false;
   }
 
-  /** Work that is done while the large budget is spent was admitted as small, whatever it came to. */
+  /** Once the large budget is spent, only small requests are admitted, so work is charged to the small budget. */
   spend(work: number): void {
     (this.#large.isSpent ? this.#small : this.#queueFor(work)).spend(work);
   }

@@ -23,7 +23,7 @@ export interface Metric {
 
 type ReadServing = (state: ServerState, status: ServerStatus, now: Millis) => Reading;
 
-/** Exists while the server serves. */
+/** A gauge that has a value only while the server serves. */
 function gauge(name: string, help: string, read: ReadServing): Metric {
   return { name, type: "gauge", help, read: (status, now) => status.state && read(status.state, status, now) };
 }

@@ -15,16 +15,16 @@ import { LATER } from "../clients/port.ts";
 import type { Waiting } from "../waiting.ts";
 import { answerWord, isWhitelisted } from "./four-letter-words.ts";
 
-/** What depends on the server's role. */
+/** The part of the status that depends on the server's role. */
 export interface ServerFacts {
   /** Undefined while the server does not serve. */
   readonly state: ServerState | undefined;
   readonly mode: ServerMode;
-  /** Of an ensemble member that has a role. */
+  /** Set on an ensemble member that leads, follows or observes. */
   readonly role?: RoleDescription | undefined;
-  /** Of an ensemble member. */
+  /** The active and the proposed configuration. Set on an ensemble member. */
   readonly view?: QuorumView | undefined;
-  /** Of an ensemble member that has no leader. */
+  /** Why an ensemble member has no leader. */
   readonly waiting?: Waiting | undefined;
   readonly servingSince?: Millis | undefined;
 }
@@ -42,7 +42,7 @@ export class Monitor {
   readonly #port: ClientPort;
   readonly #facts: () => ServerFacts;
   readonly #disk: DiskRunner;
-  /** Java: ServerCnxn, the default of ZooTrace. */
+  /** The default trace mask of Java's ZooTrace. */
   readonly #trace = { mask: 306n };
   readonly #stats: ServerStats;
 

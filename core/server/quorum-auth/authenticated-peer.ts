@@ -1,6 +1,6 @@
 /**
- * Quorum SASL as a layer around a {@link Peer}, which knows nothing of it. The peer learns of an incoming connection
- * only after the other server has authenticated, and what it sends on an outgoing one is held until then.
+ * Quorum SASL as a layer around the local {@link Peer}, which is unaware of it. The peer learns of an incoming
+ * connection only after the other server has authenticated, and its bytes on an outgoing one are held until then.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../../actor.ts";
 import { readGreeting } from "../../protocol/election-messages.ts";
@@ -24,16 +24,16 @@ interface Pending {
   /** Outgoing: what the peer has sent. Incoming: the election greeting. */
   readonly held: Uint8Array[];
   until: Millis;
-  /** The peer has closed it, as the smaller id does right after its greeting. */
+  /** The local peer has closed the connection, as the server with the smaller id does right after its greeting. */
   closing?: boolean;
-  /** Nothing more passes; the close event is still to come. */
+  /** Authentication failed, so no more bytes pass. The close event is still to come. */
   failed?: boolean;
 }
 
 /** Beyond this many unauthenticated connections, the oldest is closed. */
 const INCOMING_MAX = 64;
 const WARNING_INTERVAL: Millis = 5000;
-/** In one interval, so that a frequent reason does not hide the one that names the cause. */
+/** Distinct reasons logged per interval. Several, so that a frequent one does not hide the real cause. */
 const REASONS_MAX = 4;
 const KDC_TIMED_OUT = "timed out; check that the KDC answers";
 /** An election greeting begins with a negative version, a quorum packet with a small positive type. */

@@ -33,7 +33,7 @@ export function afterAuthPackets(bytes: Uint8Array): Uint8Array {
 }
 
 export class Handshake {
-  /** After a result, what is left belongs to the protocol above. */
+  /** Bytes that remain here after the handshake belong to the election or quorum protocol. */
   readonly input: ChunkBuffer = new ChunkBuffer();
   readonly #conn: ConnId;
   #driver: SaslDriver | undefined;
