@@ -10,7 +10,7 @@ import type { TxnHeader } from "../protocol/txns.ts";
 const UNCOMMITTED_AGE_MAX: Millis = 120_000;
 
 export class CommitEvidence {
-  /** A txn, or 0. */
+  /** The last txn known to be committed, or 0. */
   zxid: Zxid;
   readonly #sessionsWait: boolean;
   readonly #ageMax: Millis;
@@ -22,12 +22,12 @@ export class CommitEvidence {
   constructor({ ensemble, tickTime }: ServerConfig, snapshot: Zxid) {
     this.zxid = counterOf(snapshot) > 0 ? snapshot : ZXID_ZERO;
     this.#previous = this.zxid;
-    // The upgrade of a local session is followed at once by the request that caused it.
+    // With local sessions a createSession proves nothing: the request that caused an upgrade follows it at once.
     this.#sessionsWait = ensemble?.localSessionsEnabled !== true;
     this.#ageMax = UNCOMMITTED_AGE_MAX + (ensemble?.syncLimit ?? 0) * tickTime;
   }
 
-  /** In zxid order. */
+  /** Call it for each txn, in zxid order. */
   onLogged(header: TxnHeader): void {
     const { zxid, type } = header;
     // Epoch 0 is a standalone server's. A leader proposes only after all earlier epochs are committed.

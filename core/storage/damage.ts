@@ -15,7 +15,7 @@ export type Salvage =
 export class DamageError extends StorageError {
   /** Undefined: no part of the history is usable. */
   readonly salvage: Salvage | undefined;
-  /** The last txn that is left after the salvage. */
+  /** The last txn that is left once `salvage` is discarded. */
   readonly surviving: Zxid;
 
   constructor(message: string, salvage?: Salvage, surviving: Zxid = ZXID_ZERO) {

@@ -27,7 +27,7 @@ export class StorageError extends Error {
   }
 }
 
-/** What the owner of a job holds. */
+/** The handle that the starter of a job keeps. */
 export interface RunningJob {
   /** When a sleeping job wants {@link onDeadline}; otherwise Infinity. */
   readonly wakeAt: Millis;

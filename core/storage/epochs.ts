@@ -28,9 +28,9 @@ const EPOCH_LIMIT: number = 2 ** 21;
 /** An acceptedEpoch further than this beyond the last txn is implausible. */
 export const EPOCHS_AHEAD_MAX: number = 2 ** 20;
 
-/** More elections than an ensemble holds while one of its members lags. */
+/** An upper bound on the number of epochs that an ensemble goes through while one member is away. */
 export const LOST_EPOCHS_MAX = 10_000;
-/** Epochs jump by at least this when a loss of data is accepted, so that a volume which returns can detect it. */
+/** Epochs jump by at least this when the operator accepts a loss of data, so that an old disk can detect that later. */
 export const LOSS_EPOCH_JUMP = 1000;
 
 /** A file's epoch, undefined if it is missing, or why it is unusable. */
@@ -110,8 +110,8 @@ export class Epochs {
   }
 
   /**
-   * After a salvage, which sets currentEpoch aside, and while no other epoch is being written. An epoch of 0 would mark this
-   * server as one that has lost its data (server/rejoin.ts).
+   * Rewrites currentEpoch after the damaged part of a history was discarded. No other epoch write may be in progress.
+   * It is at least 1, because 0 would mark this server as one that has lost its data.
    */
   *resume(io: DiskIo, last: Zxid): DiskJob {
     const current = Math.max(1, this.current, epochOf(last));
@@ -121,7 +121,9 @@ export class Epochs {
     }
   }
 
-  /** The history that these epochs belong to has been set aside for one that ends with `last`, under the leader of `epoch`. */
+  /**
+   * Lowers the epochs after a diverged history was replaced by one that ends with `last`, from the leader of `epoch`.
+   */
   *restart(io: DiskIo, last: Zxid, epoch: number): DiskJob {
     yield* explain(`${this.#name(CURRENT)} cannot be written`, writeSmallFile(io, CURRENT, `${epochOf(last)}`));
     this.current = epochOf(last);
@@ -253,9 +255,9 @@ export function* storedCurrentEpoch(io: DiskIo): DiskJob<number> {
 }
 
 /**
- * For a stopped member whose operator has accepted a loss. It gets the currentEpoch of its `last` txn, and at least the
- * lowest that may vote (server/rejoin.ts). Members that are down may have epochs that the others never saw, so it accepts
- * a far higher one: otherwise the next leader could reuse their zxids, or be outvoted when they return.
+ * For a stopped member whose operator has accepted a loss of data. currentEpoch becomes that of its `last` txn, and at
+ * least 1 so that it may vote. acceptedEpoch jumps far ahead, because members that are down may have epochs that the
+ * others never saw: the next leader could otherwise reuse their zxids, or be outvoted when they return.
  */
 export function* replaceLostEpochs(io: DiskIo, last: Zxid): DiskJob {
   const accepted = parse(smallFileText(yield* io.outcome(readSmallFile(io.cx, ACCEPTED))));

@@ -23,12 +23,12 @@ export interface SnapshotFile {
   /** lastProcessedZxid when its serialisation began. */
   readonly zxid: Zxid;
   readonly size: number;
-  /** By the name's suffix, whatever the configuration says. */
+  /** Taken from the name's suffix, not from the configuration. */
   readonly compression: Compression;
 }
 export interface LogFile {
   readonly file: FileName;
-  /** Its first txn, going by the name. */
+  /** The zxid of its first txn, according to its name. */
   readonly zxid: Zxid;
   readonly size: number;
 }
@@ -100,8 +100,8 @@ export function logsIn(entries: readonly FileEntry[]): LogFile[] {
 }
 
 /**
- * Of logs in ascending order, those that may hold txns from `zxid` on: the newest that starts no later, and all later
- * ones. Several may have the same zxid in their names, such as a log and a copy of it; any of them may be the longest.
+ * The `logs` (ascending) that may hold txns from `zxid` on: the newest that starts at or before it, and all later ones.
+ * Several may have the same zxid in their names, such as a log and a copy of it; any of them may be the longest.
  */
 export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   let first = 0;

@@ -1,4 +1,4 @@
-/** The constants of both file formats (Java: FileTxnLog, FileSnap, SnapStream). */
+/** The constants of the transaction log and snapshot formats (Java: FileTxnLog, FileSnap, SnapStream). */
 import { Writer } from "../jute/writer.ts";
 
 /** "ZKLG" and "ZKSN". */
@@ -6,7 +6,7 @@ export const LOG_MAGIC = 0x5a4b4c47;
 export const SNAPSHOT_MAGIC = 0x5a4b534e;
 const FORMAT_VERSION = 2;
 
-/** Magic, version, database id: the same shape in both. */
+/** Both kinds of file begin with a magic number, a version and a database id. */
 export const FILE_HEADER_BYTES = 16;
 /** A log entry's checksum (long) and length (int), before its payload. */
 export const ENTRY_PREFIX_BYTES = 12;
@@ -15,16 +15,16 @@ export const ENTRY_END = 0x42;
 /** What an entry takes besides its payload. */
 export const ENTRY_OVERHEAD_BYTES: number = ENTRY_PREFIX_BYTES + 1;
 
-/** The path that ends the nodes and every seal. It is no node's: the root is stored as "". */
+/** The path that marks the end of a snapshot's nodes. No node has it, because the root is stored as "". */
 export const TERMINATOR = "/";
-/** A seal: checksum (long) and the terminator as a string. */
+/** A seal ends each section of a snapshot: a checksum (long), and then the terminator as a string. */
 export const SEAL_BYTES = 13;
-/** A stored node besides its path and data: two lengths, the ACL id, the stat. */
+/** The size of a stored node without its path and data: two lengths, the ACL id and the stat. */
 export const NODE_FIXED_BYTES = 76;
 
-/** The cheap test of a plain snapshot: every complete one ends in a seal's terminator. */
+/** Every complete uncompressed snapshot ends with these bytes: the terminator of its last seal. */
 export const SNAPSHOT_TAIL: readonly number[] = [0, 0, 0, 1, 0x2f];
-/** And no complete one is shorter (Java: SnapStream.isValidSnapshot). */
+/** No complete snapshot is shorter (Java: SnapStream.isValidSnapshot). */
 export const SNAPSHOT_BYTES_MIN = 10;
 export const GZIP_MAGIC: readonly number[] = [0x1f, 0x8b];
 /** xerial's snappy stream: "\x82SNAPPY\0". */

@@ -1,13 +1,13 @@
 /**
- * Marker files: empty files beside the snapshots whose names record how far the history goes. Without them a server
- * whose logs are lost, or whose dataLogDir has changed, would start from its last snapshot and not notice. Apache and
- * earlier releases ignore them.
+ * Marks are empty files beside the snapshots, whose names record how far the history goes. Without them a server whose
+ * logs are lost, or whose dataLogDir has changed, would start from its last snapshot and not notice. Apache and earlier
+ * releases ignore them.
  *
- * - `newestLog.ZXID`: that log has a durable txn, and may still grow. It is made before the txn is acknowledged.
- * - `reached.ZXID`: a start recovered this much. It replaces the others, since no start appends to an existing log.
+ * - `newestLog.ZXID`: that log has a durable txn, and may still grow. It is created before the txn is acknowledged.
+ * - `reached.ZXID`: a start recovered up to that zxid. It replaces the others, since no start appends to an old log.
  *
- * A mark is made after what it states is durable, and removed before the history is truncated or replaced. One that
- * cannot be made is left out: the earlier ones stay true.
+ * A mark is created after the fact that it states is durable, and removed before the history is truncated or replaced.
+ * If a mark cannot be created, the server goes on: the earlier marks stay true.
  */
 import type { Context, DiskOp, FileEntry, FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -78,7 +78,7 @@ export function* markReached(io: DiskIo, data: readonly FileEntry[], last: Zxid)
   yield* io.outcome(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
 }
 
-/** Durable with the next sync of the snapshot directory. Call it only while the note of history-rewrite.ts exists. */
+/** Call it only while the intent file of a truncation or replacement exists. Durable with the next directory sync. */
 export function* removeMarks(io: DiskIo): DiskJob {
   const data = entriesOf(yield* io.must(io.cx.list(SNAPSHOT_DIRECTORY)));
   yield* io.remove(marksIn(data).map(({ file }) => file));

@@ -24,7 +24,7 @@ export interface History extends SnapshotSearch {
   readonly tree: DataTree;
   readonly sessions: Map<SessionId, Millis>;
   readonly snapshotLoadTime: Millis;
-  /** Has run to its end. */
+  /** The finished replay of the logs. */
   readonly replay: LogReplay;
   /** There was no snapshot and no txn. */
   readonly isEmpty: boolean;
@@ -57,7 +57,7 @@ export function* readHistory(
     // Without a snapshot the logs may begin in the middle of the history.
     refuseEntries: loaded === undefined && !config.snapshotTrustEmpty,
     followsSnapshot: loaded !== undefined,
-    // Java ignores an incomplete snapshot. A member may have received it, so it does so only if its logs cover it.
+    // Java ignores an incomplete snapshot. An ensemble member may have got it from a leader, so its logs must cover it.
     mustReach: config.ensemble !== undefined && loaded !== undefined ? [...broken, ...incomplete] : broken,
     incomplete,
     bugs,
@@ -120,7 +120,7 @@ function* loadNewest(
   );
 }
 
-/** A snapshot that could not be read may be intact, so what is missing without it does not count as damage. */
+/** A snapshot that hit an I/O error may be intact, so txns that are missing without it are not reported as damage. */
 function unlessUnreadable({ broken }: SnapshotSearch, error: StorageError): StorageError {
   const code = broken.find((snapshot) => snapshot.error.code !== undefined)?.error.code;
   if (code === undefined) return error;

@@ -70,12 +70,14 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
 }
 
 /**
- * Like {@link resetHistory}, but the other files are set aside. `snapshot` is complete under its temporary name, because
- * the old history may have a snapshot of the same zxid. With `isRepair`, the note of a repair takes the place of this one.
+ * Like {@link resetHistory}, but the other files are moved to a subdirectory ("set aside"). `snapshot` is complete
+ * under its temporary name, because the old history may have a snapshot of the same zxid. `isRepair`: the server's data
+ * was damaged, so the note is not removed, but replaced by one that keeps the server from voting until it has caught
+ * up.
  */
 export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName, isRepair: boolean): DiskJob {
   const when = `${io.cx.wall}`;
-  // A note without the temporary file means that the snapshot has its name.
+  // The temporary file must be durable first: recovery takes a note without it to mean that the rename is done.
   yield* io.must(io.cx.syncDirectory(SNAPSHOT_DIRECTORY));
   yield* writeNote(io, `aside ${baseNameOf(snapshot)} ${when}${isRepair ? " repair" : ""}`);
   yield* finishReplacing(io, config, snapshot, when, isRepair);
@@ -104,7 +106,7 @@ function* finishReplacing(
   yield* isRepair ? writeNote(io, REPAIR_RECEIVING) : removeNote(io);
 }
 
-/** From here on a start makes `snapshot` the whole history, if it exists. */
+/** Writes the note for a restore. From then on a start makes `snapshot` the whole history, if it exists. */
 export function noteRestore(io: DiskIo, snapshot: FileName): DiskJob {
   return writeNote(io, `restore ${baseNameOf(snapshot)}`);
 }

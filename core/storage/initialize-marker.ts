@@ -1,6 +1,6 @@
 /**
- * The empty file `initialize`, which allows one start from nothing. Apache's server looks for it in dataLogDir, but its
- * manual and zkServer-initialize.sh put it in dataDir.
+ * The empty file `initialize`, which allows one start without any data. Apache's server looks for it in dataLogDir, but
+ * its manual and zkServer-initialize.sh put it in dataDir.
  */
 import type { DirectoryName } from "../actor.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -15,13 +15,13 @@ export function* findMarkers(io: DiskIo, { snapshots, dataRoot, logRoot }: Layou
   const [inData, inLog] = [dataRoot, logRoot].map((entries) => entries.some(({ name }) => name === MARKER));
   const found = inLog ? [LOG_ROOT] : [];
   if (!inData) return found;
-  // Both may be one file.
+  // dataDir and dataLogDir may be the same directory.
   if (inLog || snapshots.length === 0) return [...found, DATA_ROOT];
   yield* removeMarkers(io, [DATA_ROOT]);
   return [];
 }
 
-/** Durably: a marker that came back would hide a later loss of the data. */
+/** The removal is synced, because a marker that came back would hide a later loss of the data. */
 export function* removeMarkers(io: DiskIo, directories: readonly DirectoryName[]): DiskJob {
   for (const directory of directories) {
     yield* io.remove([fileIn(directory, MARKER)]);

@@ -1,8 +1,8 @@
 /**
- * Cleans up after a restore that release ed0b5ce began and did not finish. That release wrote `restore.ZXID` into
- * dataDir, moved its history to `before-restore.ZXID`, raised its epochs, and made the file its only snapshot. No
- * quorum had accepted that epoch, and the other members may have taken writes since. So a member must never vote with
- * that tree or with those epochs.
+ * Cleans up after a restore from a backup that an old Vivarium release (ed0b5ce) began and did not finish. That release
+ * wrote the backup to `restore.ZXID` in dataDir, moved the history to `before-restore.ZXID`, raised the epochs, and
+ * made the backup the only snapshot. No quorum had accepted that epoch, and the other members may have taken writes
+ * since. So an ensemble member must never vote with that tree or with those epochs.
  */
 import type { FileName } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -22,7 +22,7 @@ import { writeSmallFile } from "./small-file.ts";
 
 const LEFTOVER = /^restore\.([0-9a-f]{1,5}00000001)$/;
 
-/** Run it before recovery. Where no other server can have taken a write, the restore is finished. */
+/** Run it before recovery. A server that is alone finishes the restore; an ensemble member abandons it. */
 export function* resolveLeftoverRestore(io: DiskIo, config: ServerConfig): DiskJob {
   const names = entriesOf(yield* io.outcome(io.cx.list(DATA_ROOT))).map(({ name }) => name);
   if (names.includes("restore.tmp")) yield* io.outcome(io.cx.remove(fileIn(DATA_ROOT, "restore.tmp")));
@@ -51,7 +51,7 @@ function* abandon(io: DiskIo, config: ServerConfig, name: string, zxid: Zxid): D
   });
 }
 
-/** Whether the history is nothing but such a restore, installed completely. Throws on a member: no quorum may have it. */
+/** Whether the history is just such a finished restore. Throws on an ensemble member, since a quorum may lack it. */
 export function* isEarlierRestore(io: DiskIo, config: ServerConfig, { tree, replay }: History): DiskJob<boolean> {
   const zxid = tree.lastProcessedZxid;
   if (replay.txnsReplayed > 0 || zxid <= 0 || counterOf(zxid) !== 1 || tree.restoredAt === zxid) return false;
@@ -61,7 +61,7 @@ export function* isEarlierRestore(io: DiskIo, config: ServerConfig, { tree, repl
   throw new DamageError(message, { kind: "files", files });
 }
 
-/** Snapshots were moved first, and every history has one. */
+/** The snapshots that the restore moved away. It moved them first, so if there are none, it had moved nothing. */
 function* movedSnapshots(io: DiskIo, zxid: Zxid): DiskJob<FileName[]> {
   const directory = beforeRestore("data", zxid);
   const entries = entriesOf(yield* io.must(io.cx.list(directory)));

@@ -1,7 +1,8 @@
 /**
- * The file `version-2/lineage`: which leaders wrote this member's history (lineage.ts), and how much of it is known to
- * be committed. Apache and earlier releases ignore the file. Without it the history's origin is unknown, which costs a
- * SNAP at most.
+ * The file `version-2/lineage` records where this member's history came from, and how much of it is known to be
+ * committed. It lists spans: each is a range of zxids, with a random id that the leader who wrote them chose. Comparing
+ * the ids shows whether two histories with the same zxids have diverged. Apache and earlier releases ignore the file.
+ * Without it the history's origin is unknown, which costs a SNAP at most.
  */
 import type { Prng } from "../base/prng.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -23,20 +24,20 @@ export class Lineage {
   spans: Spans = [];
   /** The last txn that this server knows to be committed, or 0. It is stored with the rest, and at a graceful stop. */
   committed: Zxid = ZXID_ZERO;
-  /** This history has diverged from the running ensemble's. This server does not vote until it has set it aside. */
+  /** This history has diverged from the running ensemble's. This server does not vote until it has the leader's. */
   isOther = false;
-  /** The directory came with data of this epoch and without epoch files, and has followed no leader since. */
+  /** Set if data of this epoch was copied in ("seeded") without epoch files, and no leader has been followed since. */
   seededEpoch: number | undefined;
   /** This process has served with this history. Not stored. */
   hasServed = false;
   #stored: string | undefined = this.#text;
 
-  /** Before the epoch files are made. */
+  /** Call it before the epoch files are created. */
   *load(io: DiskIo, { lastZxid, knownCommitted = ZXID_ZERO }: Recovered): DiskJob {
     const listing = io.track(io.cx.list(SNAPSHOT_DIRECTORY));
     const hasFile = yield* this.#read(io);
     const hasEpochs = entriesOf(yield* io.must(listing)).some(({ name }) => /^(accepted|current)Epoch$/.test(name));
-    // A file beside data that was put in place describes the data that was there before.
+    // If data was copied in, an existing lineage file describes the previous data.
     if (!hasEpochs && (hasFile || lastZxid > 0)) {
       this.reset([]);
       this.seededEpoch = lastZxid > 0 ? epochOf(lastZxid) : undefined;
@@ -46,7 +47,7 @@ export class Lineage {
     this.noteCommitted(knownCommitted);
   }
 
-  /** For a standalone server in a former member's directory: the other members may have other txns under its zxids. */
+  /** Begins a span for a standalone server in a former member's directory: the ensemble may reuse its zxids. */
   static *branch(io: DiskIo, last: Zxid, prng: Prng): DiskJob {
     const lineage = new Lineage();
     if (!(yield* lineage.#read(io))) return;
@@ -56,7 +57,7 @@ export class Lineage {
     if ((yield* attempt(lineage.write(io))) instanceof StorageError) yield* io.remove([LINEAGE_FILE]);
   }
 
-  /** This server writes the txns from `from` on. */
+  /** Begins a span: this server writes the txns from `from` on. */
   begin(last: Zxid, from: Zxid, prng: Prng): void {
     this.spans = withSpan(this.spans, Math.max(last, 0) as Zxid, from, 1 + prng.below(0xffff_ffff));
     this.seededEpoch = undefined;
@@ -70,7 +71,7 @@ export class Lineage {
     this.#stored = undefined;
   }
 
-  /** A loss is accepted: this server votes with its history up to `last`. */
+  /** The operator has accepted a loss of data: this server votes with its history up to `last`. */
   *resume(io: DiskIo, last: Zxid): DiskJob {
     if (this.committed > last) this.committed = ZXID_ZERO;
     this.isOther = false;

@@ -10,7 +10,7 @@ import { LOSS_EPOCH_JUMP } from "./epochs.ts";
 
 /** The txns of one leader, or of one run of a standalone server. Apache's servers and earlier releases record none. */
 export interface Span {
-  /** No txn of the span is below it: `E:0` for a leader. */
+  /** The lower bound of the span's zxids. For a leader it is `E:0`: its epoch E with counter 0, which no txn has. */
   readonly from: Zxid;
   /** The last txn before the span. */
   readonly after: Zxid;
@@ -30,7 +30,7 @@ export type Spans = readonly Span[];
  */
 export type Relation = "shared" | "dropped" | "other" | "unknown";
 
-/** As many fit into a packet under the smallest jute.maxbuffer. */
+/** This many fit into a packet under the smallest jute.maxbuffer. */
 const SPANS_MAX = 32;
 
 export function spanOf(spans: Spans, zxid: Zxid): Span | undefined {
@@ -38,12 +38,12 @@ export function spanOf(spans: Spans, zxid: Zxid): Span | undefined {
   return span !== undefined && epochOf(span.from) === epochOf(zxid) ? span : undefined;
 }
 
-/** `zxid`, or the txn that it stands for if it is `E:0`, as far as the list tells. */
+/** The last txn at or before `zxid`. For `E:0` it is the txn before that epoch, if `spans` records it. */
 export function lastTxnAt(spans: Spans, zxid: Zxid): Zxid {
   return counterOf(zxid) === 0 ? (spanOf(spans, zxid)?.after ?? zxid) : zxid;
 }
 
-/** The list of a history that ends with `last`, and goes on at `from`. */
+/** Appends a span that begins at `from` to the lineage of a history that ends with `last`. */
 export function withSpan(spans: Spans, last: Zxid, from: Zxid, id: number): Spans {
   const after = lastTxnAt(spans, last);
   // A span without txns stays: another server may hold its uncommitted ones.
@@ -63,7 +63,7 @@ export function relate(mine: Spans, theirs: Spans, last: Zxid): Relation {
   if (isRecorded && own.id !== their.id) return "other";
   const next = theirs.find(({ from }) => from > zxid);
   if (next !== undefined && zxid > next.after && counterOf(zxid) > 0) {
-    // Epochs jump when a loss of data is accepted. A leader that knows nothing of the span started from a backup.
+    // Epochs jump when the operator accepts a loss of data. A leader that does not know the span started from a backup.
     const followsLoss = epochOf(next.from) - epochOf(zxid) >= LOSS_EPOCH_JUMP / 2;
     // What a standalone server logs is committed.
     const isStandalone = own !== undefined && counterOf(own.from) > 0;

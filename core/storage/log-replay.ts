@@ -1,6 +1,6 @@
 /**
- * Applies what the logs hold to a tree and the session table (Java: FileTxnSnapLog.fastForwardFromEdits,
- * processTransaction). Bytes become entries in txn-log-reader.ts.
+ * Replays the transaction logs onto a tree and the session table (Java: FileTxnSnapLog.fastForwardFromEdits,
+ * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -44,8 +44,8 @@ export interface ReplayInput {
   /** Entries before it are skipped. */
   readonly from: Zxid;
   /**
-   * The last txn that the snapshot may hold effects of: it is fuzzy, and complete once replay has come this far. If that is
-   * {@link FUZZY_END_UNKNOWN}, it is complete from the first digest that matches.
+   * The last txn whose effects the fuzzy snapshot may hold. The tree is exact once replay has come this far. If the
+   * value is {@link FUZZY_END_UNKNOWN}, the tree is exact from the first digest that matches.
    */
   readonly fuzzyUntil: Zxid;
   /** Ascending. */
@@ -62,7 +62,7 @@ export interface ReplayInput {
    */
   readonly mustReach: readonly SnapshotFile[];
   /**
-   * Later snapshots that are truncated, newest first. Java leaves such files in a crash, so the next digest decides.
+   * Later snapshots that are truncated, newest first. Java leaves them in a crash, so only a digest can show a loss.
    */
   readonly incomplete: readonly SnapshotFile[];
   readonly bugs: Bugs;
@@ -85,7 +85,7 @@ export class LogReplay {
   readonly emptyLogs: LogFile[] = [];
   /** Of the last entry read, even if the snapshot has it. */
   lastLogged: Zxid | undefined;
-  /** The caller has to cut it off before it logs anything. */
+  /** The end of the newest log, if a power loss left it half written. The caller must cut it off before it logs. */
   tornTail: TornTail | undefined;
   /** As in the input, corrected by the digests. */
   fuzzyUntil: Zxid;
@@ -99,7 +99,7 @@ export class LogReplay {
   readonly #entryReader: Reader;
   #index = 0;
   #reader: TxnLogReader | undefined;
-  /** Compared once replay has come to its zxid; until then no digest is, because the snapshot is fuzzy. */
+  /** The snapshot's digest. It is compared when replay reaches its zxid; before that the tree is fuzzy, and none is. */
   #expectedDigest: SnapshotDigest | undefined;
   #lastZxid: Zxid;
   #lastTime: Millis | undefined;
@@ -232,7 +232,7 @@ export class LogReplay {
     if (this.#committed.length > this.#limits.committedTxns) this.#committed.shift();
   }
 
-  /** An older copy beside the log, or a stretch that was logged twice. Java applies it again, on top of what came later. */
+  /** Skips txns that were already replayed, as from a copy of a log. Java applies them again, on top of later ones. */
   #skipRepeated(cx: Context, zxid: Zxid): void {
     if (this.#repeats) return;
     this.#repeats = true;
@@ -271,7 +271,7 @@ export class LogReplay {
     if (digest?.version !== DIGEST_VERSION) return;
     const { tree } = this.#input;
     const same = tree.treeDigest.equals(digest);
-    // Releases up to ecc76f8 stored a leader's fuzzy snapshot as if it were exact.
+    // Old Vivarium releases (up to ecc76f8) stored a leader's fuzzy snapshot as if it were exact.
     const mayBeUnrecorded = !same && !this.#hasCompared && !this.#input.bugs.snapFuzzinessUnrecorded;
     if (mayBeUnrecorded && this.fuzzyUntil <= zxid && hasChangeAfter(tree, zxid)) this.fuzzyUntil = FUZZY_END_UNKNOWN;
     this.#hasCompared = true;

@@ -1,4 +1,7 @@
-/** Finds what is still readable in a damaged stretch of a log. txn-log-reader.ts reads healthy logs. */
+/**
+ * Finds what is still readable in a damaged part of a transaction log. An entry is an Adler-32 checksum (8 bytes), a
+ * length (4 bytes), the txn, and a fixed end byte. txn-log-reader.ts reads healthy logs.
+ */
 import { adler32 } from "../base/checksums.ts";
 import { Reader } from "../jute/reader.ts";
 import { OpCode } from "../protocol/op-codes.ts";
@@ -51,7 +54,7 @@ export function valuesEnd(bytes: Uint8Array, offset: number): number {
   const type = intAt(bytes, at - 4);
   const isMulti = type === OpCode.multi;
   if (!isMulti && WITH_VALUE[type] !== true) return offset;
-  // A path and a value, or the operations of a multi, each behind its type.
+  // The buffers are a path and a value, or else the operations of a multi, each preceded by its type.
   let buffers = isMulti ? intAt(bytes, at) : 2;
   if (isMulti) at += 4;
   for (; buffers > 0; buffers--) {

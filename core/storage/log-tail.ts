@@ -1,14 +1,13 @@
 /**
- * Reads the log back for a learner that is further behind than the txns kept in memory (Java: FileTxnIterator as
+ * Reads the leader's log for a learner that is further behind than the txns kept in memory (Java: FileTxnIterator as
  * LearnerHandler uses it). It reads one chunk at a time, up to the current end of the file that is being appended to.
  *
- * The txns returned are contiguous and begin right after the zxid asked for. Where that cannot be shown the job throws,
+ * The txns returned are contiguous and begin right after the zxid asked for. If that cannot be shown the job throws,
  * and the learner gets a snapshot: a log may be left from an earlier history (ZOOKEEPER-2846), or a file may be missing
- * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap; between epochs a snapshot whose zxid is in no log does.
+ * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap. Between epochs, a snapshot whose zxid is in no log shows one.
  *
- * All logs are checked before the first txn is returned: what precedes a gap may never have been committed, and a
- * learner that has begun a DIFF cannot be sent a snapshot. What follows a snapshot needs no such pass, because the
- * leader has logged all of it since.
+ * A first pass checks all logs before any txn is returned, because txns before a gap may never have been committed, and
+ * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all.
  */
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";

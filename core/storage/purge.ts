@@ -22,7 +22,7 @@ import { hasValidChecksum, whyIncomplete } from "./snapshot-loading.ts";
 export const RETAINED_MIN = 3;
 
 export interface PurgeOptions {
-  /** Of the snapshot that the caller has just loaded. Without it, checksums tell which one is intact. */
+  /** The zxid of a snapshot that the caller has just loaded. Without it, checksums are read to find an intact one. */
   readonly loaded?: Zxid;
   /** Once it is true, the purge ends before its next step. */
   readonly isAbandoned?: () => boolean;
@@ -97,7 +97,7 @@ function* newestIntact(
   return undefined;
 }
 
-/** What the snapshot of `bound` and later ones do not need. */
+/** The files that recovery from the snapshot of `bound`, or from a later one, does not need. */
 function olderThan({ snapshots, logs }: HistoryFiles, bound: Zxid): HistoryFiles {
   return {
     snapshots: snapshots.filter(({ zxid }) => zxid < bound),

@@ -42,7 +42,7 @@ import { cutTornTail } from "./torn-tail.ts";
 
 export interface Recovered {
   readonly tree: DataTree;
-  /** Of committed sessions, with the timeouts they were created with. */
+  /** The committed sessions, with the timeouts that they were created with. */
   readonly sessions: Map<SessionId, Millis>;
   /** The tree's lastProcessedZxid; -1 when the data may be missing (nothing found, and db.autocreate is off). */
   readonly lastZxid: Zxid;
@@ -91,9 +91,9 @@ export function* reload(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS):
   return recoveredFrom(io, history);
 }
 
-/** Throws if other files show that a history which reads well is not the one that this server had. */
+/** Throws if the history is shorter than this server's marker files (`marks`) or its currentEpoch say that it was. */
 function* checkComplete(io: DiskIo, config: ServerConfig, { data, logs }: Layout, history: History): DiskJob {
-  // An earlier release ignored the marks of the history that it replaced.
+  // A restore by an earlier release left the marker files of the replaced history behind.
   if (yield* isEarlierRestore(io, config, history)) return;
   checkMarks(config.description, data, logs, history.tree.lastProcessedZxid);
   if (config.ensemble === undefined) return;
@@ -158,8 +158,8 @@ function* cleanUp(io: DiskIo, config: ServerConfig): DiskJob<Layout> {
 }
 
 /**
- * What a killed process wrote may be in the page cache only. New txns go into another file, so a power loss could keep
- * them and lose the older ones. Java builds on what it has read without a sync.
+ * Syncs the recovered files, which a killed process may have left in the page cache only. New txns go into another
+ * file, so a power loss could otherwise keep them and lose the older ones. Java does not sync here.
  */
 function* makeDurable(io: DiskIo, config: ServerConfig, logs: readonly LogFile[], { tree, replay }: History): DiskJob {
   const { emptyLogs: empty, tornTail } = replay;

@@ -1,7 +1,8 @@
 /**
- * The files of a repair from peers (server/repair.ts). The file `version-2/rewriting` (the note of history-rewrite.ts)
- * marks the directory from before the first file is moved until the server has caught up. Version 0.1.0 refuses to
- * start with a note that it does not know, so a downgrade cannot vote with a half-repaired history either.
+ * The files of a repair, in which a member with damaged data fetches the leader's snapshot. The file
+ * `version-2/rewriting` (the "note") records the repair from before the first file is moved until the server has caught
+ * up. Vivarium 0.1.0 refuses to start with a note that it does not know, so a downgrade cannot vote with a
+ * half-repaired history.
  */
 import { asideName, DamageError } from "./damage.ts";
 import type { DiskIo, DiskJob } from "./disk-runner.ts";
@@ -22,12 +23,12 @@ export class UnfinishedRepair extends DamageError {
   }
 }
 
-/** Every start asks for a repair from here on. An empty history is not worth setting aside. */
+/** Writes the note, so that every start asks for a repair. An empty history has no files to set aside. */
 export function noteRepair(io: DiskIo, isEmpty: boolean): DiskJob {
   return explain(REWRITE_NOTE, writeSmallFile(io, REWRITE_NOTE, isEmpty ? REPAIR_RECEIVING : REPAIR_REQUESTED));
 }
 
-/** Leaves no snapshot and no log. The epochs stay. */
+/** Renames all snapshots and logs to `damaged-*`, or removes those of an earlier attempt. The epoch files stay. */
 export function* setHistoryAside(io: DiskIo): DiskJob {
   const note = smallFileText(yield* io.outcome(readSmallFile(io.cx, REWRITE_NOTE)));
   if (typeof note === "object") throw new StorageError(note.error);

@@ -1,7 +1,7 @@
 /**
- * The files of a restore (docs/internals/restore.md). The restored tree becomes a snapshot, and the rename to its final
- * name is the commit point on this server. An intent file written before that rename (the note of history-rewrite.ts)
- * makes the next start move the earlier snapshots and logs away, if the server did not get that far.
+ * Writes a restored backup to disk. The restored tree becomes a snapshot, and the rename to its final name is the
+ * commit point on this server. An intent file written before that rename (`noteRestore`) makes the next start move the
+ * earlier snapshots and logs away, if the server did not get that far.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";

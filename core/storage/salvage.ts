@@ -1,6 +1,7 @@
 /**
  * Makes a stopped server with damaged files startable, by discarding whatever recovery reports as damaged until it
- * succeeds. Nothing is deleted: files are renamed or copied. On a host that discards writes, this is a dry run.
+ * succeeds. Nothing is deleted: files are renamed ("set aside") or copied. On a disk that ignores writes it is a dry
+ * run.
  *
  * Each step is durable before the next, and the damaged file goes last, so an interrupted run can be repeated.
  */
@@ -21,9 +22,9 @@ import { recover } from "./recovery.ts";
 const CURRENT_EPOCH: FileName = fileIn(SNAPSHOT_DIRECTORY, "currentEpoch");
 
 export interface Salvaged {
-  /** Set aside. */
+  /** The files that were set aside. */
   readonly removed: ReadonlySet<FileName>;
-  /** Copied, and cut to these lengths. */
+  /** The logs that were copied, and then truncated to these lengths. */
   readonly lengths: ReadonlyMap<FileName, number>;
   /** Undefined: no part of the history is usable, and all of it is set aside. */
   readonly recovered: Recovered | undefined;
@@ -67,7 +68,7 @@ export function* salvage(io: DiskIo, recovery: () => DiskJob<Recovered>, when: M
   }
 }
 
-/** After {@link salvage} of a member: it votes with what it has, even if that is nothing. */
+/** After {@link salvage}, lets an ensemble member vote with the data that is left, even if there is none. */
 export function* letVote(io: DiskIo, config: ServerConfig): DiskJob {
   const recovered = yield* recover(io, { ...config, dbAutocreate: true, purgeInterval: 0 });
   yield* replaceLostEpochs(io, recovered.lastZxid);

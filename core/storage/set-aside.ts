@@ -19,7 +19,7 @@ export function asideDirectory(volume: Volume, when: string): DirectoryName {
   return `${volume}/set-aside.${when}/version-2` as DirectoryName;
 }
 
-/** Leaves no other snapshot, no log and no lineage file. Call it only while the note of history-rewrite.ts exists. */
+/** Moves all but `kept`, and removes the `lineage` file that describes them. The caller has written an intent file. */
 export function* setAsideAllBut(io: DiskIo, { description }: ServerConfig, kept: FileName, when: string): DiskJob {
   const { snapshots, logs } = yield* listHistory(io);
   if (!snapshots.some(({ file }) => file === kept)) throw new StorageError(`${kept} is not there`);

@@ -13,7 +13,7 @@ const BYTES_MAX = 256;
 /** The content is durable afterwards; the name is once the caller has synced the directory. */
 export function* replaceFile(io: DiskIo, file: FileName, bytes: Uint8Array): DiskJob {
   const temporary = temporaryNameOf(file);
-  // An append would land behind what an earlier attempt left there.
+  // An earlier attempt may have left a temporary file, which `append` would extend.
   yield* io.remove([temporary]);
   io.cx.append(temporary, bytes);
   yield* io.must(io.cx.sync(temporary));

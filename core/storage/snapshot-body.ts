@@ -25,7 +25,7 @@ export class SnapshotBodyWriter {
   readonly #sessions: readonly (readonly [SessionId, Millis])[];
   readonly #acls: readonly (readonly [number, readonly Acl[]])[];
   readonly #cursor: PreorderCursor;
-  /** The last txn applied, and the ids of the access lists there were, when the walk began. */
+  /** The last txn applied when the walk began, and the ids of the ACLs that existed then. */
   readonly #begunAt: Zxid;
   readonly #aclIds: ReadonlySet<number>;
   /** The czxid of the newest node that was left out. */
@@ -120,7 +120,7 @@ export class SnapshotBodyWriter {
 }
 
 const SESSION_BYTES = 12;
-/** A node's data may have been as long as this where jute.maxbuffer was larger. */
+/** Data up to this length may be valid, if it was written under a larger jute.maxbuffer. */
 const LENGTH_BELIEVED_MAX = 256 * 1024 * 1024;
 const SLASH = 0x2f;
 const TWO_32 = 0x1_0000_0000;
@@ -232,7 +232,7 @@ export class SnapshotBodyReader {
     const dataLength = intAt(bytes, at + 4 + pathLength);
     if (dataLength < -1 || dataLength > this.#lengthMax) {
       const claim = `the data of a node claims a length of ${dataLength} bytes`;
-      // Beyond that it is the length that is damaged.
+      // No jute.maxbuffer explains such a length, so the length field is damaged.
       if (dataLength < 0 || dataLength > LENGTH_BELIEVED_MAX) return this.#fail(at, claim);
       return this.#fail(at, `${claim}. Unless it is damaged it is ${largerThanAllowed(dataLength)}`);
     }
@@ -275,7 +275,7 @@ export class PieceJoiner {
   /** How many bytes have been consumed. */
   consumed = 0;
   readonly #parse: (bytes: Uint8Array) => number;
-  /** Reused: a buffer for each seam would be several times the tree's size in garbage. */
+  /** Reused, because a new buffer for each split record would create several times the tree's size in garbage. */
   readonly #held: Writer = new Writer(0);
 
   /** `parse` consumes all complete records and returns their length, or -1 on failure. */

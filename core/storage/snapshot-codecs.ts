@@ -71,7 +71,7 @@ class PlainDecoder implements SnapshotDecoder {
 class GzipEncoder implements SnapshotEncoder {
   readonly sliceBytes: number = 32 * 1024;
   #sink: ByteSink = () => {};
-  // Without a time of its own the library would ask the clock.
+  // Without `mtime` the library would read the clock, and the output would not be deterministic.
   readonly #gzip: Gzip = new Gzip({ level: 4, mtime: 0 }, (bytes) => {
     if (bytes.length > 0) this.#sink(bytes, 0, bytes.length);
   });

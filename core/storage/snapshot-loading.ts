@@ -31,7 +31,7 @@ export type SnapshotOutcome =
   | LoadedSnapshot
   /** It fails {@link whyIncomplete}, and counts as absent, as in Java. */
   | { readonly kind: "incomplete"; readonly reason: string }
-  /** Also if it cannot be read: a server that took it for absent could start without its data. */
+  /** Includes I/O errors: a server that treated such a snapshot as absent could start without its data. */
   | { readonly kind: "broken"; readonly error: StorageError };
 
 export function* loadSnapshot(io: DiskIo, snapshot: SnapshotFile, config: ServerConfig): DiskJob<SnapshotOutcome> {
@@ -51,7 +51,7 @@ export function* whyIncomplete(io: DiskIo, { file, compression, size }: Snapshot
   return isPlain ? "its end is missing" : "its magic number is wrong";
 }
 
-/** Whether it ends in the checksum of all before it. Reads the whole file, and builds no tree. */
+/** Whether the file ends with a checksum (`seal`) of all earlier bytes. Reads the whole file, and builds no tree. */
 export function* hasValidChecksum(
   io: DiskIo,
   { file, compression }: SnapshotFile,

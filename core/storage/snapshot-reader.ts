@@ -1,6 +1,7 @@
 /**
  * Reads a snapshot into a tree, piece by piece (Java: FileSnap.deserialize, SerializeUtils, DataTree.deserialize). The
- * checksum is at the end, so the tree is valid only after {@link SnapshotReader.feed} has returned `loaded`.
+ * file has a header, a body, and two optional sections (the "tail"): a digest and the last zxid. The body and each
+ * section end with a "seal", a running checksum and "/". The tree is valid only after `feed` has returned `loaded`.
  */
 import type { Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -36,7 +37,7 @@ export class SnapshotReader {
   readonly #joiner: PieceJoiner = new PieceJoiner((bytes) => this.#parse(bytes));
   /** Absent in snapshots from before 3.6, from servers with digests off, and when no txn had been applied yet. */
   digest: SnapshotDigest | undefined;
-  /** The third section. */
+  /** The zxid in the last optional section. */
   lastZxid: Zxid | undefined;
   /** Why it failed, and where in the plain bytes. */
   failure = "";
@@ -65,7 +66,7 @@ export class SnapshotReader {
     return this.digest?.zxid ?? this.lastZxid;
   }
 
-  /** It ends with its nodes, as one does that was received from a leader which sends no SNAPEND. */
+  /** The file ends after its nodes, as when it came from a leader that does not say how far its snapshot is fuzzy. */
   get hasNoSections(): boolean {
     return this.#tail.length === 0;
   }
@@ -149,7 +150,7 @@ export class SnapshotReader {
     const r = this.#reader.reset(tail, 0, tail.length);
     const zxid = r.zxid();
     const version = r.int();
-    // Before version 2 a digest was a string, and summed something else.
+    // Before version 2, a digest was a string, and was computed differently.
     let high = 0;
     let low = 0;
     if (version < DIGEST_VERSION) r.string();

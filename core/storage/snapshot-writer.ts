@@ -30,11 +30,15 @@ import type { SnapshotDigest } from "./snapshot-reader.ts";
 
 export type SnapshotConfig = Pick<ServerConfig, "snapshotCompression" | "digestEnabled" | "serializeLastProcessedZxid">;
 
-/** Synced this often. One such stretch may be on its way to the disk while the next is produced, so twice this is the
- * most that is queued, and no later sync of the log waits behind a whole snapshot. */
+/**
+ * The file is synced after this many bytes. One stretch may be syncing while the next is produced, so at most twice
+ * this is queued, and a sync of the log never waits behind a whole snapshot.
+ */
 const STRETCH_BYTES: number = 4 * 1024 * 1024;
 
-/** Of a tree that was fuzzy when it arrived: the last txn that it may hold effects of, and the digest after that txn. */
+/**
+ * For a tree that arrived fuzzy from a leader: the last txn whose effects it may hold, and the digest after that txn.
+ */
 export type FuzzyEnd = Pick<SnapshotDigest, "zxid" | "high" | "low"> | "unknown";
 
 type Phase = "body" | "closing" | "written";
@@ -50,7 +54,7 @@ export class SnapshotWriter {
   readonly #body: SnapshotBodyWriter;
   readonly #encoder: SnapshotEncoder;
 
-  /** Serialised; up to #encoded of it also encoded and appended. */
+  /** Serialised bytes. The first `#encoded` of them are already compressed and appended to the file. */
   readonly #raw = new Writer(1024);
   #encoded = 0;
   #summed = 0;
@@ -61,7 +65,7 @@ export class SnapshotWriter {
   #stretch = 0;
   /** The file is being renamed, or removed after a failure: it can no longer be abandoned. */
   isFinishing = false;
-  /** Of the file, so far. */
+  /** The size of the file so far. */
   size = 0;
   /** Set it before writing, unless the tree is exactly that of its last txn. */
   fuzzyEnd: FuzzyEnd | undefined;
@@ -125,7 +129,7 @@ export class SnapshotWriter {
   }
 
   *#write(io: DiskIo, pause: Millis | undefined, nodes: number): DiskJob {
-    // An append would land behind what an earlier run left there.
+    // An earlier run may have left a temporary file, which `append` would extend.
     yield* io.remove([this.#temporary]);
     let syncing: DiskOp | undefined;
     for (;;) {
@@ -192,6 +196,7 @@ export class SnapshotWriter {
     this.#seal();
   }
 
+  /** Ends a section with the running checksum and "/", as Java does. */
   #seal(): void {
     this.#addToSum();
     this.#raw.long(this.#sum);

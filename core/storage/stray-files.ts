@@ -41,7 +41,10 @@ interface Strays {
   readonly epochs: readonly string[];
 }
 
-/** Warns or throws, and changes no file. `own` is the result of reading the files in the right places. */
+/**
+ * Warns or throws, and changes no file. `own` is the result of reading the files in the right places. `isMarked`: an
+ * `initialize` file allows a start without data.
+ */
 export function* checkStrayFiles(
   io: DiskIo,
   config: ServerConfig,
@@ -143,10 +146,10 @@ function* readMerged(
   if (history instanceof StorageError || history.isEmpty || history.replay.digestMismatches > 0) return undefined;
   const { loaded, replay } = history;
   if (loaded === undefined || layout.snapshots.length > 0) return history;
-  // A name that the logs do not confirm may be wrong, and make recovery skip their txns.
+  // If the logs do not reach a snapshot's zxid, its name may be wrong, and recovery would skip their txns.
   if (replay.lastLogged !== undefined)
     return replay.lastLogged >= loaded.zxid || counterOf(loaded.zxid) === 0 ? history : undefined;
-  // A snapshot without logs or epochs is a backup, with which a member would vote as if it had lost nothing.
+  // A snapshot without logs or epoch files is a backup. A member must not vote with it as if it had lost nothing.
   return config.ensemble === undefined || moves.some(({ epochs }) => epochs.length > 0) ? history : undefined;
 }
 

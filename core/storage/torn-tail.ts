@@ -1,6 +1,8 @@
 /**
- * After a power loss, cuts off the end of the newest log if it was being written. A disk stores unsynced sectors in any
- * order, so that end can have holes of zeros with intact entries behind them. docs/repair.md states the rule and its limit.
+ * After a power loss, cuts off the half-written end (the "torn tail") of the newest log. A disk stores unsynced sectors
+ * in any order, so that end can have holes of zeros with intact entries after them. Those txns were never acknowledged.
+ * Corrupted txns may have been, so a tail is cut only if an unwritten sector explains its first unreadable entry better
+ * than a few changed bits do. An entry is an Adler-32 checksum (8 bytes), a length (4), the txn and an end byte.
  */
 import type { FileName, Millis } from "../actor.ts";
 import { ADLER_BASE, adler32 } from "../base/checksums.ts";
@@ -23,17 +25,17 @@ import { filledEnd, firstFilled } from "./zeros.ts";
 export const TORN_TAIL_CUT = "cut off the end of a transaction log that a power loss interrupted";
 
 const SECTOR_BYTES = 512;
-/** More than this, or txns further apart, cannot all have been waiting for a sync. */
+/** A tail with more bytes, or with txns further apart in time, cannot all have been waiting for one sync. */
 const UNSYNCED_BYTES_MAX: number = 16 * 1024 * 1024;
 const UNSYNCED_TIME_MAX: Millis = 5000;
-/** Small changes to the sum of an entry's bytes: up by four bytes, or down by two bits. */
+/** If the sum of an entry's bytes rose or fell by at most this (four bytes; two bits), it may be corruption. */
 const GAINED_MAX: number = 4 * 255;
 const LOST_MAX: number = 2 * 128;
-/** Data this near to a sector adjoins it: numbers have leading zeros. */
+/** Data within this distance of a sector counts as touching it, because numbers have leading zeros. */
 const EDGE_BYTES = 8;
-/** One or two bytes among this many zeros are no data: they may be the damage. */
+/** One or two non-zero bytes among this many do not count as data, because they may be the corruption. */
 const DATA_BYTES = 32;
-/** Of the time in a txn header: after the session, the cxid and the zxid. */
+/** The offset of the time in a txn header: after the session, the cxid and the zxid. */
 const TIME_OFFSET = 20;
 
 export interface TornTail {
@@ -68,7 +70,7 @@ export function* findTornTail(
     : undefined;
 }
 
-/** Keeps a copy first. */
+/** Truncates the log, after saving a copy of the tail. */
 export function* cutTornTail(io: DiskIo, description: ServerDescription, { file, offset, bytes }: TornTail): DiskJob {
   const copy = `${asideName(file, io.cx.wall)}-from-${offset}` as FileName;
   const name = displayName(file, description);
@@ -95,7 +97,7 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   // A txn header is never zero either, so here the length is incomplete.
   if (sector < ENTRY_PREFIX_BYTES && isZero(sector, ENTRY_PREFIX_BYTES + TXN_HEADER_BYTES)) return true;
   const end = ENTRY_PREFIX_BYTES + intAt(tail, 8);
-  // Only these can be unwritten, but a value can have such sectors too.
+  // Only all-zero sectors can be unwritten, but a node's data can contain such sectors too.
   const zeroSectors: number[] = [];
   for (let at = sector; at <= Math.min(end, tail.length + SECTOR_BYTES); at += SECTOR_BYTES)
     if (isZero(at, Math.min(at + SECTOR_BYTES, end + 1))) zeroSectors.push(at);
@@ -106,7 +108,7 @@ function lacksSector(tail: Uint8Array, offset: number): boolean {
   return zeroSectors.some((at) => at < (next?.offset ?? Infinity));
 }
 
-/** For an entry whose length and end byte agree. What a small change explains is damage, even if zeros explain it too. */
+/** The same, for an entry with a valid end byte but a wrong checksum. False if a small corruption explains it too. */
 function checksumLacksSector(tail: Uint8Array, end: number, zeroSectors: readonly number[]): boolean {
   const sum = adler32(tail, ENTRY_PREFIX_BYTES, end);
   const stored = intAt(tail, 4) >>> 0;
@@ -144,8 +146,8 @@ function modulo(n: number): number {
 }
 
 /**
- * The time between the first and the last txn in `tail`. If the beginning of an entry is lost, its value can look like
- * entries of an earlier time. So a txn that is older than the hole is compared only with those that adjoin it.
+ * The time between the first and the last txn in `tail`. If the beginning of an entry is lost, its node data can look
+ * like entries of an earlier time. So a txn that is older than the hole is compared only with adjacent entries.
  */
 function timeSpan(tail: Uint8Array, before: Before): Millis {
   const own = tail.subarray(ENTRY_PREFIX_BYTES, ENTRY_PREFIX_BYTES + intAt(tail, 8));

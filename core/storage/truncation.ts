@@ -3,11 +3,11 @@
  * FileTxnLog.truncate, ZKDatabase.truncateLog). history-rewrite.ts carries the plan out.
  *
  * - The cut is before the first record beyond the zxid. Java cuts after the first at or beyond it (ZOOKEEPER-2832).
- * - Snapshots that hold effects of later txns are removed. They are fuzzy, so the last txn applied when their writing
- *   ended counts as well as their name. Java loads them again (ZOOKEEPER-1549).
- * - What will remain is read first: a snapshot that loads, and logs from there to the zxid without a gap.
- * - A gap at the end of an epoch shows only in a newer snapshot that is named after a txn which the logs lack. A crash
- *   during SNAP leaves that, and so does Java's SNAP.
+ * - Snapshots that hold effects of later txns are removed; Java loads them again (ZOOKEEPER-1549). A snapshot is fuzzy,
+ *   so both its name and the last txn applied while it was written are checked.
+ * - The files that will remain are checked first: a snapshot must load, and the logs must reach the zxid without a gap.
+ * - Zxids cannot show a gap at the end of an epoch, but a newer snapshot named after a txn that the logs lack does. A
+ *   crash during SNAP leaves such a gap, and so does Java's SNAP.
  */
 import type { DiskError, FileName } from "../actor.ts";
 import { counterOf, epochOf, formatZxid } from "../base/zxid.ts";
@@ -104,7 +104,7 @@ function* planLogs(
     throw new StorageError(`there is no ${formatZxid(zxid)} here to go back to, ${formatZxid(last)} is the last`);
   }
   const [missing] = unlogged;
-  // Damage, so that a member whose start finds this TRUNC noted by an earlier release is repaired by its leader.
+  // A DamageError, so that a member that finds such a TRUNC unfinished at startup asks its leader for a snapshot.
   if (missing !== undefined) throw new DamageError(`the logs may lack txns of the snapshot at ${formatZxid(missing)}`);
   const later = logs.filter((log) => log.zxid > zxid);
   return { last, cuts, logs: bugs.truncateKeepsNext && !isLogged && cuts.length === 0 ? later.slice(1) : later };

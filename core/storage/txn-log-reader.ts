@@ -1,8 +1,7 @@
 /**
- * Splits a log file, read piece by piece, into entries (Java: FileTxnLog.FileTxnIterator). It distinguishes entries,
- * the end of the log, and damage. The caller decodes the entries.
- *
- * A piece that ends inside an entry is not kept: the next piece is read from that entry's start, longer if necessary.
+ * Splits a log file, read piece by piece, into entries (Java: FileTxnLog.FileTxnIterator). An entry is a checksum, a
+ * length, the txn and an end byte. The reader distinguishes the end of the log, which a crash may have left half
+ * written ("torn"), from damage. If a piece ends inside an entry, the next piece is read from that entry's start.
  */
 import type { FileName } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -54,7 +53,7 @@ export class TxnLogReader {
   endedCleanly = true;
   /** The damage could be mistaken for an interrupted write. */
   isTorn = false;
-  /** Of the entries behind the damage, only the end of the last one is left. */
+  /** No intact entry follows the damage, but the end byte of a later entry does. */
   isFragment = false;
   /** The header was never fully written: a crash interrupted the file's creation, and it holds no entry. */
   lacksHeader = false;
@@ -73,12 +72,12 @@ export class TxnLogReader {
   #tornAt = -1;
   /** Where the unreadable entry says that it ends. */
   #claimedEnd = 0;
-  /** The last byte so far from {@link #tornAt} on that is not zero, and its offset; -1 if there is none. */
+  /** The last non-zero byte found since {@link #tornAt}, and its offset; -1 if there is none. */
   #lastByte = 0;
   #lastByteAt = -1;
   /** Where the intact entry behind the damage begins; -1 if there is none. */
   #intactAt = -1;
-  /** The unreadable entry was complete once. */
+  /** The unreadable entry was written completely, and its length or end byte changed later. */
   #hasDamagedFrame = false;
   #previousZxid: number;
 
@@ -104,7 +103,9 @@ export class TxnLogReader {
     this.feed(bytes, endOfFile || bytes.length < this.wantedLength);
   }
 
-  /** After `damaged`: an earlier start took the damage for a torn tail, and `next` has reused its zxids since. */
+  /**
+   * After `damaged`: whether an earlier start took the damage for the log's end, and began `next` with the next zxid.
+   */
   isContinuedBy(next: LogFile | undefined): boolean {
     return this.isTorn && next?.zxid === this.lastZxid + 1;
   }
@@ -122,7 +123,7 @@ export class TxnLogReader {
     if (available < ENTRY_PREFIX_BYTES) return this.#short(ENTRY_PREFIX_BYTES);
     const length = intAt(bytes, at + 8);
     if (length === 0) {
-      // Padding, or a page that the disk has lost. A sum without a payload is neither.
+      // All zeros are padding, or a page that the disk has lost. A checksum without a payload is neither.
       const isPadding = intAt(bytes, at) === 0 && intAt(bytes, at + 4) === 0;
       return isPadding && this.isGrowing ? this.#finish(true) : this.#torn(isPadding);
     }
@@ -172,7 +173,7 @@ export class TxnLogReader {
     return this.#base + this.start - ENTRY_PREFIX_BYTES;
   }
 
-  /** Where it ends. */
+  /** Where that entry ends in the file. */
   get entryEnd(): number {
     return this.#base + this.end + 1;
   }
@@ -328,7 +329,7 @@ export class TxnLogReader {
   }
 }
 
-/** Of a serialised txn: after clientId (long) and cxid (int). */
+/** The zxid of a serialised txn, which follows clientId (long) and cxid (int). */
 export function zxidIn(payload: Uint8Array, start: number): Zxid {
   return (intAt(payload, start + 12) * 0x1_0000_0000 + (intAt(payload, start + 16) >>> 0)) as Zxid;
 }

@@ -54,7 +54,9 @@ export class TxnLog {
   #durablePosition = 0;
   #padded = 0;
   #nameDurable = true;
-  /** See history-marks.ts: the mark that {@link #file} needs once it has a durable txn, and the last one made. */
+  /**
+   * Marker files record the newest log, so that recovery notices its loss. The one due for {@link #file}, and the last.
+   */
   #dueMark: FileName | undefined;
   #lastMark: FileName | undefined;
   /** The zxid of the last entry in {@link #file}. */

@@ -25,10 +25,10 @@ import type { Role } from "./role.ts";
 /** An election notification carries the whole configuration, so a longer one would make elections impossible. */
 const TEXT_MAX: number = ELECTION_FRAME_MAX - NOTIFICATION_BYTES_MIN;
 
-/** Voting followers that have been brought up to date and are not late; observers never. */
+/** The voting followers that are synchronized and have not timed out. */
 export type SyncedFollowers = (cx: Context) => ReadonlySet<number>;
 
-/** Of a leader whose ensemble may be changed. */
+/** Validates reconfig requests on the leader, and turns them into txns. */
 export class LeaderReconfigGate implements ReconfigGate {
   readonly #view: QuorumView;
   readonly #multiAddress: boolean;
@@ -61,9 +61,9 @@ export interface ReconfigContext {
   readonly view: QuorumView;
   readonly multiAddress?: boolean;
   readonly standaloneEnabled: boolean;
-  /** With or without the leader. */
+  /** May include the leader. */
   readonly syncedFollowers: ReadonlySet<number>;
-  /** Of the request: the new configuration's version. */
+  /** The request's zxid, which becomes the new configuration's version. */
   readonly zxid: Zxid;
 }
 
@@ -98,7 +98,7 @@ function changed(base: QuorumConfig, request: ReconfigRequest): QuorumConfig | u
     members.delete(Number(leaving));
   }
   for (const joining of listOf(request.joiningServers)) {
-    // "5=" will do, as the manual says.
+    // The manual allows "5=" for "server.5=".
     const match = /^(?:server\.)?(\d{1,15})\s*=\s*(.*)$/.exec(joining);
     if (match === null) return undefined;
     const member = readMember(Number(match[1]), match[2]!);
@@ -158,7 +158,7 @@ export function designatedLeader(
   return candidates[0] ?? leader;
 }
 
-/** A server that is in no list takes part without a vote. */
+/** A server that is not in the configuration is a participant without a vote. */
 export type Membership = "participant" | "observer";
 
 export function membershipOf(id: number, config: QuorumConfig): Membership {
@@ -166,11 +166,11 @@ export function membershipOf(id: number, config: QuorumConfig): Membership {
 }
 
 export interface RoleChange {
-  /** What it is from now on. */
+  /** Its membership from now on. */
   readonly membership: Membership;
   /** Its role ends, because its membership or the leader changes. */
   readonly ends: boolean;
-  /** Who leads, as the reconfig named it; undefined: an election decides, if the role ends. */
+  /** The leader that the reconfig named. If undefined, and the role ends, an election decides. */
   readonly leader: number | undefined;
 }
 

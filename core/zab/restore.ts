@@ -1,7 +1,7 @@
 /**
- * A restore from a backup, at the member that received the request. The member has the leader hand over to it. Once a
- * quorum has accepted its epoch, it makes the restored tree that epoch's history, and Zab's synchronization does the
- * rest. docs/internals/restore.md has the safety argument.
+ * A restore from a backup (the `image`), at the member that received the request. That member asks the leader to step
+ * down and name it as the next leader (a "handover"). Once a quorum has accepted ("promised") its epoch, it makes the
+ * restored tree that epoch's history, and Zab's synchronization copies the tree to the other members.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -15,8 +15,8 @@ export type RestoreOutcome =
   /** The restored tree is committed as `zxid`. */
   | { readonly kind: "restored"; readonly zxid: Zxid }
   /**
-   * - `refused`: the servers cannot restore now. - `failed`: they tried. Neither ever takes effect.
-   * - `unknown`: it takes effect before any further write, or never.
+   * - `refused`: the servers cannot restore now. `failed`: they tried. In both cases the restore never takes effect.
+   * - `unknown`: the restore takes effect before any further write, or never.
    */
   | { readonly kind: "refused" | "failed" | "unknown"; readonly reason: string };
 
@@ -24,8 +24,8 @@ export interface RestoreRequest {
   /** The server owns it from the request on. */
   readonly image: Image;
   /**
-   * Asked once, when writes have stopped and `replaced` has all of them. A reason ends the restore with nothing changed:
-   * the caller has stopped waiting, or may not replace that tree.
+   * Called once, when writes have stopped and `replaced` has all of them. Returning a reason cancels the restore: the
+   * caller has stopped waiting, or has no permission to replace that tree.
    */
   veto(replaced: DataTree): string | undefined;
   /** Called once, unless the server stops first. */
@@ -37,8 +37,8 @@ export const ANOTHER_RESTORE = "another restore is in progress";
 
 type State =
   /**
-   * - `new`: the leader is to be asked; - `asked`: it will hand over or refuse;
-   * - `designated`: this server leads, and has no promises yet.
+   * - `new`: the leader has yet to be asked; `asked`: it will hand over or refuse;
+   * - `designated`: this server leads, and no quorum has accepted its epoch yet.
    */
   | { readonly phase: "new" | "asked" | "designated"; readonly request: RestoreRequest }
   /** The tree is on its way to this server's disk. */

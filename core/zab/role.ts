@@ -29,17 +29,17 @@ export interface Proposal {
   readonly payload: Uint8Array;
 }
 
-/** See server/repair.ts. */
+/** The state of a server whose data is damaged or lost. It does not vote until a leader's snapshot has repaired it. */
 export interface RoleRepair {
   /** The history on disk is damaged, or not yet complete again. */
   readonly isNeeded: boolean;
   /** -1 while a repair is needed, so that no election or epoch counts on the history here. */
   readonly reportedZxid: Zxid | undefined;
-  /** This server has lost its history, but counts as an empty one: see server/accepted-loss.ts. */
+  /** This server has lost its data, but the operator has accepted the loss, so it votes as an empty server. */
   readonly countsAsEmpty: boolean;
   /** The last DIFF or TRUNC was of no use. The next synchronization has to be a SNAP. */
   needsSnapshot: boolean;
-  /** The leader's history up to NEWLEADER and its epoch are durable. */
+  /** Ends the repair. Call it once the leader's history up to NEWLEADER, and its epoch, are durable. */
   finish(cx: Context, then: (cx: Context) => void): void;
 }
 
@@ -53,12 +53,12 @@ export interface RoleHost {
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;
   readonly restore: Restore;
-  /** For this role: made new at its beginning, and by {@link replaceDatabase}. */
+  /** The tree, sessions and watches. Created at the start of each role, and by {@link replaceDatabase}. */
   readonly state: ServerState;
   /** Kept across roles. Replaced by {@link replaceDatabase}. */
   readonly log: TxnLog;
   readonly committedLog: CommittedLog;
-  /** The tree came from a snapshot that is ahead of the log. Absent: no. */
+  /** The tree came from a snapshot that is ahead of the log. */
   readonly isTreeFuzzy?: boolean;
   readonly replies: Replies;
   /** Forked for this role. */
@@ -99,9 +99,11 @@ export interface RoleHost {
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean;
   /** Like {@link leave}, but the next role is taken without an election: leading if `designated` is this server. */
   leaveForConfig(cx: Context, designated: number | undefined): void;
-  /** Like {@link leaveForConfig}: the leader has handed over to `designated`, which has a restore to propose. */
+  /**
+   * Like {@link leaveForConfig}: the leader has named `designated` as the next leader, so that it can restore a backup.
+   */
   handOver(cx: Context, designated: number): void;
-  /** Whether the server `id` ran Apache or an earlier release when an election last heard from it. */
+  /** Whether the server `id` lacks the packets for a restore: it last voted as Apache or an earlier release does. */
   lacksExtensions(id: number): boolean;
   /** The follower `id` has adopted this leader's history. */
   onJoined(cx: Context, id: number): void;
@@ -119,12 +121,12 @@ export interface Role {
    */
   stop(cx: Context): readonly Proposal[];
 
-  /** Has the role end as soon as its disk work allows. */
+  /** Ends the role as soon as its disk work allows. */
   abort(cx: Context, reason: string): void;
 
   /** A connection to the quorum port (leading only; others are closed by the server). */
   onAccepted(cx: Context, conn: ConnId, from: Address): void;
-  /** The next four: false when the connection, or operation, is not this role's. */
+  /** The next five return false if the connection or the operation is not this role's. */
   onConnected(cx: Context, conn: ConnId): boolean;
   onReceived(cx: Context, conn: ConnId, bytes: Uint8Array): boolean;
   onClosed(cx: Context, conn: ConnId, cause: CloseCause): boolean;
@@ -144,8 +146,8 @@ export interface Role {
   /** Asks whether a client may resume `session` here. `answer` is called once, unless the role ends first. */
   revalidate(cx: Context, session: SessionId, timeout: Millis, answer: (cx: Context, valid: boolean) => void): void;
   /**
-   * When this server last knew that its clients' sessions are renewed: a learner reported them to its leader, or a leader
-   * had heard from a quorum.
+   * When this server last knew that its clients' sessions were being renewed: for a learner, when it reported them to
+   * its leader; for a leader, when it heard from a quorum.
    */
   confirmedAt(now: Millis): Millis;
   /** Asks the leader to hand over to this server. Returns why it will not, if that is known at once. */

@@ -53,12 +53,12 @@ export class Broadcast implements TxnSink, LogSink {
   readonly #payloads = new ByteArena();
   readonly #barriers = new Deque<Barrier>();
   readonly #bugs: Bugs;
-  /** Where the epoch began: no txn has that zxid. */
+  /** The zxid at which the epoch began. No txn has it. */
   readonly begin: Zxid;
   #lastProposed: Zxid;
   #lastCommitted: Zxid;
   #ending: Ending | undefined;
-  /** Bytes logged and not durable: up to {@link #backlogMark}, and after it. */
+  /** Bytes in the leader's log that are not durable yet: those up to {@link #backlogMark}, and those after it. */
   #backlogBefore = 0;
   #backlogSince = 0;
   #backlogMark: Zxid = ZXID_ZERO;
@@ -145,7 +145,7 @@ export class Broadcast implements TxnSink, LogSink {
     this.#ending ??= { kind: "leave", reason: "the leader's own disk is too far behind" };
   }
 
-  /** From this proposal on both configurations must agree to everything, until the commit. */
+  /** From this proposal until its commit, every proposal needs a quorum of both configurations. */
   #proposeConfig(cx: Context, request: Request): void {
     this.#host.proposeConfig(cx, configIn(request));
     this.#proposals.viewChanged();

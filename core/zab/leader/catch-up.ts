@@ -55,11 +55,11 @@ export class CatchUp {
   #tree: SnapshotStreamWriter | undefined;
   #tail: LogTail | undefined;
   #reading: RunningJob | undefined;
-  /** Read from {@link #tail} before they were committed. Its next read begins behind them. */
+  /** Txns read from {@link #tail} that were not committed yet. Its next read begins after them. */
   #uncommitted: readonly LoggedTxn[] = [];
   readonly #onRead: (cx: Context) => void;
   #turnAt: Millis = Infinity;
-  /** How often in a row the log on disk had nothing more. */
+  /** How many reads of the log on disk in a row found no new txn. */
   #ends = 0;
   #followsSnapshot = false;
   #chunksSeen = 0;
@@ -86,7 +86,7 @@ export class CatchUp {
   get sent(): Zxid {
     return this.#sent;
   }
-  /** For the limits on concurrent syncs. */
+  /** Whether a snapshot is being sent. SNAP and DIFF have separate limits on concurrent syncs. */
   get isSnapshot(): boolean {
     return this.#tree !== undefined;
   }
@@ -128,7 +128,7 @@ export class CatchUp {
     }
   }
 
-  /** The network has taken what was sent. */
+  /** The learner's send queue has drained. */
   onDrained(cx: Context): void {
     if (this.#state === "busy" && this.#announced) this.#sendNext(cx);
   }
@@ -140,7 +140,7 @@ export class CatchUp {
     if (cx.now >= this.#turnAt) this.#sendNext(cx);
   }
 
-  /** Stops in the middle. */
+  /** Cancels the synchronization. */
   close(): void {
     this.#tree?.abandon();
     this.#tree = undefined;
@@ -289,7 +289,7 @@ export class CatchUp {
     return limit > 0 && disk.logBytes > limit;
   }
 
-  /** What the log holds beyond the committed txns is held back: it may never be committed. */
+  /** Logged txns that are not committed yet are held back, because they may never be. */
   #writeBatch(batch: readonly LoggedTxn[]): void {
     const { committedLog, state } = this.#host;
     for (const { zxid, payload } of batch)

@@ -69,7 +69,7 @@ export class Discovery {
     return this.#promised;
   }
 
-  /** The connected voters are a quorum, but some of them have promised this epoch to another leader: the next one is needed. */
+  /** Whether the epoch is unusable: it has a quorum only with voters that may have promised it to another leader. */
   get isTaken(): boolean {
     return !this.#promised && this.#isQuorum(new Set([...this.#promisers, ...this.#taken]));
   }

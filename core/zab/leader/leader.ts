@@ -3,7 +3,8 @@
  * learners, is established once a quorum has its history, and then broadcasts. The learners' connections are in
  * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
- * The role ends only at the end of an event, so it never disappears under a caller.
+ * To restore a backup, the leader "hands over" to the server that has the backup, which then leads the next epoch. The
+ * role ends only at the end of an event, so it never disappears under a caller.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -54,11 +55,11 @@ export class Leader implements Role, LearnerEvents {
   #phaseEnds: Millis = Infinity;
   #ending: Ending | undefined;
 
-  /** The write of a restored tree, or of the tree of a former observer that kept no log. */
+  /** The snapshot being written: of a restored backup, or of the tree of a former observer that kept no log. */
   #install: Install | undefined;
-  /** How much of it was written at the last ping. */
+  /** How many bytes of that snapshot were written at the last ping. */
   #written = 0;
-  /** Writes the lineage file (storage/lineage.ts) with this leader's epoch. */
+  /** Adds this epoch and a random id to the `lineage` file, by which learners detect a diverged history. */
   #recording: RunningJob | undefined;
   /** This server's epoch and last zxid when the role began. */
   readonly #summary: StateSummary;
@@ -72,7 +73,7 @@ export class Leader implements Role, LearnerEvents {
   #broadcast: Broadcast | undefined;
   #pingAt: Millis = Infinity;
   #pings = 0;
-  /** Also noted at each ping, because a follower that disconnects is forgotten. */
+  /** When a quorum was last heard from. Also updated at each ping, because a follower that disconnects is forgotten. */
   #confirmedAt: Millis = 0;
 
   /** `early` are connections that came before this server knew that it leads. */
@@ -81,7 +82,8 @@ export class Leader implements Role, LearnerEvents {
     this.#host = host;
     this.#early = early;
     this.#learners = new Learners(host, this);
-    // After a handover this server has all of the last epoch. Its leader reports E:0 if it proposed nothing, and is not ahead.
+    // After a handover this server has every txn of the last epoch E. If there is none, the old leader reports the zxid
+    // E:0, which must not count as being ahead.
     const floor = host.restore.expectsLead ? packZxid(epochs.current, 0) : 0;
     this.#summary = { currentEpoch: epochs.current, lastZxid: Math.max(floor, state.tree.lastProcessedZxid) as Zxid };
     this.#discovery = new Discovery(view.configs(), myId, this.#summary, host.state.bugs);

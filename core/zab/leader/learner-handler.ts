@@ -1,6 +1,7 @@
 /**
  * The leader's connections to its learners: the handshake, synchronization, packets and timeouts of each (Java:
  * LearnerHandler, Leader.LearnerCnxAcceptor). leader.ts chooses the epoch, and decides when the leader is established.
+ * A learner that `takesExtensions` also understands Vivarium's extra packets, which serve the restore of a backup.
  *
  * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log.
  */
@@ -53,7 +54,7 @@ export class Learners {
   readonly #host: RoleHost;
   readonly #leader: LearnerEvents;
   #epoch = 0;
-  /** Once the leader is established. */
+  /** Set once the leader is established. */
   #broadcast: Broadcast | undefined;
   #requests: LearnerRequests | undefined;
 
@@ -122,7 +123,7 @@ export class Learners {
     }
   }
 
-  /** Sent after all proposals, so that the next leader's history is not behind any other. */
+  /** Names the next leader. Sent after all proposals, so that the next leader's history is not behind any other. */
   announceHandover(cx: Context, designated: number): void {
     for (const link of this.table.links) {
       if (link.isLive && link.takesExtensions) this.table.sendPacket(cx, link, PacketType.handOver, designated as Zxid);
@@ -136,7 +137,7 @@ export class Learners {
     this.#close(cx, link);
   }
 
-  /** While old pings reach it, a learner serves sessions that this leader no longer renews. */
+  /** Unsent packets are dropped after one tick. Old pings would keep the learner serving sessions that may expire. */
   #close(cx: Context, link: LearnerLink): void {
     this.table.close(cx, link, this.#host.state.bugs.droppedLearnerKeepsQueue ? undefined : this.#ticks(1));
   }
@@ -387,7 +388,7 @@ export class Learners {
     return this.#leader.onPromised(cx, link, currentEpoch);
   }
 
-  /** Counter 0 stands for NEWLEADER; it comes again after UPTODATE. */
+  /** An ACK with counter 0 is for NEWLEADER. A learner repeats it after UPTODATE. */
   #onAck(cx: Context, link: LearnerLink, zxid: Zxid): void {
     if (counterOf(zxid) === 0) {
       if (link.state !== "forwarding" || zxid !== packZxid(this.#epoch, 0)) return;

@@ -42,9 +42,11 @@ export class LearnerLink {
   // From FOLLOWERINFO or OBSERVERINFO
   id = -1;
   observer = false;
-  /** Not Apache's server, so it truncates its log exactly. */
+  /** A Vivarium server, which truncates its log at exactly the given zxid, unlike Apache's. */
   isVivarium = false;
+  /** It understands the extra packets for restoring a backup. */
   takesExtensions = false;
+  /** It wants the lineage: the list of random epoch ids by which it detects a diverged history. */
   takesLineage = false;
   owner: SessionOwner = { learner: -1 };
   /** From ACKEPOCH: its last zxid. */
@@ -53,7 +55,7 @@ export class LearnerLink {
   isAgain = false;
 
   catchUp: CatchUp | undefined;
-  /** The offset up to which it has been sent, or must skip, this event's shared packets (learner-table.ts). */
+  /** How far it has been sent, or must skip, the buffer of packets that all learners get (learner-table.ts). */
   sharedSent = 0;
   /** Bytes sent since its queue length was last checked. */
   sentSinceCheck = 0;
@@ -61,7 +63,7 @@ export class LearnerLink {
   heardAt: Millis = 0;
   /** It is dropped if it sends nothing until then. */
   silentUntil: Millis;
-  /** It counts as a supporter of this leader until then. */
+  /** It counts towards the leader's quorum until then. */
   supportsUntil: Millis;
   /** Its last ACK, the zxid that it must acknowledge next within syncLimit, and since when. */
   acknowledged: Zxid = ZXID_ZERO;

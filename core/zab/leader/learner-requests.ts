@@ -58,7 +58,7 @@ export class LearnerRequests {
       }
       default:
         this.#broadcast.prepare.prepare(cx, request, body);
-        // After prepare, which gives an unowned session its owner.
+        // This must follow `prepare`, which makes this learner the owner of a session that has none.
         if (!this.#state.bugs.requestsNotHeard) this.#state.sessions.heardThrough(link.owner, session, cx.now);
         return undefined;
     }

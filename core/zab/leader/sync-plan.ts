@@ -11,7 +11,7 @@ import type { Zxid } from "../../base/zxid.ts";
 export interface SyncFacts {
   /** The learner's last zxid, from its ACKEPOCH. */
   readonly peer: Zxid;
-  /** The leader's last zxid: its last committed txn, or the `E:0` that began its epoch. */
+  /** The leader's last zxid: its last committed txn, or `E:0` (epoch E, counter 0) if its epoch has none yet. */
   readonly last: Zxid;
   readonly committed: CommittedTxns;
   /** The log on disk may be read. Only reading it shows whether it reaches back far enough. */

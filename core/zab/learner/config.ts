@@ -1,7 +1,7 @@
 /**
- * A learner's handling of configurations (Java: Learner.syncWithLeader, Follower.processPacket). One from NEWLEADER or
- * a reconfig txn counts as proposed at once, and becomes active at UPTODATE or its commit. With reconfigEnabled=false
- * they are ignored. Methods return a reason if the role must end.
+ * A learner's handling of configurations (Java: Learner.syncWithLeader, Follower.processPacket). A configuration from
+ * NEWLEADER or a reconfig txn is pending at once, and becomes active at UPTODATE or at its commit. All are ignored with
+ * reconfigEnabled=false. Methods return a reason if the server must stop following its leader.
  */
 import type { Context } from "../../actor.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
@@ -24,7 +24,7 @@ export class LearnerConfig {
   /** If the proposed txn is a reconfig, its configuration is pending from now on. */
   onProposed(cx: Context, { txn, zxid }: Request): string | undefined {
     if (txn?.type !== OpCode.reconfig || !this.#host.config.reconfigEnabled) return undefined;
-    // A DIFF may bring an old reconfig of the ensemble that the data was copied from.
+    // A DIFF may bring an old reconfig of another ensemble, if the data was copied from there. It is ignored.
     if (this.#ofLeader === undefined && !this.#host.isOwnConfig(zxid)) return undefined;
     const config = parse(txn.data);
     if (config === undefined) return `the configuration proposed at ${formatZxid(zxid)} is invalid`;

@@ -1,7 +1,8 @@
 /**
- * Keeps a learner from applying txns across a gap in its history. Inside an epoch the zxids show a gap, and between
- * epochs the leader's lineage does (storage/lineage.ts). Where neither proves that a txn continues the tree, its digest
- * must match. Methods return a reason if the role must end.
+ * Keeps a learner from applying txns across a gap in its history. Inside an epoch, the zxids show a gap. Between
+ * epochs, the leader's `spans` do: they list each epoch with the last txn before it. If neither proves that a txn
+ * continues the tree, the learner is "in doubt", and checks the txn's digest against its tree. Methods return a reason
+ * if the server must stop following this leader.
  */
 import type { Context, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -15,12 +16,12 @@ import { trustsZxids } from "./own-history.ts";
 
 interface Synchronization {
   readonly how: SyncMode;
-  /** Of the DIFF, TRUNC or SNAP packet. */
+  /** The zxid in the DIFF, TRUNC or SNAP packet. */
   readonly zxid: Zxid;
   readonly spans: Spans | undefined;
   /** Apache's leader can use up a zxid on a malformed request, and propose nothing for it. Ours never does. */
   readonly maySkipZxids: boolean;
-  /** The history that it starts from is known to be the leader's. */
+  /** The learner's history before the synchronization is known to be a prefix of the leader's. */
   readonly isProven: boolean;
 }
 
@@ -29,9 +30,9 @@ type Host = Pick<RoleHost, "ensemble" | "state" | "repair" | "onOtherHistory">;
 export class Continuity {
   readonly #host: Host;
   #sync: Synchronization | undefined;
-  /** The leader forwards txns as it proposes them, and does not read them from a log that may lack a file. */
+  /** Txns now arrive as the leader proposes them, and no longer from its log, which may lack a file. */
   #isLive = false;
-  /** The digest of each txn up to here, or else of the next one, must match the tree's. */
+  /** While in doubt: the digest of each txn up to this zxid, and of at least one txn, must match the tree's. */
   #doubtUntil: number | undefined;
 
   constructor(host: Host) {
@@ -57,7 +58,7 @@ export class Continuity {
     return undefined;
   }
 
-  /** A DIFF's zxid says how far it goes. */
+  /** Checks that the txns of a DIFF reached the zxid that it announced. */
   onNewLeader(cx: Context, last: Zxid): string | undefined {
     const { how, zxid } = this.#sync!;
     this.#isLive = true;
@@ -65,7 +66,9 @@ export class Continuity {
     return this.#refuse(reportGap(cx, last, nextZxid(zxid)));
   }
 
-  /** While {@link isInDoubt}. A txn without a digest shows nothing. A failed request has none, but the next txn may. */
+  /**
+   * Called while {@link isInDoubt}. A txn without a digest proves nothing. After an error txn, the next one is checked.
+   */
   onApplied(cx: Context, { zxid, digest, txn }: Request): string | undefined {
     if (digest < 0 && txn?.type === OpCode.error) return undefined;
     if (zxid >= this.#doubtUntil!) this.#doubtUntil = undefined;
@@ -84,7 +87,7 @@ export class Continuity {
     return after === last || counterOf(after) === 0 || counterOf(last) === 0 || trustsZxids(this.#host.state.bugs);
   }
 
-  /** The same leader would send the same DIFF again. */
+  /** After a gap in a DIFF the learner asks for a snapshot, because the leader would send the same DIFF again. */
   #refuse(gap: string): string {
     if (!this.#isLive) this.#host.repair.needsSnapshot = true;
     return gap;

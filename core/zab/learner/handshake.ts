@@ -20,7 +20,7 @@ import type { RoleHost } from "../role.ts";
 /** The last zxid of an empty history. */
 const NO_HISTORY = ZXID_ZERO;
 /**
- * The currentEpoch in an ACKEPOCH if this epoch was already accepted, possibly for another leader. It is not counted.
+ * Sent as the currentEpoch of an ACKEPOCH if this epoch was already accepted. The leader does not count that ACKEPOCH.
  */
 const ALREADY_PROMISED = -1;
 
@@ -39,7 +39,7 @@ export function introduce(out: Writer, host: RoleHost, isObserver: boolean): voi
   writePacket(out, type, packZxid(host.epochs.accepted, 0), info.bytes, 0, info.length);
 }
 
-/** The end of the log: a server applies all of it before it votes or takes a role (ZOOKEEPER-2845 and 4712). */
+/** The last zxid of the log, all of which is applied by now (ZOOKEEPER-2845 and 4712), or -1 if the data is damaged. */
 function reportedZxid({ repair, state }: RoleHost): Zxid {
   return repair.reportedZxid ?? state.tree.lastProcessedZxid;
 }
@@ -71,11 +71,12 @@ export function answerEpoch(
   const { epochs } = host;
   const epoch = epochOf(zxid);
   const { accepted } = epochs;
-  // No quorum relies on the promise of a server without a vote.
+  // A non-voter may follow an earlier epoch, because no quorum relies on its promise.
   if (epoch < accepted && host.view.isVoter(host.myId)) {
     return { refused: `the leader's epoch ${epoch} is over: this server has accepted epoch ${accepted}` };
   }
-  // A damaged server may have lost the reconfig that gave it a vote. It acknowledged nothing after its currentEpoch.
+  // A server with damaged data may have lost the reconfig that made it a voter. It acknowledged nothing after its
+  // currentEpoch, so it refuses any earlier leader, unless its history has diverged anyway (`isOther`).
   if (epoch < epochs.current && host.repair.isNeeded && !host.lineage.isOther && host.config.reconfigEnabled) {
     return { refused: `the leader's epoch ${epoch} is too old to repair a history of epoch ${epochs.current}` };
   }

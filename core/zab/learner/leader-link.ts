@@ -25,7 +25,7 @@ export interface LeaderLinkOptions {
   /** The leader's addresses, in the order to try. Called for every try. */
   readonly addresses: () => readonly Address[];
   readonly retryDelay: Millis;
-  /** For all tries together. */
+  /** The time limit for all tries together. */
   readonly connectWithin: Millis;
   /** The longest buffer in a packet. */
   readonly dataMax: number;
@@ -51,7 +51,7 @@ export class LeaderLink {
   #silenceMax: Millis = Infinity;
   #heardAt: Millis = 0;
   #pauses = 0;
-  /** To be acknowledged at the end of this event; the first `#ackCount` count. */
+  /** The zxids to acknowledge at the end of this event. Only the first `#ackCount` entries are valid. */
   readonly #acks: Zxid[] = [];
   #ackCount = 0;
 
@@ -60,7 +60,7 @@ export class LeaderLink {
     this.stream = new PacketStream(options.dataMax);
   }
 
-  /** Begins to connect, within this event: anew, if there is a connection. */
+  /** Closes the connection, if there is one, and begins to connect. */
   start(cx: Context): void {
     this.close(cx);
     this.stream = new PacketStream(this.#options.dataMax);
@@ -70,7 +70,6 @@ export class LeaderLink {
     this.#try(cx);
   }
 
-  /** Whether `conn` is this one. */
   is(conn: ConnId): boolean {
     return conn === this.#conn;
   }

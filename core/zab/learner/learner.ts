@@ -1,9 +1,10 @@
 /**
  * The phases of a follower or an observer (Java: Follower, Observer, Learner, LearnerZooKeeperServer). It connects to
  * the leader, accepts its epoch, is synchronized, and then logs and applies the leader's txns. This file decides which
- * packet is allowed in each phase; the steps are in handshake.ts, sync-receiver.ts, log.ts and forwarding.ts.
+ * packet is allowed in each phase. An unexpected packet ends the role, and the next election starts from the log.
  *
- * An unexpected packet ends the role, with one line in the log. The next election starts from what the log holds.
+ * A leader that "takes extensions" runs Vivarium. It has extra packets for restoring a backup, and sends its lineage
+ * (`spans`): a random id for each epoch, by which the learner detects that its own history has diverged.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -74,11 +75,11 @@ export class Learner implements Role {
   readonly #ownHistory: OwnHistory;
   readonly #continuity: Continuity;
   readonly #bugs: Bugs;
-  /** The reason for leaving, if the role must first wait for an install to finish. */
+  /** The reason for leaving, if the role must first wait until a SNAP or TRUNC is durable. */
   #leaveOnceInstalled: string | undefined;
   #leaderTakesExtensions = false;
   #pingAnsweredAt: Millis = 0;
-  /** The receiver's progress when the leader last heard of it. */
+  /** The progress of a SNAP that was last reported to the leader, and when. */
   #reported = { progress: 0, at: 0 };
 
   constructor(host: RoleHost, vote: Vote, observer: boolean) {
@@ -200,7 +201,7 @@ export class Learner implements Role {
     this.#link.flush(cx);
   }
 
-  /** A large tree takes longer than initLimit. The leader waits for as long as it hears of progress. */
+  /** A large snapshot takes longer than initLimit. The leader keeps waiting as long as the learner reports progress. */
   #reportProgress(cx: Context): void {
     const { progress } = this.#receiver;
     if (progress === this.#reported.progress || cx.now < this.#reported.at + this.#host.config.tickTime) return;
@@ -258,7 +259,7 @@ export class Learner implements Role {
       case "introduced":
         return this.#onLeaderInfo(cx, packet);
       case "choosing":
-        // The leader is storing a restored tree.
+        // The leader pings while it writes a restored backup to its disk.
         if (packet.type === PacketType.ping && this.#leaderTakesExtensions) return;
         return this.#onSyncMode(cx, packet);
       default:
@@ -441,7 +442,7 @@ export class Learner implements Role {
     }
     const reason = this.#continuity.onNewLeader(cx, this.#log.last) ?? this.#config.onNewLeader(cx, this.#epoch, data);
     if (reason !== undefined) return this.#leave(cx, reason);
-    // The leader may count this ACK for the pending configuration that it completes.
+    // A voter must keep a log, and the leader may count this server's ACK for the pending configuration.
     if (!this.#logs && this.#host.view.isVoter(this.#host.myId)) {
       return this.#leave(cx, "this server may get a vote: from here on it keeps a log");
     }

@@ -60,7 +60,9 @@ export class LearnerLog implements LogSink {
   #late: PendingTxn[] | undefined = [];
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
-  /** The newest pending txns, not yet logged because the first digest may show that the histories have diverged. */
+  /**
+   * The newest pending txns, if the history may have diverged from the leader's. They are logged once a digest matches.
+   */
   readonly #held: PendingTxn[] = [];
   #isFuzzy: boolean;
   /** The newest txn received, and the newest committed one. */
@@ -76,7 +78,7 @@ export class LearnerLog implements LogSink {
   /** Later txns that became durable before NEWLEADER was acknowledged. */
   readonly #early: Zxid[] = [];
 
-  /** Local clients' writes in flight, and whether a request has been answered in this event. */
+  /** The number of local clients' writes in flight, and whether a request has been answered in this event. */
   outstanding = 0;
   released = false;
 
@@ -202,7 +204,7 @@ export class LearnerLog implements LogSink {
     else this.onLogged(cx, barrier);
   }
 
-  /** The acknowledgement of NEWLEADER has been written: those of txns may follow. */
+  /** Called after NEWLEADER is acknowledged. ACKs of txns may be sent from now on. */
   beginAcks(): void {
     invariant(this.#adopted !== undefined, "txns are acknowledged only after NEWLEADER");
     this.#sendsAcks = this.#options.acknowledges;

@@ -1,7 +1,9 @@
 /**
  * Checks that a learner's history has not diverged from its leader's, and decides whether a SNAP must keep the old
- * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, as Apache's does, so the learner compares their
- * lineages (storage/lineage.ts). docs/internals/histories.md has the rules.
+ * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, but two histories can use the same zxids. So the
+ * learner compares their lineages: lists of `Spans`, each an epoch with a random id that its leader chose. By these, a
+ * local txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be
+ * committed.
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
@@ -14,7 +16,7 @@ import type { RoleHost } from "../role.ts";
 
 type Host = Pick<RoleHost, "lineage" | "state">;
 
-/** The checks here would mask these planted bugs, so they are skipped then, as in Apache. */
+/** Whether a bug is planted (to test the simulator) that these checks would hide. They are then skipped. */
 export function trustsZxids(bugs: Bugs): boolean {
   return bugs.otherHistoryMixed || bugs.diffWhenAbsent || bugs.diskLogTrusted;
 }
@@ -22,7 +24,7 @@ export function trustsZxids(bugs: Bugs): boolean {
 /** Its methods must be called before the history changes. */
 export class OwnHistory {
   readonly #host: Host;
-  /** A leader has asked to cut off committed txns. By its next SNAP it may have reused their zxids. */
+  /** A leader has asked to truncate committed txns. By its next SNAP it may have reused their zxids. */
   #wasCutRefused = false;
 
   constructor(host: Host) {
@@ -40,7 +42,7 @@ export class OwnHistory {
     if (last <= 0 || trustsZxids(state.bugs)) return undefined;
     const relation = this.#relate(theirs, last);
     const fits = relation === "dropped" ? cut !== undefined : relation !== "other";
-    // Every standalone server uses the zxids of epoch 0.
+    // Digests are no check in epoch 0, whose zxids every standalone server uses.
     const isCheckable = this.isProven(theirs) || (state.config.digestEnabled && epochOf(last) > 0);
     // If the leader keeps no lineage, one SNAP after each start is the only check.
     if (
@@ -52,7 +54,7 @@ export class OwnHistory {
     return `nothing shows that the leader has this server's history up to ${formatZxid(last)}`;
   }
 
-  /** The lineages prove that the two histories are one. Otherwise the first digest has to show it. */
+  /** Whether the lineages prove that the histories agree. Otherwise the first txn's digest has to show it. */
   isProven(theirs: Spans | undefined): boolean {
     const { lineage, state } = this.#host;
     const last = lastTxnAt(lineage.spans, state.tree.lastProcessedZxid);

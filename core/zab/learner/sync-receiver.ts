@@ -1,9 +1,9 @@
 /**
  * A learner's side of SNAP and TRUNC (Java: Learner.syncWithLeader). The connection is paused until the new history is
- * durable, because nothing may be logged before.
+ * durable ("installed"), because nothing may be logged before.
  *
- * A large tree is freed before its successor is loaded, so that memory never holds both. The files stay as they are.
- * The role does not end, and so the server neither votes nor serves, until memory holds a history from disk again.
+ * A large tree is freed before the new one is loaded, so that memory never holds both. Its files stay. If the transfer
+ * then fails, the server reloads them before it leaves the role, so it never votes or serves with an empty tree.
  */
 import type { Context, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -35,7 +35,7 @@ const NODE_BYTES = 128;
 interface SnapshotOffer {
   readonly epoch: number;
   readonly zxid: Zxid;
-  /** A leader that sends its lineage also sends SNAPEND. */
+  /** The leader's list of epochs with their random ids. A leader that sends it also ends the snapshot with SNAPEND. */
   readonly spans: Spans | undefined;
   readonly keepsFiles: (received: DataTree) => boolean;
 }
@@ -52,7 +52,7 @@ export class SyncReceiver {
   #snapshot: IncomingSnapshot | undefined;
   #install: Install | undefined;
   readonly #onFreed: () => void;
-  /** The server's tree is an empty stand-in. */
+  /** The server's tree has been freed, and replaced by an empty one. */
   #isFreed = false;
 
   /** `onFreed` has to drop every reference to the host's earlier `state`. */
@@ -176,7 +176,7 @@ export class SyncReceiver {
   }
 }
 
-/** SNAPEND, for a snapshot that began at `begin`. Undefined: no txn was applied while it was sent. */
+/** Reads SNAPEND: the last txn that a fuzzy snapshot begun at `begin` may reflect. Undefined if it is not fuzzy. */
 function readFuzzyEnd(stream: PacketStream, begin: Zxid): FuzzyEnd | undefined | "partial" | "malformed" {
   const status = stream.next();
   if (status !== "packet") return status;
