@@ -14,7 +14,7 @@ export interface AbortSignalLike {
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** An abort signal that the client triggers itself. Not every host of core has `AbortController`. */
+/** A minimal AbortController and its signal in one object, since not every runtime has `AbortController`. */
 export class Withdrawal implements AbortSignalLike {
   aborted = false;
   reason: unknown;

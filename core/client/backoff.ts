@@ -5,7 +5,7 @@
 import type { Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";
 
-/** Enough to spread one server's clients over the other servers. */
+/** The longest first delay. It is enough to spread one server's clients over the other servers. */
 const FIRST_MAX: Millis = 100;
 
 export class Backoff {
@@ -24,7 +24,7 @@ export class Backoff {
     this.#steadyAt = now + this.#max;
   }
 
-  /** A connection or an attempt has failed: the instant of the next attempt. */
+  /** Called when a connection or an attempt has failed. Returns the time of the next attempt. */
   next(now: Millis): Millis {
     if (now >= this.#steadyAt) this.#below = FIRST_MAX;
     this.#steadyAt = Infinity;

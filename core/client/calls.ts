@@ -51,7 +51,7 @@ export class Calls {
     return xid;
   }
 
-  /** From 1, and after 2^31-1 from 1 again: negative xids mean something else. */
+  /** Counts from 1, and wraps after 2^31-1, because negative xids are reserved. */
   nextXid(): Xid {
     this.#lastXid = this.#lastXid === XID_MAX ? 1 : this.#lastXid + 1;
     return this.#lastXid;

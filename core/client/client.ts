@@ -1,7 +1,7 @@
 /**
- * One client session as an actor (Java: ZooKeeper and ClientCnxn). Calls enter through {@link Client.submit}, results
- * leave through their completions, and states and watch events through a {@link ClientSink}. This file has the
- * connection, its timeouts and reconnection; requests and replies are in operations.ts, and promises in zookeeper.ts.
+ * One client session as an event-driven state machine (Java: ZooKeeper and ClientCnxn). Calls enter through {@link
+ * Client.submit}, results leave through their `Completion` callbacks, and states and watch events through a {@link
+ * ClientSink}. This file has the connection, its timeouts and reconnection; zookeeper.ts adds promises.
  *
  * A call is settled exactly once. A watch always gets an event: for the change, its removal, or the end of the session.
  */
@@ -46,7 +46,7 @@ export interface ClientSink {
 }
 
 /** The state of the connection. */
-type Role =
+type ConnectionState =
   | { readonly kind: "new" }
   | { readonly kind: "waiting"; readonly until: Millis }
   | { readonly kind: "connecting" | "handshaking"; readonly conn: ConnId; readonly server: Address; until: Millis }
@@ -78,7 +78,7 @@ export class Client implements Actor {
   readonly #reply: { -readonly [K in keyof Reply]: Reply[K] };
 
   #login: Login | undefined;
-  #role: Role = { kind: "new" };
+  #role: ConnectionState = { kind: "new" };
   #state: ClientState = "connecting";
   #session: SessionKey;
   /** The session is new or local to a read-only server: no server with a quorum knows it. */
@@ -87,7 +87,7 @@ export class Client implements Actor {
   #lastZxid: Zxid;
   /** The highest zxid in a watch event or a reply to setWatches. */
   #eventZxid: Zxid = ZXID_ZERO;
-  /** Infinity once there has been a connection. */
+  /** The deadline for the first connection. Infinity once there has been one. */
   #giveUpAt: Millis = Infinity;
   #everConnected = false;
   /** Why the last attempt or connection failed. */
@@ -122,11 +122,11 @@ export class Client implements Actor {
   get session(): SessionKey {
     return this.#session;
   }
-  /** As the server decided; as asked for before the first connection. */
+  /** The negotiated timeout, or the requested one before the first connection. */
   get sessionTimeout(): Millis {
     return this.#times.timeout;
   }
-  /** As {@link ZooKeeper.silences}. */
+  /** How often the server was silent for so long that the session was in danger. */
   get silences(): number {
     return this.#times.silences;
   }
@@ -178,7 +178,7 @@ export class Client implements Actor {
     this.#hosts.replace(servers);
     this.#times.setServerCount(servers.length);
     const role = this.#role;
-    if ("server" in role && !servers.includes(role.server)) this.#lose(cx, "the server was removed from the list");
+    if ("server" in role && !servers.includes(role.server)) this.#onConnectionLost(cx, "the server was removed from the list");
     completion.resolve();
   }
 
@@ -222,7 +222,7 @@ export class Client implements Actor {
     if (role.kind !== "connecting" || role.conn !== conn) return;
     this.#role = { kind: "handshaking", conn, server: role.server, until: cx.now + this.#times.attempt };
     const { sessionTimeout, readOnly } = this.#config;
-    // A read-only server's own session means nothing elsewhere.
+    // A session created by a read-only server cannot be resumed on another server.
     const session = this.#provisional ? undefined : this.#session;
     this.#transmit(cx, conn, this.#packets.connect(this.lastZxidSeen, sessionTimeout, session, readOnly));
   }
@@ -241,14 +241,14 @@ export class Client implements Actor {
       else this.#onPacket(cx, owned);
       return this.#isCurrent(conn);
     });
-    if (!readable && this.#isCurrent(conn)) this.#lose(cx, "a packet's length is out of bounds");
+    if (!readable && this.#isCurrent(conn)) this.#onConnectionLost(cx, "a packet's length is out of bounds");
   }
 
   onClosed(cx: Context, conn: ConnId, cause: string, detail?: string): void {
     if (this.#search.owns(conn)) return this.#search.onClosed(cx);
     if (!this.#isCurrent(conn)) return;
     const why = LOSS_CAUSES[cause] ?? "the server closed the connection";
-    this.#lose(cx, detail === undefined ? why : `${why}: ${detail}`, true);
+    this.#onConnectionLost(cx, detail === undefined ? why : `${why}: ${detail}`, true);
   }
 
   onDeadline(cx: Context): void {
@@ -267,7 +267,7 @@ export class Client implements Actor {
     if (cx.now < role.until) {
       if (role.kind === "handshaking" && cx.now >= this.#pollAt()) this.#continueLogin(cx, role);
     } else if (role.kind === "waiting") this.#dial(cx);
-    else this.#lose(cx, this.#login?.pending ? LOGIN_TIMED_OUT : `${role.server} did not answer in time`);
+    else this.#onConnectionLost(cx, this.#login?.pending ? LOGIN_TIMED_OUT : `${role.server} did not answer in time`);
   }
 
   onStopRequested(cx: Context): void {
@@ -321,12 +321,12 @@ export class Client implements Actor {
 
   #onConnectedDeadline(cx: Context, conn: ConnId): void {
     if (cx.now >= this.#closeBy) return this.#endClosed(cx);
-    if (cx.now >= this.#times.silentAt) return this.#lose(cx, "the server stopped responding");
+    if (cx.now >= this.#times.silentAt) return this.#onConnectionLost(cx, "the server stopped responding");
     const oldest = this.#calls.oldest();
     if (oldest !== undefined && cx.now >= oldest.since + this.#config.requestTimeout) {
       this.#calls.answered(oldest.xid);
       oldest.completion.reject(new ZooKeeperError(Code.REQUESTTIMEOUT, oldest.operation.path, undefined, true));
-      return this.#lose(cx, "a request was not answered in time");
+      return this.#onConnectionLost(cx, "a request was not answered in time");
     }
     this.#search.onDeadline(cx);
     if (cx.now >= this.#times.pingAt) {
@@ -340,7 +340,7 @@ export class Client implements Actor {
     if (role.kind !== "handshaking") return;
     if (this.#login !== undefined) return this.#continueLogin(cx, role, this.#reader);
     const response = readConnectResponse(this.#reader);
-    if (this.#reader.failed) return this.#lose(cx, "the answer to the handshake does not decode");
+    if (this.#reader.failed) return this.#onConnectionLost(cx, "the answer to the handshake does not decode");
     if (response.timeOut <= 0) {
       const expired = "the server has expired the session";
       return this.#end(cx, "expired", Code.SESSIONEXPIRED, expired);
@@ -362,7 +362,7 @@ export class Client implements Actor {
 
   #continueLogin(cx: Context, role: Connection, reply?: Reader): void {
     const login = this.#login!;
-    if (reply !== undefined && login.pending) return this.#lose(cx, "replies are out of order");
+    if (reply !== undefined && login.pending) return this.#onConnectionLost(cx, "replies are out of order");
     const step = reply === undefined ? login.step(cx.now) : login.onReply(cx.now, reply);
     if (step === undefined) return;
     if (!("ok" in step)) return this.#transmit(cx, role.conn, this.#packets.sasl(step));
@@ -400,12 +400,12 @@ export class Client implements Actor {
     const xid = r.int();
     const zxid = r.zxid();
     const err = r.int();
-    if (r.failed) return this.#lose(cx, "a reply is shorter than its header");
+    if (r.failed) return this.#onConnectionLost(cx, "a reply is shorter than its header");
     if (xid === Xids.notification) return this.#onNotification(cx, zxid);
     if (xid === Xids.ping) return;
     if (xid === Xids.auth) return this.#onAuthReply(cx, err);
     const call = this.#calls.answered(xid);
-    if (call === undefined) return this.#lose(cx, "replies are out of order");
+    if (call === undefined) return this.#onConnectionLost(cx, "replies are out of order");
     if (Number.isSafeInteger(zxid)) {
       // Later setWatches requests must still report the changes made since the last zxid that the application saw.
       if (call.xid === Xids.setWatches) this.#eventZxid = newer(this.#eventZxid, zxid);
@@ -425,7 +425,7 @@ export class Client implements Actor {
         const detail = err === Code.NONODE ? operation.missing : undefined;
         completion.reject(new ZooKeeperError(err, operation.path, detail));
       }
-      if (call.xid === Xids.setWatches) this.#lose(cx, "the server did not set the watches again");
+      if (call.xid === Xids.setWatches) this.#onConnectionLost(cx, "the server did not set the watches again");
       // A read-only server cannot close a session, so the session is left to expire.
       if (operation.type === OpCode.closeSession) this.#endClosed(cx);
       return;
@@ -434,7 +434,7 @@ export class Client implements Actor {
     const value = operation.read(this.#reply);
     if (this.#reader.failed) {
       completion.reject(new ZooKeeperError(Code.MARSHALLINGERROR, operation.path, "the reply does not decode", true));
-      return this.#lose(cx, "a reply does not decode");
+      return this.#onConnectionLost(cx, "a reply does not decode");
     }
     this.#onWatchSet(cx, call, false);
     if (value instanceof ZooKeeperError) completion.reject(value);
@@ -449,13 +449,17 @@ export class Client implements Actor {
     else if (!wanted && operation.type === OpCode.addWatch) {
       this.#watching.removeAborted(operation.path!, this.#watchServer(cx));
     } else if (operation.watch?.kind === "child") {
-      // Not before its reply: had the call failed, the server would report a missing node as deleted.
+      // On 3.8 a recursive watch that is being set again replaces this child watch, so that is set again too. This
+      // waits for the reply: had the call failed, the server would report the missing node as deleted.
       const path = this.#root.toServer(operation.path!);
       if (this.#renewals.displacesChildWatch(path)) this.#setAgain(cx, path, this.#watching.batches(path, ["child"]));
     }
   }
 
-  /** Sets a path's watches again. The server's version is unknown, so on 3.9 this costs one needless request. */
+  /**
+   * Sets a path's watches again, because a 3.8 server lets one watch replace another. On 3.9 this is a needless
+   * request.
+   */
   #setAgain(cx: Context, serverPath: string, batches: readonly SetWatchesBatch[]): void {
     const seen = this.#lastZxid;
     const reject = (): void => this.#renewals.settled();
@@ -472,14 +476,14 @@ export class Client implements Actor {
   /** An event's zxid is not used for setWatches, because other events of the same change may have been lost. */
   #onNotification(cx: Context, zxid: Zxid): void {
     const { type, path } = readWatcherEvent(this.#reader);
-    if (this.#reader.failed || path === null) return this.#lose(cx, "a notification does not decode");
+    if (this.#reader.failed || path === null) return this.#onConnectionLost(cx, "a notification does not decode");
     if (Number.isSafeInteger(zxid)) this.#eventZxid = newer(this.#eventZxid, zxid);
     if (!this.#renewals.isRepeated(type, path, zxid > 0)) this.#watching.notified(type, path, zxid);
   }
 
   #onAuthReply(cx: Context, err: number): void {
     if (err !== Code.OK) return this.#end(cx, "authFailed", Code.AUTHFAILED, "the server refused the credentials");
-    if (!this.#credentials.accepted()) this.#lose(cx, "replies are out of order");
+    if (!this.#credentials.accepted()) this.#onConnectionLost(cx, "replies are out of order");
   }
 
   #setState(state: ClientState, error: ZooKeeperError | undefined): void {
@@ -489,7 +493,7 @@ export class Client implements Actor {
   }
 
   /** The connection or the attempt has failed. `closed`: the host has already closed it. */
-  #lose(cx: Context, why: string, closed: boolean = false): void {
+  #onConnectionLost(cx: Context, why: string, closed: boolean = false): void {
     const role = this.#role;
     if (role.kind === "connected") cx.facts.log("warn", "connection lost", { server: role.server, why });
     if (this.#closing !== undefined) return this.#endClosed(cx);
@@ -505,7 +509,7 @@ export class Client implements Actor {
     if (this.#role.kind !== "connected") return;
     this.#hosts.prefer(server);
     // With a backoff: the name may resolve to several servers, some without a quorum.
-    this.#lose(cx, "another server has a quorum");
+    this.#onConnectionLost(cx, "another server has a quorum");
   }
 
   #disconnect(cx: Context, closed: boolean): void {

@@ -38,7 +38,7 @@ export class CredentialStore {
     return accepted.map(({ scheme, auth }) => ({ scheme, auth: Uint8Array.from(auth) }));
   }
 
-  /** Everything, to be sent on a new connection. */
+  /** Returns all credentials, to be sent on a new connection. */
   startOver(): readonly Credentials[] {
     this.#answered = 0;
     return this.#entries;

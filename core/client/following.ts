@@ -1,8 +1,8 @@
 /**
- * A node's state as an async iterator, built on one-shot watches.
+ * Yields a node's successive states as an async iterator, built on one-shot watches.
  *
- * A read and its watch are one request, so no change after the read is missed. The read is made when the consumer asks
- * for the next state, so its result is never older than that. States in between are skipped, as with any watch.
+ * A read and its watch are one request, so no change after the read is missed. The node is read when the consumer asks
+ * for the next state, so the result is fresh. States in between are skipped, as with any watch.
  */
 import { Withdrawal } from "./aborting.ts";
 import type { AbortSignalLike } from "./aborting.ts";
@@ -12,12 +12,12 @@ import type { ClientState, WatchListener } from "./events.ts";
 
 /** How to read and watch one node. */
 export interface Followed<T> {
-  /** null: there is no such node. The request that reads sets the watch. Rejects with the signal's reason once it aborts. */
+  /** Reads the node and sets the watch. Resolves with null if the node is missing. Rejects once the signal aborts. */
   readonly read: (options: { readonly watch: WatchListener; readonly signal: AbortSignalLike }) => Promise<T | null>;
-  /** The zxid of the change that brought this state about. */
+  /** The zxid of the change that produced this state. */
   readonly changedAt: (state: T) => number;
   readonly clientState: () => ClientState;
-  /** The watch is not wanted any more. */
+  /** Removes the watch. */
   readonly forget: (watch: WatchListener) => void;
   /** The application's signal. */
   readonly signal: AbortSignalLike | undefined;
@@ -37,17 +37,17 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
     changed = true;
     wake();
   };
-  /** Aborts a read, which may wait long for a connection. */
-  const withdrawal = new Withdrawal();
-  const withdraw = (reason: unknown): void => {
-    withdrawal.abort(reason);
+  /** An abort signal for the read, which may wait long for a connection. */
+  const readAbort = new Withdrawal();
+  const abortRead = (reason: unknown): void => {
+    readAbort.abort(reason);
     watch();
   };
 
   async function* states(): AsyncGenerator<T | null, undefined> {
     const { signal } = followed;
-    const stopListening = followed.onAbort(() => withdraw(signal!.reason));
-    if (signal?.aborted === true) withdraw(signal.reason);
+    const stopListening = followed.onAbort(() => abortRead(signal!.reason));
+    if (signal?.aborted === true) abortRead(signal.reason);
     let last: number | undefined;
     try {
       for (;;) {
@@ -56,10 +56,10 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
         changed = false;
         let state: T | null;
         try {
-          state = await followed.read({ watch, signal: withdrawal });
+          state = await followed.read({ watch, signal: readAbort });
         } catch (error) {
           if (stopped) return undefined;
-          if (withdrawal.aborted) throw error;
+          if (readAbort.aborted) throw error;
           if (isOver(error, followed.clientState())) return undefined;
           if (!isTransient(error, followed.clientState())) throw error;
           // The next read waits for a connection.
@@ -83,7 +83,7 @@ export function follow<T>(followed: Followed<T>): AsyncIterableIterator<T | null
     // A plain generator would not return before the next change.
     return: () => {
       stopped = true;
-      withdraw(undefined);
+      abortRead(undefined);
       return iteration.return(undefined);
     },
     [Symbol.asyncIterator]() {

@@ -28,8 +28,8 @@ export function parseConnectString(text: string): ConnectString {
   const slash = text.indexOf("/");
   const list = slash < 0 ? text : text.slice(0, slash);
   const chroot = slash < 0 ? "/" : text.slice(slash);
-  const fault = pathFault(chroot);
-  if (fault !== undefined) throw badArguments(`chroot: ${fault}`, chroot);
+  const problem = pathFault(chroot);
+  if (problem !== undefined) throw badArguments(`chroot: ${problem}`, chroot);
   const servers: Address[] = [];
   for (const part of list.split(",")) {
     const server = part.trim();

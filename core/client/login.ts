@@ -6,7 +6,7 @@ import { EMPTY_TOKEN, SaslDriver } from "../protocol/sasl.ts";
 import type { SaslExchange, SaslResult } from "../protocol/sasl.ts";
 
 export class Login extends SaslDriver {
-  /** From the connect response, which takes effect after the login. */
+  /** The flag from the connect response. The client applies it once the login has succeeded. */
   readonly readOnly: boolean;
 
   constructor(exchange: SaslExchange, readOnly: boolean) {
@@ -14,7 +14,7 @@ export class Login extends SaslDriver {
     this.readOnly = readOnly;
   }
 
-  /** {@link step} with the token in the server's reply. */
+  /** Decodes the server's SASL reply, and passes its token to {@link step}. */
   onReply(now: Millis, reply: Reader): Uint8Array | SaslResult | undefined {
     reply.int();
     reply.zxid();

@@ -21,7 +21,7 @@ export class PacketWriter {
   /** The packet is `writer.bytes[0..writer.length)`, until the next one is written. */
   readonly writer: Writer = new Writer();
 
-  /** `session` undefined asks for a new one. */
+  /** Without a `session`, asks for a new one. */
   connect(lastZxidSeen: Zxid, timeOut: Millis, session: SessionKey | undefined, readOnly: boolean): Writer {
     const w = this.#begin();
     writeConnectRequest(w, {
@@ -50,7 +50,9 @@ export class PacketWriter {
     return this.#end();
   }
 
-  /** The xid is filled in later by {@link number}. */
+  /**
+   * The xid is filled in later by {@link number}. `covered`: set no watch, since a persistent watch reports the same.
+   */
   request(operation: Operation<unknown>, root: Chroot, covered: boolean = false): Writer {
     const w = this.#begin();
     writeRequestHeader(w, 0, operation.type);

@@ -10,11 +10,11 @@ export const CONFIG_NODE = "/zookeeper/config";
 
 /** Throws `BADARGUMENTS` for what ZooKeeper's PathUtils refuses. `sequential`: a suffix of digits will follow. */
 export function requirePath(path: string, sequential = false): void {
-  const fault = pathFault(sequential ? `${path}1` : path);
-  if (fault !== undefined) throw badArguments(fault, String(path));
+  const problem = pathFault(sequential ? `${path}1` : path);
+  if (problem !== undefined) throw badArguments(problem, String(path));
 }
 
-/** Undefined for `/`. Also of a sequential node's path without its number, which may end with /. */
+/** The parent's path, or undefined for `/`. Also takes a sequential node's prefix, which may end with a slash. */
 export function parentOf(path: string): string | undefined {
   if (path === "/") return undefined;
   return path.slice(0, path.lastIndexOf("/")) || "/";
@@ -22,7 +22,7 @@ export function parentOf(path: string): string | undefined {
 
 /** Translates paths between the application's and the server's form. */
 export class Chroot {
-  /** Without a slash at the end; empty when there is none. */
+  /** The chroot without a trailing slash. Empty if there is none. */
   readonly prefix: string;
 
   /** `path` is a valid path; `/` is no chroot. */

@@ -1,22 +1,25 @@
 /**
- * SetWatches requests that are in flight for one path of a live connection. A watch that such a request names may fire
- * before the server reads it. The server then reports that change a second time, and a newer watch would take it for its own.
+ * Filters out duplicate watch events. A ZooKeeper 3.8 server lets one watch on a path replace another, so the client
+ * sometimes sets a path's watches again on a live connection, with a SetWatches request (a "renewal"). If such a watch
+ * fires before the server reads the request, the server reports the change twice, and would trigger a newer watch.
  */
 import { EventType } from "../protocol/headers.ts";
 import type { SetWatchesBatch } from "./watches.ts";
 
 interface Renewal {
   readonly path: string;
-  /** It names a one-shot watch of this kind that has not fired. */
+  /** The request lists a one-shot watch of this kind that has not fired yet. */
   data: boolean;
   child: boolean;
-  /** It sets a recursive watch, which on 3.8 takes the place of a child watch. */
+  /** The request sets a recursive watch, which on 3.8 replaces a child watch. */
   readonly isRecursive: boolean;
 }
 
 export class Renewals {
   readonly #inFlight: Renewal[] = [];
-  /** From 3.9 on, only the events that SetWatches causes have no zxid. Before, a repetition cannot be recognized. */
+  /**
+   * From 3.9 on, only the events caused by SetWatches lack a zxid. On older servers a duplicate cannot be recognized.
+   */
   #serverSendsZxids = false;
 
   /** There is a new connection. */
@@ -29,7 +32,7 @@ export class Renewals {
     this.#inFlight.push({ path, data: data.length + exist.length > 0, child: child.length > 0, isRecursive });
   }
 
-  /** The oldest has been answered, or has failed. */
+  /** The oldest request has been answered, or has failed. */
   settled(): void {
     this.#inFlight.shift();
   }
@@ -38,7 +41,7 @@ export class Renewals {
     return this.#inFlight.some((one) => one.path === path && one.isRecursive);
   }
 
-  /** Notes an event. Returns whether it only repeats an earlier one. */
+  /** Records an event. Returns whether it is a duplicate. */
   isRepeated(type: number, path: string, hasZxid: boolean): boolean {
     this.#serverSendsZxids ||= hasZxid;
     const oldest = this.#inFlight[0];

@@ -2,8 +2,8 @@
  * Retries calls after a connection loss, without ever applying a write twice.
  *
  * A read can always be repeated. A repeated write could undo another client's later create or delete, which no version
- * guards against. But a write leaves a zxid on a node that is greater than any this client had seen before, so an older
- * zxid there proves that it was not applied. Otherwise the call rejects with `outcomeUnknown`.
+ * guards against. But an applied write sets the node's mzxid, or its parent's pzxid, above every zxid that this client
+ * had seen. So a write is repeated only if that field is still older. Otherwise it rejects with `outcomeUnknown`.
  */
 import type { Zxid } from "../base/zxid.ts";
 import { Writer } from "../jute/writer.ts";
@@ -23,9 +23,7 @@ export interface Repeater {
   readonly later: (f: () => void) => void;
 }
 
-/**
- * The connection losses that one request may see. It may be their cause, for instance with a reply that is too long.
- */
+/** A request fails after this many connection losses, because it may cause them, as with a reply that is too long. */
 const LOSSES_MAX = 5;
 
 const READS: ReadonlySet<number> = new Set<number>([
@@ -41,7 +39,7 @@ const READS: ReadonlySet<number> = new Set<number>([
   OpCode.whoAmI,
   OpCode.addWatch,
 ]);
-/** These leave their zxid on the parent. */
+/** These operations set the parent's pzxid. */
 const CREATES_AND_DELETES: ReadonlySet<number> = new Set<number>([
   OpCode.create,
   OpCode.create2,

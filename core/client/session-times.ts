@@ -3,17 +3,17 @@ import type { Millis } from "../actor.ts";
 import type { ClientConfig } from "./config.ts";
 
 const PING_INTERVAL_MAX: Millis = 10_000;
-/** Room for a ping to arrive before half the read timeout is over. */
+/** The ping is sent this much before half of the read timeout is over. */
 const PING_MARGIN: Millis = 1000;
 
-/** A fraction of the session timeout. Ping replies come more often, unless a process was paused. */
+/** A silence longer than this fraction of the session timeout suggests a pause: ping replies come more often. */
 const LONG_SILENCE = 2 / 5;
 
-/** One name may stand for several servers. */
+/** The session timeout allows at least this many connection attempts, since one name may stand for several servers. */
 const ATTEMPTS_MIN = 3;
 
 export class SessionTimes {
-  /** The session's, as negotiated. */
+  /** The session timeout, as negotiated. */
   timeout: Millis;
   /** The timeout of one step of connecting, so that every server is tried within the session timeout. */
   attempt: Millis = 0;

@@ -1,6 +1,7 @@
 /**
  * The registry of a client's watches (Java: ZKWatchManager). It maps a server's event to its listeners, and lists the
- * watches to set again after a reconnect. Paths are server paths, including the chroot.
+ * watches to set again after a reconnect. Paths are server paths, including the chroot. It also works around ZooKeeper
+ * 3.8, where a connection has one watch mode per path, so that a new watch can replace ("displace") an older one.
  */
 import { EventType } from "../protocol/headers.ts";
 import { WatcherType as WatcherTypes } from "../protocol/requests.ts";
@@ -25,11 +26,13 @@ export interface SetWatchesBatch {
 
 /** What {@link WatchRegistry.planRemoval} found. */
 export interface RemovalPlan {
-  /** Lists from which the listener (or every listener) goes. Empty: there is no such watch. */
+  /** The kinds of watch to remove from this registry. Empty if there is no such watch. */
   readonly kinds: readonly WatchKind[];
   /** The types of the RemoveWatches requests to send. Often none, because other listeners remain. */
   readonly serverTypes: readonly number[];
-  /** The lists that stay, if one-shot watches among them may have relied on a persistent one that the server removes. */
+  /**
+   * The kinds to set again on the server, because their one-shot watches relied on a persistent one that is removed.
+   */
   readonly toSetAgain: readonly WatchKind[];
 }
 
@@ -97,8 +100,8 @@ export class WatchRegistry {
   }
 
   /**
-   * Whether a watch that the server has just set may have taken the place of others on its path: 3.8 has one table for
-   * data and one for children, and in each one mode per path, the last one set. addWatch sets both.
+   * Whether a watch that the server has just set may have replaced others on its path. A 3.8 server has one table for
+   * data and one for children. Each keeps only the last mode set on a path, and addWatch writes to both.
    */
   displacesOthers(kind: WatchKind, path: string): boolean {
     const { child, persistent, persistentRecursive } = this.#lists;
@@ -132,7 +135,7 @@ export class WatchRegistry {
     return all;
   }
 
-  /** `listener` undefined: all of them. */
+  /** Without a `listener`, plans the removal of all listeners. */
   planRemoval(path: string, type: WatcherType, listener: WatchListener | undefined): RemovalPlan {
     const kinds = KINDS_OF[type].filter((kind) => includes(this.#lists[kind].get(path), listener));
     const emptied = (kind: WatchKind): boolean => {

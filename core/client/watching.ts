@@ -1,6 +1,7 @@
 /**
- * Registers and removes watches, and turns the server's notifications into events for the application's listeners, with
- * the application's paths (Java: ClientCnxn's EventThread and WatchDeregistration).
+ * Registers and removes watches, and turns the server's notifications into events for the application's listeners
+ * (Java: ClientCnxn's EventThread and WatchDeregistration). On a ZooKeeper 3.8 server a new watch replaces others on
+ * its path, so a one-shot watch is not sent if a persistent watch already reports its events (it is "covered").
  */
 import type { Zxid } from "../base/zxid.ts";
 import { Code } from "../protocol/codes.ts";
@@ -18,7 +19,7 @@ import type { SetWatchesBatch } from "./watches.ts";
 export type FireWatch = (listener: WatchListener, event: WatchEvent) => void;
 /** The watch requests to the connected server. */
 export interface WatchServer {
-  /** It has been asked to watch the path, and has not answered yet. */
+  /** Whether a request that sets a watch on the path is in flight. */
   mayWatch(path: string): boolean;
   /** Sends a RemoveWatches request of a type. `path`: as the application knows it. */
   forget(path: string, serverPath: string, type: number, completion: Completion<unknown>): void;
@@ -44,7 +45,7 @@ export class Watching {
   /** The state that events carry. The client keeps it current. */
   state: ClientState = "connecting";
   readonly #registry: WatchRegistry = new WatchRegistry();
-  /** Removals that the server has not answered yet, with the persistent kinds that they take from it. */
+  /** RemoveWatches requests in flight, with the kinds of persistent watch that each removes. */
   readonly #removals: Set<{ readonly serverPath: string; readonly kinds: readonly WatchKind[] }> = new Set();
   readonly #root: Chroot;
   readonly #fireWatch: FireWatch;
@@ -148,7 +149,7 @@ export class Watching {
     };
     const each: Completion<unknown> = { resolve: () => settled(undefined), reject: settled };
     for (const serverType of serverTypes) server.forget(path, serverPath, serverType, each);
-    // At once, so that no reply shows a change before the one-shot watches are back.
+    // Sent without waiting for the removal, so that no reply shows a change before the one-shot watches are set again.
     const leaving = this.#leaving(serverPath);
     const staying = toSetAgain.filter((kind) => !leaving.includes(kind));
     server.setAgain(serverPath, this.#registry.batches(serverPath, staying));

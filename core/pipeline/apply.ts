@@ -64,7 +64,7 @@ export class ApplyStage implements TreeListener {
     }
   }
 
-  /** The effects of planted bugs, before the txn is applied correctly. */
+  /** Deliberate bugs for testing the simulator. They act before the txn is applied correctly. */
   #misapply({ session, xid, zxid, time }: Request, txn: Txn): void {
     const { tree, watches, bugs } = this.#state;
     if (txn.type === OpCode.multi && bugs.failedMultiHalfApplied) {
@@ -95,7 +95,7 @@ export class ApplyStage implements TreeListener {
    * reconnects (ZOOKEEPER-710).
    */
   #answer(cx: Context, origin: Origin, request: Request, txn: Txn, result: ApplyResult): void {
-    // Of a multi, this is the first error in it.
+    // For a multi, `result.err` is its first error.
     if (result.err === Code.SESSIONMOVED) {
       request.moved = true;
       return;

@@ -28,7 +28,7 @@ const OPERATIONS: Readonly<Record<number, string | undefined>> = {
   [OpCode.multi]: "multiOperation",
   [OpCode.reconfig]: "reconfig",
 } satisfies Record<WriteOpCode, unknown>;
-/** By a create's flags. */
+/** The names of the create modes, indexed by a create's flags. */
 const MODES = [
   "persistent",
   "ephemeral",

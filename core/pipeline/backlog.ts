@@ -1,4 +1,8 @@
-/** Output for one connection that the host has not been given yet. Everything later for that connection queues behind it. */
+/**
+ * The output for one client connection that has not been passed to its socket yet, because the client reads slowly or
+ * the server is busy. All later output for that connection queues behind it. A burst is the output added in one turn of
+ * the event loop, such as the watch events of one large change.
+ */
 import type { ConnId, Context } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
 import { Deque } from "../base/deque.ts";
@@ -11,12 +15,12 @@ interface Piece {
   end: number;
 }
 
-/** The memory of a {@link Piece}. */
+/** The memory overhead of a {@link Piece}. */
 const PIECE_BYTES = 64;
 const CHUNK_BYTES = 16 * 1024;
 const SHARED_FROM = 4 * 1024;
 const NO_BYTES = new Uint8Array(0);
-/** Formatting a byte of text takes about as long as copying so many. */
+/** Formatting one byte of text takes about as long as copying this many bytes. */
 export const TEXT_WORK = 8;
 
 export class Backlog {
@@ -43,7 +47,7 @@ export class Backlog {
   get size(): number {
     return this.#size;
   }
-  /** Its size without the largest burst: a client has no chance to read during a burst. */
+  /** The size without the largest burst, during which the client had no chance to read. It shows a slow client. */
   get arrears(): number {
     return this.#size - this.#largestBurst;
   }
@@ -62,8 +66,8 @@ export class Backlog {
   }
 
   /**
-   * For bytes that never change, and that other backlogs may get too. A long run of them is referred to. A short one is
-   * copied, because it would keep all of `bytes` alive.
+   * Adds bytes that never change, and that other backlogs may get too. A long run of them is kept by reference. A short
+   * one is copied, because a reference would keep all of `bytes` alive.
    */
   share(bytes: Uint8Array, start: number, end: number): void {
     const continues = start === (bytes === this.#shared ? this.#sharedEnd : 0);

@@ -129,7 +129,7 @@ export class ChangeRecorder {
     };
   }
 
-  /** `data` stays as it is; the version is the one given, not the next. */
+  /** Unlike {@link setData}, does not copy the data, and takes the version from the txn. */
   reconfig(before: ChangeRecord, txn: SetDataTxn): void {
     this.#change(before, txn.version, txn.data);
   }

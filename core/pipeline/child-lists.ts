@@ -4,7 +4,10 @@ import type { Writer } from "../jute/writer.ts";
 import { CHILD_LISTS_BYTES } from "../limits.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 
-/** A list is current while these three are. The count is needed once cversion has wrapped, when creates leave pzxid alone. */
+/**
+ * Valid while the node's czxid, pzxid and child count match. The count is needed because creates no longer change pzxid
+ * once cversion has wrapped.
+ */
 interface ChildList {
   readonly czxid: Zxid;
   readonly pzxid: Zxid;
@@ -24,7 +27,7 @@ export class ChildLists {
     this.#childrenMin = childrenMin;
   }
 
-  /** As {@link DataTree.writeChildren}. */
+  /** Writes the names of the node's children, from the cache if possible. */
   write(w: Writer, node: NodeRef): void {
     const tree = this.#tree;
     const count = tree.childCount(node);

@@ -1,6 +1,7 @@
 /**
- * Prepares the end of a session. It is one txn however many ephemerals go, so it cannot be sliced. Instead it is cheap:
- * an ephemeral with no pending change gets no record and no path string, and each parent gets one record.
+ * Prepares a closeSession txn, and records its effects in the pending changes (Java: outstandingChanges). It is one txn
+ * however many ephemerals it deletes, so the work cannot be spread over time and must be cheap: an ephemeral without a
+ * pending change gets no change record and no path string, and each parent gets one record.
  */
 import type { SessionId } from "../base/ids.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -18,9 +19,10 @@ interface Siblings {
 /**
  * Records the deletion of the session's ephemerals, and returns the paths for the txn: at most `room` bytes of them.
  *
- * Java lists all, and beyond jute.maxbuffer no learner takes the txn. But every server also deletes what the session owns
- * and the txn does not list (Java: DataTree.killSession). The list is needed only for a replay over a fuzzy snapshot that
- * has a parent as it was before and no longer its children. So if not all paths fit, one child of each parent is listed.
+ * Java lists all paths, and learners reject the txn if it exceeds jute.maxbuffer. But every server also deletes the
+ * ephemerals that the txn does not list (Java: DataTree.killSession). The list only serves to update a parent's stat on
+ * replay, if a fuzzy snapshot has the old stat but lacks the children. So if not all fit, one child per parent is
+ * listed.
  */
 export function deleteEphemerals(
   tree: DataTree,

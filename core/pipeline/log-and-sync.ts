@@ -13,7 +13,7 @@ import type { ServerState } from "./state.ts";
 
 /** The next stage, which also receives the log's other notifications. */
 export interface LogSink {
-  /** The txn of `request` is durable. For a barrier, all earlier txns are. */
+  /** The txn of `request` is durable. For a barrier (a request without a txn), all earlier txns are. */
   onLogged(cx: Context, request: Request): void;
   /** Enough was logged that a snapshot is due (Java: shouldSnapshot). */
   onSnapshotDue(cx: Context): void;

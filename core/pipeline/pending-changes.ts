@@ -1,6 +1,6 @@
 /**
- * The state that will hold once everything outstanding has been applied: what prepare validates against (Java:
- * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). Also predicts the tree digest.
+ * The state of the nodes once all outstanding txns are applied. New writes are validated against it (Java:
+ * ZooKeeperServer.outstandingChanges and outstandingChangesForPath). It also predicts the tree digest.
  *
  * Invariant: `#records[#head..]` is in zxid order, and `#newest` maps each path in it to its last record there.
  */
@@ -26,7 +26,7 @@ export interface ChangeRecord {
   ctime: Millis;
   mtime: Millis;
   version: number;
-  /** Stored form: creates only. */
+  /** Counts only the creates of children, as in a snapshot. */
   cversion: number;
   aversion: number;
   owner: bigint;
@@ -39,7 +39,7 @@ export interface ChangeRecord {
   isNew: boolean;
   /** The previous record of this path, if it was still pending. */
   previous: ChangeRecord | undefined;
-  /** Whether it was {@link PendingChanges.put}, and whether a newer one was since. */
+  /** Whether this record was added by {@link PendingChanges.put}, and whether a newer one for its path followed. */
   pending: boolean;
   superseded: boolean;
 }
@@ -53,7 +53,7 @@ export class PendingChanges {
   #appliedSinceRenewal = 0;
   /** The records of nodes that have an owner, by owner, in order. */
   readonly #owned = new Map<bigint, Set<ChangeRecord>>();
-  /** Sessions whose end is pending, by zxid. Their ephemerals count as deleted, and have no records for that. */
+  /** Sessions with a pending closeSession, and its zxid. Their ephemerals count as deleted, without a record each. */
   readonly #closing = new Map<bigint, Zxid>();
   /** The tree digest once everything pending is applied. */
   digest: AdHash;
@@ -103,7 +103,7 @@ export class PendingChanges {
     };
   }
 
-  /** A record to fill in and {@link put}: `base`, which {@link get} gave, as of `zxid`. */
+  /** Returns a record to modify and {@link put}: a version of `base`, from {@link get}, for the txn `zxid`. */
   change(base: ChangeRecord, zxid: Zxid): ChangeRecord {
     const record = base.pending ? copyOf(base) : base;
     record.zxid = zxid;
@@ -184,7 +184,7 @@ export class PendingChanges {
   }
 
   /**
-   * Takes the ephemerals of `session` as deleted by the txn `zxid`, and leaves their parents to the caller. Returns those
+   * Marks the ephemerals of `session` as deleted by the txn `zxid`. The caller updates their parents. Returns those
    * with no pending change as `nodes` of the tree, and the others as `paths`.
    */
   deleteEphemerals(session: bigint, zxid: Zxid): { nodes: NodeRef[]; paths: string[] } {

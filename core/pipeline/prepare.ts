@@ -182,7 +182,7 @@ export class PrepareStage {
       case OpCode.reconfig:
         return this.#reconfig(cx, request, body);
       case OpCode.check:
-        // As a txn of its own it could be neither applied nor read back (ZOOKEEPER-2623).
+        // Outside a multi, a check txn could be neither applied nor read back (ZOOKEEPER-2623).
         return Code.UNIMPLEMENTED;
       case OpCode.deleteContainer: {
         // Only the server itself may submit this.
@@ -196,7 +196,7 @@ export class PrepareStage {
     }
   }
 
-  /** The body is kept whole: a copy of each part's data would cost more. */
+  /** Copies the body once, which is cheaper than copying each operation's data. */
   #multi(body: Reader): Txn | number {
     const kept = this.#changes.copy(body.bytes, body.offset, body.end);
     this.#changes.bodyIsKept = true;

@@ -237,7 +237,7 @@ export class Reads {
     if (body.failed) return Code.MARSHALLINGERROR;
     const { tree, watches, bugs } = this.#state;
     if (bugs.watchesLostOnReconnect) return Code.OK;
-    // As if the client had seen everything there is.
+    // The planted bug acts as if the client had seen every change.
     const asked = bugs.missedChangesUntold ? { ...request, relativeZxid: tree.lastProcessedZxid } : request;
     const known = catchUp(watches, origin, asked, {
       mzxidOf: (path) => zxidOf(tree.find(path), (node) => tree.mzxid(node)),

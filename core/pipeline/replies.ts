@@ -1,6 +1,6 @@
 /**
- * Encodes replies and notifications, and hands them to the host in batches: consecutive ones for one connection go out
- * in one send. Order per connection is the order of the calls.
+ * Encodes replies and watch events, and sends them in batches: consecutive ones for one connection go out in one write.
+ * Each connection gets them in the order of the calls.
  */
 import type { ConnId, Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -17,9 +17,9 @@ export class Replies {
   readonly #w = new Writer(1024);
   #conn: ConnId = NO_CONN;
   #start = 0;
-  /** Output for these connections is appended to their backlog. */
+  /** Connections whose earlier output still waits to be sent. New output is appended to that backlog. */
   readonly backlogs: Map<ConnId, Backlog> = new Map();
-  /** For `bugs.eventWaitsForReply`: the events that are sent with each connection's next reply. */
+  /** For the planted bug `eventWaitsForReply`: the events that are delayed until each connection's next reply. */
   readonly #held: Map<ConnId, Uint8Array[]> = new Map();
 
   constructor(stats: ServerStats) {

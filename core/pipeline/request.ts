@@ -40,20 +40,20 @@ export class Request {
   ids: readonly Id[];
   /** The server that the request came through, compared by identity: {@link LOCAL_OWNER}, or a learner's token. */
   owner: unknown = LOCAL_OWNER;
-  /** Given by prepare; a barrier (sync) carries the zxid it waits for. */
+  /** Assigned when the request becomes a txn. A sync carries the zxid that it waits for. */
   zxid: Zxid = ZXID_ZERO;
   time: Millis = 0;
-  /** Undefined for a barrier, and for reads that wait. */
+  /** Undefined for a sync, and for reads that wait. */
   txn: Txn | undefined = undefined;
   /** The tree digest that prepare predicted for this txn, modulo 2^53; -1 if there is none. */
   digest = -1;
   /** A copy of the body, where the request has to wait before it is decoded. */
   body: Uint8Array | undefined = undefined;
-  /** Of a read that waits behind a write: about how large its reply will be. */
+  /** For a read that waits behind a write: the estimated size of its reply. */
   replyBytes = 0;
   /** It no longer counts as in process: it was answered, or is a read blocked by backpressure. */
   done = false;
-  /** Not to be executed: answered with this code alone. */
+  /** If not OK, the request is not executed, and is answered with this error code. */
   refusal: number = Code.OK;
   /** The closeSession of a local session. It has no txn: it is answered in order, and the connection closes. */
   ending = false;

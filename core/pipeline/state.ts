@@ -25,7 +25,7 @@ export interface ServerState {
   readonly auth: AuthProviders;
   readonly stats: ServerStats;
   readonly bugs: Bugs;
-  /** Of a leader whose ensemble can be changed. */
+  /** Set only on a leader. */
   readonly reconfig?: ReconfigGate;
 }
 

@@ -25,7 +25,7 @@ export interface SnapshotInfo {
   readonly wall: Millis;
 }
 
-/** By event type, from 1. */
+/** The metric names, indexed by event type minus 1. */
 const WATCH_SUMMARIES = ["created", "deleted", "changed", "children"].map((kind) => `node_${kind}_watch_count`);
 
 export class ServerStats {
@@ -123,7 +123,7 @@ export class ServerStats {
     if (snapshotLoadTime !== undefined) this.observe("startup_snap_load_time", snapshotLoadTime);
   }
 
-  /** `srst`. */
+  /** For the four-letter word `srst`. */
   reset(): void {
     this.#forget();
     this.counters.clear();

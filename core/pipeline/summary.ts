@@ -2,7 +2,7 @@
 import { NO_NODE } from "../tree/data-tree.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 
-/** Values below twice this are counted exactly; larger ones in this many buckets per power of two, within 3.2 %. */
+/** Histogram buckets per power of two, which gives an error of at most 3.2 %. Values below twice this are exact. */
 const STEPS = 32;
 
 export class Summary {

@@ -14,7 +14,7 @@ export interface ThrottleSink {
   admit(cx: Context, request: Request): void;
   /** The request is stale and is dropped. Its connection is closed, so that no later request overtakes it. */
   dropStale(cx: Context, request: Request): void;
-  /** Waited too long: answered with `err`, not executed. */
+  /** The request waited too long. It is answered with `err`, and not executed. */
   refuse(cx: Context, request: Request, err: number): void;
   sessionTimeoutOf(request: Request): Millis;
 }

@@ -1,7 +1,7 @@
 /**
- * The global sessions that ended recently, kept on a leader. A learner may still forward their requests, and with local
- * sessions enabled an unknown id would pass for one of that learner's local sessions. Java's leader keeps no such list,
- * and executes the request.
+ * The global sessions that ended recently, kept on a leader. A learner may still forward their requests. With local
+ * sessions enabled, the leader would take the unknown id for one of that learner's local sessions, and execute the
+ * request, as Java's does.
  */
 import type { SessionId } from "../base/ids.ts";
 

@@ -22,7 +22,7 @@ export interface TrackedSession extends Session {
   closing: boolean;
   local: boolean;
   owner: unknown;
-  /** The number of the last batch of touches for the leader that included it. */
+  /** On a learner: the number of the last report of active sessions to the leader that included this one. */
   touchRound: number;
   /** The negotiated timeout at its last touch; 0 before that. */
   touchTimeout: Millis;

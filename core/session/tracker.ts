@@ -73,8 +73,8 @@ export class SessionTracker {
   }
 
   /**
-   * Starts a role. Uncommitted sessions are dropped, closing ones are live again, and no session has an owner. On a
-   * leader every session gets its full timeout.
+   * Called when the server begins to lead or to follow. Uncommitted sessions are dropped, closing ones are live again,
+   * and no session has an owner (the server that its client uses). On a leader every session gets its full timeout.
    */
   beginRole(role: "leader" | "learner", now: Millis): void {
     this.#isLearner = role === "learner";
@@ -215,7 +215,7 @@ export class SessionTracker {
   isClosing(id: SessionId): boolean {
     return this.#sessions.get(id)?.closing === true;
   }
-  /** Requests are refused from now on; it stays, its deadline too, until {@link remove}. */
+  /** Its requests are refused from now on. The session and its deadline stay until {@link remove}. */
   setClosing(id: SessionId): void {
     const session = this.#sessions.get(id);
     if (session !== undefined) session.closing = true;
@@ -269,7 +269,7 @@ export class SessionTracker {
     });
   }
 
-  /** Gives every session, local ones too, so much more time. */
+  /** Extends the deadline of every session, including local ones. */
   postpone(by: Millis): void {
     this.#deadlines.postpone(by);
     this.local.postpone(by);

@@ -27,7 +27,7 @@ export class AclCache {
   #last: Entry | undefined;
   #lastId = 0;
   readonly #idMax: number;
-  /** By the ids of the snapshot that is being loaded. */
+  /** The entries by their ids in the snapshot that is being loaded. */
   readonly #loaded = new Map<number, Entry>();
 
   constructor(idMax: number = ACL_ID_MAX) {

@@ -1,7 +1,7 @@
 /**
- * Estimates from the stats of sampled nodes whether one tree is a later state of another. It is a heuristic, for
- * histories whose leaders are not recorded (storage/lineage.ts). It walks the whole tree, so it is only for a server
- * that is not serving.
+ * Estimates from the stats of sampled nodes whether one tree is a later state of another. A learner uses this heuristic
+ * to decide whether to keep its old files when the leader's snapshot replaces them, if nothing else shows whether the
+ * two histories have diverged. It walks the whole tree, so it is only for a server that is not serving.
  */
 import type { Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -27,7 +27,7 @@ export class TreeSample {
   readonly #committed: Zxid;
   readonly #nodes: readonly SampledNode[];
 
-  /** The txns after `committed` may be dropped, so only changes up to there have to last. */
+  /** Txns after `committed` may legitimately be dropped, so only earlier changes must appear in a later tree. */
   constructor(tree: DataTree, committed: Zxid) {
     this.#committed = committed;
     const changedAt = (n: NodeRef): Zxid => (tree.mzxid(n) <= committed ? tree.mzxid(n) : tree.czxid(n));
@@ -51,7 +51,7 @@ export class TreeSample {
     }));
   }
 
-  /** `later` has one of the sampled nodes, and contradicts none. */
+  /** True if `later` has at least one of the sampled nodes, and later txns can explain every difference. */
   isAncestorOf(later: DataTree): boolean {
     const hasRelative = this.#nodes.some((node) => node.czxid > 0 && findSame(later, node) !== NO_NODE);
     return this.#nodes.length === 0 || (hasRelative && this.#nodes.every((node) => this.#isExplained(later, node)));
@@ -67,7 +67,7 @@ export class TreeSample {
     return later.mzxid(n) === node.mzxid && later.mtime(n) === node.mtime;
   }
 
-  /** The children that were ever created under `n`, without the present ones that may be uncommitted. It never falls. */
+  /** How many children were ever created under `n`, minus present ones that may be uncommitted. It never decreases. */
   #createsUnder(tree: DataTree, n: NodeRef): number {
     let creates = tree.cversion(n);
     for (let child = tree.firstChild(n); child !== NO_NODE; child = tree.nextSibling(child))
@@ -76,7 +76,7 @@ export class TreeSample {
   }
 }
 
-/** The tree shows a txn after `zxid`. A changed ACL or a deletion may leave no such trace. */
+/** Whether a stat in the tree has a zxid above `zxid`. A changed ACL or a deletion may leave no such trace. */
 export function hasChangeAfter(tree: DataTree, zxid: Zxid): boolean {
   let newest = 0;
   for (const n of nodesOf(tree)) if (!isBuiltIn(tree, n)) newest = Math.max(newest, tree.mzxid(n), tree.pzxid(n));

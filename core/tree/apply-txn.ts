@@ -65,7 +65,7 @@ export interface ApplyResult {
   readonly node: NodeRef;
   /** For an op of a multi: the offset in {@link stats} of its node's Stat right after that op, or -1. */
   readonly statAt: number;
-  /** Of a multi: its parts' Stats in their wire form, at their {@link statAt}. Empty otherwise. */
+  /** For a multi: the encoded Stats of its operations, each at its {@link statAt}. Empty otherwise. */
   readonly stats: Uint8Array;
   /** The results of a multi's parts. */
   readonly results: readonly ApplyResult[];
@@ -200,7 +200,7 @@ export class TxnApplier {
     return Code.OK;
   }
 
-  /** Only increases: the replay of a create whose node is gone again must not rewind the counter. */
+  /** Sets the parent's cversion, but never lowers it: a replayed create must not rewind the counter. */
   #raiseParent(parent: NodeRef, parentCVersion: number, zxid: Zxid): void {
     const nodes = this.#state.nodes;
     const current = nodes.int(parent, CVERSION);
@@ -219,7 +219,7 @@ export class TxnApplier {
     if (parent === NO_NODE) return Code.NONODE;
     if (n === ROOT) return Code.BADARGUMENTS;
     if (n !== NO_NODE) this.#removeSubtree(n, path, parent, zxid, listener);
-    // The parent learns of the delete even when the child is already gone.
+    // The parent's pzxid is updated even if the child is already gone.
     this.#touchParent(parent, zxid);
     return n === NO_NODE ? Code.NONODE : Code.OK;
   }
@@ -256,7 +256,7 @@ export class TxnApplier {
     acls.releaseAcl(aclId);
   }
 
-  /** Returns the id of the ACL, whose use is left to the caller to release. */
+  /** Returns the node's ACL id. The caller must release it. */
   #removeLeaf(n: NodeRef, knownPath: string | undefined): number {
     const state = this.#state;
     const aclId = state.nodes.int(n, ACL_ID);
@@ -301,7 +301,7 @@ export class TxnApplier {
     return Code.OK;
   }
 
-  /** `aclId` comes with its use already counted. */
+  /** The caller has already incremented the reference count of `aclId`. */
   #replaceAcl(n: NodeRef, aclId: number): void {
     const before = this.#state.nodes.int(n, ACL_ID);
     this.#state.nodes.setInt(n, ACL_ID, aclId);

@@ -1,7 +1,8 @@
 /**
- * The fast path from a snapshot's bytes into an empty tree. Servers write nodes in preorder, so a node's parent is an
- * ancestor of the node before it. That needs no strings and no look-ups, and the path index is built once at the end.
- * Anything unusual is declined, and goes through DataTree.insertRaw.
+ * The fast path from a snapshot's bytes into an empty tree, whose nodes are records in typed arrays (node-table.ts).
+ * Servers write nodes in preorder, so a node's parent is the previous node or an ancestor of it. Finding it needs no
+ * strings and no look-ups, and the path index is built once at the end. An unusual node takes DataTree.insertRaw
+ * instead.
  */
 import { crc32Words } from "../base/checksums.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";
@@ -12,7 +13,7 @@ import { isKnownOwner } from "./owner.ts";
 import { hashPath } from "./path-index.ts";
 import type { TreeState } from "./tree-state.ts";
 
-// The engine folds a module's own constants, and not imported ones.
+// Field offsets, copied because V8 folds a module's own constants, and not imported ones.
 const { HASH, PATH_BLOCK, PATH_LENGTH, PARENT, FIRST_CHILD, NEXT_SIBLING, PREVIOUS_SIBLING, CHILD_COUNT } = At;
 const { DATA_BLOCK, DATA_LENGTH, ACL_ID, VERSION, CVERSION, AVERSION, FLAGS, OWNER_HIGH, OWNER_LOW } = At;
 const { DIGEST_PREFIX, DIGEST, CZXID, MZXID, PZXID, CTIME, MTIME, NO_NODE, ROOT } = At;
@@ -94,13 +95,13 @@ export class BulkLoad {
     return this.#state.index.build();
   }
 
-  /** Also takes the path as the last one. */
+  /** Finds the parent of the node with this path, and remembers the path. NO_NODE if the fast path cannot handle it. */
   #parentOf(bytes: Uint8Array, start: number, length: number): NodeRef {
     let path = this.#path;
     let same = 0;
     for (const most = Math.min(length, this.#pathLength); same < most && path[same] === bytes[start + same];) same++;
     if (length > path.length) (path = this.#path = new Uint8Array(2 * length)).set(bytes.subarray(start, start + same));
-    // With the byte before, where a character of several bytes may have begun.
+    // Looks for non-ASCII bytes in the new part, and one byte earlier, where a multi-byte character may have begun.
     let high = same > 0 ? path[same - 1]! : 0;
     for (let i = same; i < length; i++) high |= path[i] = bytes[start + i]!;
     this.#pathLength = length;

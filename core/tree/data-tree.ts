@@ -48,7 +48,7 @@ const NO_DATA = new Uint8Array(0);
 export class DataTree implements CursorSource {
   /** The newest transaction whose effects are all in the tree. */
   lastProcessedZxid: Zxid = ZXID_ZERO;
-  /** The beginning of the newest epoch that this tree was served in. */
+  /** The first zxid (counter 0) of the newest epoch in which this tree was served. */
   servedSince: Zxid = ZXID_ZERO;
 
   readonly digestLog: DigestLog = new DigestLog();
@@ -136,7 +136,7 @@ export class DataTree implements CursorSource {
     return this.#state.cursors;
   }
 
-  // ---- stat, in stored forms unless said otherwise
+  // ---- stat fields as a snapshot stores them, unless noted otherwise
 
   czxid(n: NodeRef): Zxid {
     return this.#state.nodes.double(n, At.CZXID) as Zxid;
@@ -156,14 +156,14 @@ export class DataTree implements CursorSource {
   version(n: NodeRef): number {
     return this.#state.nodes.int(n, At.VERSION);
   }
-  /** Counts creates of children only; clients see {@link DataTree.stat}'s. */
+  /** Counts only the creates of children. {@link DataTree.stat} has the cversion that clients see. */
   cversion(n: NodeRef): number {
     return this.#state.nodes.int(n, At.CVERSION);
   }
   aversion(n: NodeRef): number {
     return this.#state.nodes.int(n, At.AVERSION);
   }
-  /** The stored ephemeralOwner: also of containers and TTL nodes. */
+  /** The stored ephemeralOwner, which also marks containers and TTL nodes. */
   owner(n: NodeRef): bigint {
     return ownerOf(this.#state.nodes.int(n, At.OWNER_HIGH), this.#state.nodes.int(n, At.OWNER_LOW));
   }
@@ -174,7 +174,7 @@ export class DataTree implements CursorSource {
   isSessionEphemeral(n: NodeRef): boolean {
     return this.#state.owners.kindOf(n) === OwnerKind.session;
   }
-  /** Of a TTL node. */
+  /** The time to live of a TTL node. */
   ttl(n: NodeRef): Millis {
     const { nodes, options } = this.#state;
     return ttlOf(nodes.int(n, At.OWNER_HIGH), nodes.int(n, At.OWNER_LOW), options);
@@ -238,7 +238,7 @@ export class DataTree implements CursorSource {
     return this.#state.acls.usesOf(acl);
   }
 
-  // ---- the whole
+  // ---- the whole tree
 
   /** The root counts once (ZooKeeper reports one more). */
   get nodeCount(): number {
@@ -288,11 +288,11 @@ export class DataTree implements CursorSource {
   get treeDigest(): AdHash {
     return this.#state.digest;
   }
-  /** The CRC state over path and data; 0 for nodes that do not count. */
+  /** The CRC state over path and data; 0 for nodes that the digest leaves out. */
   digestPrefixOf(n: NodeRef): number {
     return this.#state.nodes.int(n, At.DIGEST_PREFIX) >>> 0;
   }
-  /** The node's share of the sum; 0 for nodes that do not count. */
+  /** The node's share of the sum; 0 for nodes that the digest leaves out. */
   digestOf(n: NodeRef): number {
     return this.#state.nodes.int(n, At.DIGEST) >>> 0;
   }
@@ -327,7 +327,10 @@ export class DataTree implements CursorSource {
     nodes.setDouble(n, At.MTIME, mtime);
   }
 
-  /** The zxid of the restore that this tree descends from, or 0. It is the czxid of /zookeeper/config, which no txn sets. */
+  /**
+   * The zxid at which a backup was last restored, or 0. It is kept as the czxid of /zookeeper/config, which no txn
+   * sets.
+   */
   get restoredAt(): Zxid {
     const n = this.find(CONFIG_PATH);
     return n === NO_NODE ? ZXID_ZERO : this.czxid(n);

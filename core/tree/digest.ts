@@ -11,7 +11,7 @@ export const DIGEST_VERSION = 2;
 
 const TWO_32 = 0x1_0000_0000;
 const STAT_BYTES = 60;
-/** Pure scratch: nothing in it outlives a call. */
+/** Scratch buffers, whose contents are not kept between calls. */
 const statBytes = new DataView(new ArrayBuffer(STAT_BYTES));
 let pathBytes = new Uint8Array(256);
 
@@ -59,7 +59,7 @@ export class AdHash {
     return (BigInt(this.high) << 32n) | BigInt(this.low);
   }
 
-  /** The low 53 bits, for facts and metrics that want one number. */
+  /** The low 53 bits, for checks and metrics that need a plain number. */
   to53(): number {
     return (this.high & 0x1f_ffff) * TWO_32 + this.low;
   }
@@ -81,7 +81,7 @@ export function digestPrefix(path: string, data: Uint8Array | null): number {
   return data === null || data.length === 0 ? state : crc32(data, 0, data.length, state);
 }
 
-/** The node's digest, unsigned. cversion and owner are the stored forms. */
+/** The node's digest, unsigned. `prefix` is from {@link digestPrefix}. cversion and owner are as in a snapshot. */
 export function nodeDigest(
   prefix: number,
   czxid: number,
@@ -139,7 +139,7 @@ export function putInt(bytes: Uint8Array, at: number, value: number): void {
 
 /** An integer within ±2^53 as a long. */
 export function putLong(bytes: Uint8Array, at: number, value: number): void {
-  // The low half modulo 2^32 whatever the sign; what is left is a multiple of 2^32. Faster than dividing and flooring.
+  // `>>> 0` gives the low half for either sign, and the rest is a multiple of 2^32. This is faster than `Math.floor`.
   const low = value >>> 0;
   putInt(bytes, at, ((value - low) / TWO_32) | 0);
   putInt(bytes, at + 4, low | 0);

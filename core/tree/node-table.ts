@@ -1,9 +1,7 @@
 /**
- * One record of 128 bytes per node, in chunks of typed arrays: two cache lines, no JS object. The first line holds
- * what a look-up and a walk touch. A chunk is never moved once it is full-sized, so growing never copies more than
- * one chunk.
- *
- * Owns the records; their meaning belongs to tree-state.ts.
+ * Stores each znode as a record of 128 bytes in chunks of typed arrays, with no JS object. A record is two cache lines,
+ * and the first holds the fields that a look-up and a tree walk read. A full-sized chunk is never moved, so growing
+ * copies at most one chunk. tree-state.ts maintains the fields.
  */
 import type { Brand } from "../actor.ts";
 import { invariant } from "../invariant.ts";
@@ -47,7 +45,7 @@ export const PZXID = 12;
 export const CTIME = 13;
 export const MTIME = 14;
 
-/** What a subtree holds, its top included. */
+/** The number of nodes and data bytes in a subtree, including its root. */
 export interface Usage {
   readonly count: number;
   readonly bytes: number;
@@ -63,7 +61,7 @@ const FIRST_CHUNK_RECORDS = 8;
 export class NodeTable {
   readonly #words: Int32Array[] = [];
   readonly #doubles: Float64Array[] = [];
-  /** Two for each node, apart from its record: the nodes and the data bytes of its subtree. 0 where there is no node. */
+  /** Two numbers per node: the {@link Usage} of its subtree. Both are 0 for a free record. */
   readonly #usages: Float64Array[] = [];
   #capacity = 0;
   /** Records ever used; those freed since are linked through HASH_NEXT from #freed. */
@@ -96,7 +94,9 @@ export class NodeTable {
     this.#doubles[n >>> CHUNK_SHIFT]![((n & CHUNK_MASK) << RECORD_DOUBLES_SHIFT) + field] = value;
   }
 
-  /** For writing many fields of a record: its chunk, until the next {@link allocate}, and its place in that. */
+  /**
+   * For writing many fields: the record's chunk, valid until the next {@link allocate}. `firstWordOf` gives its offset.
+   */
   wordsOf(n: NodeRef): Int32Array {
     return this.#words[n >>> CHUNK_SHIFT]!;
   }

@@ -1,6 +1,6 @@
 /**
- * Which nodes belong to which session, and which are containers or TTL nodes (Java: DataTree's ephemerals,
- * containers and ttls). Lists are linked through the records, newest first.
+ * Lists the ephemerals of each session, the containers and the TTL nodes (Java: DataTree's ephemerals, containers and
+ * ttls). Each list is doubly linked through fields of the nodes' records in the node table, newest first.
  */
 import {
   NO_NODE,

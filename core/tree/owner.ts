@@ -1,6 +1,6 @@
 /**
- * What a node's stored ephemeralOwner means (Java: EphemeralType, EphemeralTypeEmulate353). Works on the two 32-bit
- * halves, because bigints are not for hot paths.
+ * Decodes a node's stored ephemeralOwner: none, a session, a container or a TTL (Java: EphemeralType,
+ * EphemeralTypeEmulate353). It works on the two 32-bit halves, because bigints are too slow for hot paths.
  */
 import type { Millis } from "../actor.ts";
 import { TTL_MAX } from "../protocol/txns.ts";
@@ -32,7 +32,7 @@ export function ownerKindOf(high: number, low: number, options: OwnerOptions): O
   return container ? OwnerKind.container : OwnerKind.session;
 }
 
-/** Whether a TTL node has this owner where extended types are on. With them off it passes for a session. */
+/** Whether this owner would mean a TTL node with extended types on. With them off it is taken for a session. */
 export function isTtlOwner(owner: bigint): boolean {
   return ownerHigh(owner) >>> 8 === 0xff_0000;
 }
@@ -69,9 +69,9 @@ export function ownerOf(high: number, low: number): bigint {
 /** The facts that decide whether a childless container or TTL node has expired. */
 export interface Idleness {
   readonly kind: OwnerKind;
-  /** Stored form: how many children it ever had. */
+  /** How many children it ever had. */
   readonly cversion: number;
-  /** Since its data last changed. */
+  /** The time since its data last changed. */
   readonly age: Millis;
   readonly ttl: Millis;
 }

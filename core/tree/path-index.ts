@@ -1,8 +1,9 @@
 /**
- * From path bytes to node: linear hashing with chains through the records. Every insertion splits at most one
- * bucket, so a tree of a million nodes never pauses to rehash (Java: NodeHashMapImpl over ConcurrentHashMap).
+ * A hash table from a path's UTF-8 bytes to its node (Java: NodeHashMapImpl). It uses linear hashing, with chains
+ * linked through the nodes' records in the node table. Every insertion splits at most one bucket, so a large tree never
+ * pauses to rehash.
  *
- * Paths are UTF-8 here. The hash is not seeded: a client that can choose millions of paths can also fill the disk.
+ * The hash is not seeded: a client that can choose millions of colliding paths can also fill the disk.
  */
 import { invariant } from "../invariant.ts";
 import { HASH, HASH_NEXT, NO_NODE, type NodeRef, type NodeTable, PATH_BLOCK, PATH_LENGTH } from "./node-table.ts";
@@ -52,8 +53,9 @@ export class PathIndex {
   }
 
   /**
-   * Indexes all records but the root, which are numbered from 1 and have their hashes. The chains are made in arrays of
-   * their own, which fit a cache better than the records do. False if two have the same path.
+   * Indexes all nodes but the root after a bulk load: they are numbered from 1, and have their hashes. The chains are
+   * built in separate arrays, which fit the CPU cache better than the records do. False if two nodes have the same
+   * path.
    */
   build(): boolean {
     invariant(this.#size === 0, "an index is built from nothing");

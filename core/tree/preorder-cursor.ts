@@ -1,7 +1,7 @@
 /**
- * A walk over the tree that survives mutation between its steps: what a fuzzy snapshot is written from. A node is
- * returned after its parent was; a node created after its parent was returned is not returned at all, because new
- * children are linked in front of those the walk still has to visit.
+ * A preorder walk over a tree that may change between its steps. Fuzzy snapshots are written with it. A node is
+ * returned after its parent. A node created after its parent was returned is skipped, because new children are linked
+ * in front of those that the walk still has to visit.
  */
 import { FIRST_CHILD, NEXT_SIBLING, NO_NODE, type NodeRef, type NodeTable, PARENT, ROOT } from "./node-table.ts";
 

@@ -31,7 +31,7 @@ export class Quotas {
     this.#host = host;
   }
 
-  /** Whether changes outside /zookeeper/quota need not be reported at all. */
+  /** No quota exists, so the tree need not report changes outside /zookeeper/quota. */
   get isEmpty(): boolean {
     return this.#prefixes.size === 0;
   }

@@ -1,7 +1,7 @@
 /**
- * Memory for path and data bytes: blocks in size classes, in pages of at most 64 KiB that belong to one class each.
- * A million nodes cost no JS object per node, and a page whose last block is freed goes back to the runtime. Pages
- * start small and double, because a simulation holds thousands of trees with a handful of nodes.
+ * A slab allocator for the znodes' paths and data. Blocks come in size classes, and each page of at most 64 KiB holds
+ * one class. A million nodes cost no JS object per node, and a page whose last block is freed goes back to the runtime.
+ * Pages start small and double, because a simulation holds thousands of trees with a handful of nodes.
  *
  * The caller keeps track of each value's length.
  */
@@ -21,7 +21,7 @@ const BLOCK_BYTES_MAX = 16384;
 const CLASSES = 44;
 const CLASS_LARGE = -1;
 const NO_BLOCK = -1;
-/** Below this a loop beats the call into the runtime that TypedArray.set is. */
+/** Below these lengths a loop is faster than a call of TypedArray.set. */
 const COPY_LOOP_MAX = 48;
 const COPY_WORDS_MAX = 256;
 const COPY_OUT_LOOP_MAX = 96;
@@ -182,7 +182,7 @@ export class Slab {
     return page;
   }
 
-  /** Gives an empty page back, unless it is its class's only page with room: that one would be asked for again. */
+  /** Releases an empty page, unless it is its class's only page with room, which would soon be allocated again. */
   #dropIfSpare(page: Page): boolean {
     if (page.sizeClass !== CLASS_LARGE) {
       if (page.blocks > 1 && page.previous === undefined && page.next === undefined) return false;

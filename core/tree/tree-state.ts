@@ -1,8 +1,7 @@
 /**
- * The tree's state and its primitive changes: records, bytes, index, sibling links, owner lists, digest, cursors.
- * Every change leaves all of them agreeing with each other.
- *
- * Leaves the rules of transactions to apply-txn.ts and reading to data-tree.ts.
+ * The data structures of the znode tree, and the primitive changes that keep them consistent: the nodes' records in
+ * typed arrays, the slab with their path and data bytes, the path index, the lists of ephemerals, the digest and the
+ * open cursors. apply-txn.ts builds txns from these changes, and data-tree.ts does the reading.
  */
 import { crc32Words } from "../base/checksums.ts";
 import { encodeUtf8, encodeUtf8Into } from "../jute/utf8.ts";
@@ -47,7 +46,9 @@ import { type BlockRef, Slab } from "./slab.ts";
 export interface TreeOptions extends OwnerOptions {
   /** `zookeeper.digest.enabled`. Without it no digest is kept and {@link TreeState.digest} stays 0. */
   readonly digest: boolean;
-  /** A snapshot is indexed node by node. That is slower than one pass at the end, but can be sliced. */
+  /**
+   * Indexes a snapshot node by node. That is slower than one pass at the end, but never blocks the event loop for long.
+   */
   readonly loadsInSlices?: boolean;
 }
 
@@ -61,7 +62,7 @@ const FLAG_ZOOKEEPER = 1;
 const FLAG_BELOW_ZOOKEEPER = 2;
 const ZOOKEEPER_BYTES = encodeUtf8(ZOOKEEPER_PATH);
 
-/** Pure scratch: the UTF-8 of the path in hand. Nothing in it outlives a call from outside. */
+/** The UTF-8 of the path that is being handled. */
 let scratch = new Uint8Array(512);
 
 /** Puts the path's UTF-8 into the scratch and returns its length. */
@@ -126,7 +127,7 @@ export class TreeState {
     return this.index.find(scratch, length);
   }
 
-  /** Where nodes are deleted all the time, the cache would cost more than it saves. */
+  /** Clears the cache and bypasses it for a while: under frequent deletes it would cost more than it saves. */
   #forgetRecent(): void {
     if (this.#recent.size > 0) this.#recent.clear();
     this.#cacheBypasses = CACHE_BYPASSES;
@@ -184,7 +185,7 @@ export class TreeState {
     return n;
   }
 
-  /** Takes a leaf out. Its use of the ACL stays counted: the caller may still need the list, and releases it. */
+  /** Removes a leaf. Its ACL is not released, because the caller may still need it; the caller releases it. */
   remove(n: NodeRef): void {
     const nodes = this.nodes;
     this.#forgetRecent();

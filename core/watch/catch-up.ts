@@ -43,7 +43,7 @@ export function catchUp(watches: WatchTable, watcher: Watcher, request: CatchUpR
     else watches.addData(path, watcher);
   }
   for (const path of existWatches) {
-    // The node was missing when the watch was set, so it fires whenever the node was created.
+    // The node was missing when the watch was set, so the watch fires if it exists now, whatever its zxid.
     if (nodes.mzxidOf(path) !== undefined) missed.push([EventType.nodeCreated, path]);
     else watches.addData(path, watcher);
   }

@@ -13,7 +13,7 @@ export function wchs(watches: WatchTable): string {
   );
 }
 
-/** Per session its paths. */
+/** Lists the watched paths of each session. */
 export function* wchc(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Generator<string> {
   for (const [watcher, paths] of watches.dataByWatcher()) {
     yield `${formatSession(sessionOf(watcher))}\n`;
@@ -22,7 +22,7 @@ export function* wchc(watches: WatchTable, sessionOf: (watcher: Watcher) => Sess
   yield "\n";
 }
 
-/** Per path its sessions. */
+/** Lists the watching sessions of each path. */
 export function* wchp(watches: WatchTable, sessionOf: (watcher: Watcher) => SessionId): Generator<string> {
   for (const [path, watchers] of watches.dataByPath()) {
     yield `${path}\n`;
