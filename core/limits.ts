@@ -1,9 +1,13 @@
-/** The limits of core, and what happens when each is reached. Sizes are bytes and times are milliseconds. */
+/**
+ * The server's limits, and what happens when each is reached. Sizes are bytes and times are milliseconds. A turn is one
+ * iteration of the event loop. The host is the runtime that does the I/O. A backlog is output that waits for a slow
+ * client.
+ */
 import { invariant } from "./invariant.ts";
 
 /** Smaller values for some bounds. Only the simulator sets them, so that short runs cross those bounds. */
 export interface Sizes {
-  /** Of a turn, a batch of replies, a catch-up step, a file read, held input and a learner's backlog. */
+  /** Replaces the size of a turn, a batch of replies, a sync step, a file read, unparsed input and unsynced txns. */
   readonly batchBytes: number;
   /** Unsent bytes at which backpressure starts. It must exceed the host's high-water mark. */
   readonly queueBytes: number;
@@ -45,7 +49,7 @@ const CHILD_LIST_CACHED_FROM = 500;
 export const CHILD_LISTS_BYTES: number = 32 * 1024 * 1024;
 /** A multiRead whose results come to more than this is answered with an error instead. */
 export const MULTI_READ_REPLY_MAX_BYTES: number = 16 * 1024 * 1024;
-/** Bytes of requests that may wait, unparsed, on a connection that is held; then the host is asked to pause it. */
+/** When this much unparsed input waits on a throttled connection, its socket is paused. */
 export const HELD_INPUT_BYTES: number = 512 * 1024;
 /**
  * The total characters of a connection's authenticated ids; an auth request beyond it fails. A learner forwards the ids
@@ -81,17 +85,17 @@ export const EARLY_LEARNER_HOLD: number = 1000;
  * A Vivarium learner needs more, because it may finish the election 200 ms before an Apache leader does.
  */
 export const LEADER_CONNECT_TRIES: number = 10;
-/** Beyond this much logged and not durable, a learner reads no more of what its leader sends until all of it is. */
+/** When a learner has logged this much that is not durable, it stops reading from its leader until all of it is. */
 const LEARNER_BACKLOG_BYTES = 32 * 1024 * 1024;
 /** Bytes of proposals gathered for learners before they are handed to the host in the middle of an event. */
 export const LEARNER_BATCH_BYTES: number = 256 * 1024;
-/** What one learner is sent per event while it is brought up to date: a tree, or txns it missed. */
+/** The bytes of a snapshot or of txns that a learner is sent per event while it synchronizes. */
 export const CATCH_UP_BYTES_PER_EVENT: number = 256 * 1024;
-/** Beyond this much unsent, nothing more is produced for a learner that is brought up to date until all has gone out. */
+/** When this much is unsent, the leader pauses a learner's synchronization until all of it has gone out. */
 export const CATCH_UP_QUEUE_BYTES: number = 1024 * 1024;
 /** A learner frees a tree larger than this before it loads another, and reads it from disk again if the sync fails. */
 const STALE_TREE_KEPT_BYTES = 8 * 1024 * 1024;
-/** The delay before an election doubles with each role that fails, from the first of these up to the second. */
+/** The delay before an election doubles with each failed attempt to lead or follow, between these bounds. */
 export const ELECTION_BACKOFF_MIN: number = 5;
 export const ELECTION_BACKOFF_MAX: number = 1000;
 

@@ -1,9 +1,9 @@
 /**
- * The planted bugs, or mutants: bugs that a simulated server can be given by name, to show that the checkers can fail.
- * Only tests and the simulator plant them; no configuration of a real server does.
+ * The planted bugs, or mutants: bugs that a simulated server can be given by name, to show that the simulator's
+ * checkers detect them. Only tests and the simulator plant them; no configuration of a real server does.
  *
- * Core tests for `commit-without-quorum` as `bugs.commitWithoutQuorum`, and in no other way. The list is closed, because
- * each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json.
+ * Core tests for `commit-without-quorum` as `bugs.commitWithoutQuorum`, and in no other way. The list is closed,
+ * because each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json.
  */
 
 export interface MutantRow {

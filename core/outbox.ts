@@ -1,7 +1,7 @@
 /**
- * The implementation of {@link Context}. It buffers the effects that an actor requests during one event, and passes
- * them to an {@link EffectSink} in order when the handler has returned. Both hosts use it, so an event is atomic in
- * both: a handler that throws leaves no effects. Java has no counterpart, and performs effects as it goes.
+ * The implementation of {@link Context}. It buffers the I/O ("effects") that an actor (a server or a client) requests
+ * during one event, and passes it to an {@link EffectSink} in order when the handler has returned. Both hosts, the
+ * simulator and the Node runtime, use it, so an event is atomic in both: a handler that throws leaves no effects.
  *
  * Slots and the byte arena are reused, so an event allocates nothing in the steady state.
  */

@@ -14,7 +14,7 @@ const OID = /^(?:OID\.)?[0-2](?:\.[0-9]+)+$/;
 
 /**
  * A canonical form, equal for names that differ only in blanks around separators, in the case of keywords, or in `;`
- * for `,`. Undefined when `text` is no name. The empty name is one.
+ * for `,`. Undefined if `text` is not a valid name. The empty name is valid.
  */
 export function canonicalName(text: string): string | undefined {
   const parts: string[] = [];

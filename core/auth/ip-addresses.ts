@@ -24,7 +24,7 @@ export function parseIpRange(text: string): IpRange | undefined {
   return bits === undefined ? undefined : { address, bits };
 }
 
-/** Families never match each other. */
+/** An IPv4 address never matches an IPv6 range, nor the reverse. */
 export function inRange(address: Uint8Array, range: IpRange): boolean {
   if (address.length !== range.address.length) return false;
   const whole = range.bits >> 3;

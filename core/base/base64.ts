@@ -1,4 +1,4 @@
-/** Base64 for core, which may not use an engine's own. */
+/** Base64 encoding. It is written out because this package may not use platform APIs such as `Buffer` or `btoa`. */
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /** The standard alphabet, with padding. */

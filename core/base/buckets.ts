@@ -25,7 +25,6 @@ export class Buckets<K> {
     this.#interval = interval;
   }
 
-  /** How many keys there are. */
   get size(): number {
     return this.#bucketOf.size;
   }

@@ -3,7 +3,7 @@
  * begun is finished, so a turn exceeds its budget by at most one piece.
  */
 
-/** No share is smaller than this part of a turn: each share ends with a write to a socket. */
+/** A turn is split into at most this many shares, because each share ends with a write to a socket. */
 const SHARES_MAX = 64;
 
 export class RoundRobin<T> {

@@ -1,6 +1,6 @@
 /**
- * The few named deadlines of one component. The host sees only their minimum, through `Actor.deadline()`; arming again
- * moves a timer, so there is no cancelled timer whose late firing must be guarded against.
+ * The named timers of one component. The event loop asks only for the earliest deadline. Arming a timer again moves it,
+ * so a cancelled timer can never fire late.
  */
 import type { Millis } from "../actor.ts";
 import { invariant } from "../invariant.ts";

@@ -14,10 +14,9 @@ export class ChunkBuffer {
   bytes: Uint8Array = EMPTY;
   at = 0;
   limit = 0;
-  /** `bytes` belongs to the host, and is valid during this event only. */
+  /** `bytes` belongs to the caller of {@link accept}, and is valid only during the current event. */
   #borrowed = false;
 
-  /** How much is unread. */
   get buffered(): number {
     return this.limit - this.at;
   }

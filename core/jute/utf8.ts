@@ -1,6 +1,6 @@
 /**
- * UTF-8 without TextEncoder, which core may not name. Writing is standard UTF-8 (lone surrogates become U+FFFD);
- * reading is lenient: each malformed sequence becomes U+FFFD, as Java's String constructor does.
+ * UTF-8 without TextEncoder, since this package may use no platform API. Writing is standard UTF-8 (lone surrogates
+ * become U+FFFD). Reading is lenient: each malformed sequence becomes U+FFFD, as in Java's String constructor.
  */
 const CHUNK = 1024;
 

@@ -14,7 +14,10 @@ export interface DigestLogin {
   readonly password: string;
 }
 
-/** From the host: a real one needs secure nonces, a simulated one seeded nonces, and the client has no dependencies. */
+/**
+ * Supplied by the caller: a real server needs secure nonces, a simulated one seeded nonces, and the client bundles no
+ * MD5.
+ */
 export interface DigestTools {
   readonly md5: (bytes: Uint8Array) => Uint8Array;
   readonly nonce: () => string;

@@ -79,28 +79,28 @@ export interface Notification {
   readonly report?: MemberReport;
 }
 
-/** Vivarium's addition after the configuration, where Java stops reading. It is current as of sending. */
+/** Vivarium appends this description of the sender to each notification, where Java has stopped reading. */
 export interface MemberReport {
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** The voters that the sender knows to have adopted an epoch, ever. */
+  /** The voters that the sender knows to have had data. If one of them is now empty, it has lost its disk. */
   readonly joined: readonly number[];
-  /** Absent from the reports of release ecc76f8. */
+  /** Absent from the reports of an earlier Vivarium release (ecc76f8). */
   readonly standing?: Standing;
 }
 
 /** The state of the sender's own data. Its vote may describe another server's. */
 export interface Standing {
-  /** Its data is damaged or missing. Then `lastZxid` is the last zxid that could be salvaged. */
+  /** Its data is damaged or missing. Then `lastZxid` is the last zxid that it can still read. */
   readonly lacksHistory: boolean;
   readonly lastZxid: Zxid;
   /** Its files are intact, but their history has diverged from a leader's. */
   readonly isOther: boolean;
-  /** It has `recoverFromBestCopy`. */
+  /** It is configured to go on from the best remaining copy if a quorum loses data (`recoverFromBestCopy`). */
   readonly recoversUnattended: boolean;
-  /** Its operator accepts a loss if the best copy goes at least this far; -1 if not. See server/accepted-loss.ts. */
+  /** Its operator accepts a loss of data if the best remaining copy reaches this zxid. -1 otherwise. */
   readonly acceptsLossAfter: Zxid;
-  /** The random id of the epoch in which it serves (storage/lineage.ts). 0 if it does not serve, or has no txn. */
+  /** A random id that the leader of its epoch chose, to tell histories apart. 0 if it does not serve, or has no txn. */
   readonly servedSpanId: number;
 }
 

@@ -5,7 +5,7 @@
 const SLASH = 0x2f;
 const DOT = 0x2e;
 
-/** What is wrong with `path`, or undefined. */
+/** Returns the rule that `path` breaks, or undefined if it is valid. */
 export function pathFault(path: string): string | undefined {
   if (typeof path !== "string") return "a path is a string";
   if (path.length === 0) return "a path has at least one character";

@@ -35,7 +35,7 @@ export const PacketType = {
   ackEpoch: 18,
   informAndActivate: 19,
   // Vivarium's extensions, sent only to servers that have announced support.
-  /** A follower asks to lead the next epoch, for a restore. */
+  /** A follower asks to lead the next epoch, in order to restore a backup. */
   requestLead: 101,
   /** The leader refuses that request. The data is the reason, as text. */
   refuseLead: 102,
@@ -255,7 +255,7 @@ export interface LearnerInfo {
   readonly isVivarium: boolean;
   /** It accepts Vivarium's extension packets, and a PING at any time. Absent means no. */
   readonly takesExtensions?: boolean;
-  /** It also accepts SNAPEND, and the leader's lineage (storage/lineage.ts) as the data of DIFF, TRUNC and SNAP. */
+  /** It also accepts SNAPEND, and DIFF, TRUNC and SNAP whose data lists a random id for each epoch (the "lineage"). */
   readonly takesLineage?: boolean;
 }
 
@@ -292,7 +292,7 @@ function isCount(value: number): boolean {
   return value >= 0 && Number.isSafeInteger(value);
 }
 
-/** LEADERINFO's data, ACKEPOCH's: one int. Undefined: it is not there. */
+/** The int in the data of LEADERINFO or ACKEPOCH, or undefined if it is missing. */
 export function readIntData(data: Uint8Array | null): number | undefined {
   if (data === null || data.length < 4) return undefined;
   return new Reader(data).int();
@@ -303,7 +303,7 @@ export function writeLeaderInfo(w: Writer, zxid: Zxid, takesExtensions: boolean 
   writeIntPacket(w, PacketType.leaderInfo, zxid, PROTOCOL_VERSION, ...(takesExtensions ? [EXTENSIONS] : []));
 }
 
-/** Of LEADERINFO's data: see {@link LearnerInfo.takesExtensions}. */
+/** Whether LEADERINFO's data announces the extension packets. */
 export function leaderTakesExtensions(data: Uint8Array | null): boolean {
   return data !== null && data.length >= 8 && new Reader(data, 4).int() >= EXTENSIONS;
 }

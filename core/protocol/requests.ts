@@ -51,7 +51,7 @@ export function writeCreateRequest(w: Writer, request: CreateRequest): void {
 }
 
 export interface CreateTtlRequest extends CreateRequest {
-  /** Beyond ±2^53 inexact, and far outside what is allowed (txns.ts: TTL_MAX). */
+  /** Inexact beyond ±2^53, which is far above the largest allowed TTL. */
   readonly ttl: Millis;
 }
 

@@ -27,12 +27,14 @@ export const ABANDONED: SaslResult = { ok: false, reason: "the connection was cl
 export const EMPTY_TOKEN: Uint8Array = new Uint8Array(0);
 /** The largest Kerberos ticket that Active Directory issues. */
 export const SASL_TOKEN_MAX = 65_536;
-/** Yielded in place of a token while a step runs outside the actor. Compared by identity, and never sent. */
+/**
+ * Yielded in place of a token while a step runs in the background, as for Kerberos. Compared by identity; never sent.
+ */
 export const STEP_PENDING: Uint8Array = new Uint8Array(0);
 
 const POLL_INTERVAL_MAX: Millis = 50;
 
-/** Runs an exchange for an actor, and polls a pending step from the actor's deadline. */
+/** Runs an exchange from event handlers, which cannot block: a pending step is polled with a timer. */
 export class SaslDriver {
   /** When to call {@link step} again without a token. Infinity unless a step is pending. */
   pollAt: Millis = Infinity;

@@ -22,8 +22,7 @@ interface Payload {
   /** A view into the encoded txn; null data stays null. */
   readonly data: Uint8Array | null;
   /**
-   * CRC-32 state over path and data (tree/digest.ts), carried from prepare so that the payload is summed once. Never
-   * written.
+   * The CRC-32 state over path and data, cached for the tree digest so that the data is summed once. Never serialized.
    */
   readonly digestPrefix?: number;
 }

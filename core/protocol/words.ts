@@ -39,5 +39,5 @@ export function wordOf(firstFourBytes: number): Word | undefined {
   return WORDS.get(firstFourBytes);
 }
 
-/** After `srvr`, it asks a member without a leader why it waits. The plain word has to answer as Apache's does. */
+/** Vivarium's extension: `srvr why` asks a server why it has no leader. Plain `srvr` answers as Apache's does. */
 export const ASK_WHY = " why";

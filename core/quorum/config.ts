@@ -172,14 +172,13 @@ function withDefaults(weights: ReadonlyMap<number, number>, voters: readonly num
   return complete;
 }
 
-/** As after `server.N=`. */
+/** The text after `server.N=`. */
 function memberText(member: Member): string {
   const places = member.quorumAddresses.map((address, i) => `${address}:${portOf(member.electionAddresses[i]!)}`);
   const client = member.clientAddress === undefined ? "" : `;${member.clientAddress}`;
   return `${places.join("|")}:${member.role}${client}`;
 }
 
-/** What follows the last colon. */
 export function portOf(address: Address): number {
   return Number(address.slice(address.lastIndexOf(":") + 1));
 }

@@ -42,12 +42,12 @@ export class QuorumView {
     return this.#configs;
   }
 
-  /** In either configuration. */
+  /** Whether `id` is a voter in either configuration. */
   isVoter(id: number): boolean {
     return this.current.isVoter(id) || this.lastSeen.isVoter(id);
   }
 
-  /** In either configuration. */
+  /** Whether `id` is a member of either configuration. */
   has(id: number): boolean {
     return this.current.has(id) || this.lastSeen.has(id);
   }
@@ -57,24 +57,23 @@ export class QuorumView {
     return this.voters().every((id) => id === this.myId);
   }
 
-  /** Of both configurations, ascending. */
+  /** The voters of both configurations, ascending. */
   voters(): number[] {
     if (this.current === this.lastSeen) return [...this.current.voters];
     return [...new Set([...this.current.voters, ...this.lastSeen.voters])].sort((a, b) => a - b);
   }
 
-  /** Of both configurations, including observers, ascending. */
+  /** The members of both configurations, including observers, ascending. */
   members(): number[] {
     if (this.current === this.lastSeen) return [...this.current.members.keys()];
     return [...new Set([...this.current.members.keys(), ...this.lastSeen.members.keys()])].sort((a, b) => a - b);
   }
 
-  /** The larger one: 0 only where no configuration lets `id` lead. */
+  /** The larger of the two weights. It is 0 only if no configuration lets `id` lead. */
   weightOf(id: number): number {
     return Math.max(this.current.weightOf(id), this.lastSeen.weightOf(id));
   }
 
-  /** The first of {@link electionAddressesOf}. */
   electionAddressOf(id: number): Address | undefined {
     return this.electionAddressesOf(id)[0];
   }
@@ -88,7 +87,7 @@ export class QuorumView {
     return (this.current.members.get(id) ?? this.lastSeen.members.get(id))?.quorumAddresses ?? NOWHERE;
   }
 
-  /** Of both configurations while one is pending. */
+  /** While a configuration is pending, `ids` must contain a quorum of both. */
   containsQuorum(ids: ReadonlySet<number> | readonly number[]): boolean {
     return this.current.containsQuorum(ids) && (!this.pending || this.lastSeen.containsQuorum(ids));
   }

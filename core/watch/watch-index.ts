@@ -17,7 +17,7 @@ export interface Watcher {
   watchFired(type: number, path: string, zxid: Zxid): void;
 }
 
-/** Modes are independent of each other: one pair may have all three (3.9; 3.8 kept the last one only). */
+/** Bit flags: one pair may have all three modes, as in ZooKeeper 3.9. Version 3.8 kept only the last one set. */
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
 const ANY_MODE = 7;
 
@@ -120,7 +120,7 @@ export class WatchIndex {
     return this.ofWatcher(record)?.get(path)?.modes ?? 0;
   }
 
-  /** Takes `modes` off one pair; the pair goes with its last mode. Says whether any of them was set. */
+  /** Removes `modes` from one pair, and the pair with its last mode. Returns whether any of them was set. */
   remove(record: WatcherRecord, path: string, modes: number = ANY_MODE): boolean {
     const watch = this.ofWatcher(record)?.get(path);
     if (watch === undefined || (watch.modes & modes) === 0) return false;

@@ -143,7 +143,7 @@ export class WatchTable {
     for (let i = 0; i < max && this.hasLeftovers; i++) if (this.#leftovers.peek()!.next().done) this.#leftovers.shift();
   }
 
-  /** `acl` and `parentAcl`: the lists of the new node and of its parent. */
+  /** `acl` and `parentAcl` are the ACL ids of the new node and of its parent. */
   onCreated(path: string, zxid: Zxid, acl: number, parentAcl: number): void {
     if (this.#data.size !== 0) this.#fireData(EventType.nodeCreated, path, zxid, acl);
     if (this.#child.size !== 0) this.#fireChildrenChanged(path, zxid, parentAcl);
@@ -153,7 +153,7 @@ export class WatchTable {
     if (this.#data.size !== 0) this.#fireData(EventType.nodeDataChanged, path, zxid, acl);
   }
 
-  /** `acl` is the list the node last had. */
+  /** `acl` is the id of the node's last ACL. */
   onDeleted(path: string, zxid: Zxid, acl: number, parentAcl: number): void {
     if (this.#data.size !== 0) this.#fireData(EventType.nodeDeleted, path, zxid, acl);
     else this.#delivery.next();
@@ -167,7 +167,7 @@ export class WatchTable {
   get count(): number {
     return this.#data.size + this.#child.size;
   }
-  /** The data table's figures: all that wchs counts. */
+  /** The number of data watches. `wchs` counts no others. */
   get dataWatches(): number {
     return this.#data.size;
   }
@@ -284,7 +284,7 @@ function* first<T>(count: number, items: Iterable<T>): Generator<T> {
 /** The event being delivered. One object, reused, so that firing allocates nothing. */
 class Delivery implements Notifier {
   readonly #check: ReadCheck;
-  /** Counts changes: NodeDeleted in both tables is one. */
+  /** Numbers the events, so that a watcher gets each once. A NodeDeleted for both tables is one event. */
   #event = 0;
   #type = 0;
   #path = "";
