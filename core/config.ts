@@ -238,7 +238,7 @@ export interface ServerDescription {
   /** Failed TLS handshakes of clients, for `mntr`. */
   readonly failedHandshakes?: () => number;
   readonly pendingHandshakes?: () => number;
-  /** Of the whole process, for `mntr`: lines that standard output did not take, and connections without a descriptor. */
+  /** Process-wide counts for `mntr`: output lines that were dropped, and connections refused to save descriptors. */
   readonly droppedLines?: (kind: "log" | "audit") => number;
   readonly refusedForDescriptors?: () => number;
   /** Whether the machine went down under a running server, and no recovery has finished since. */

@@ -1,6 +1,4 @@
-/**
- * An assertion failed, which is a bug in Vivarium. Assertions are on in production; the host treats this as a crash.
- */
+/** A failed assertion, which is a bug in Vivarium. Assertions are on in production, and crash the server. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }

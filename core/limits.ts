@@ -1,7 +1,6 @@
 /**
  * The server's limits, and what happens when each is reached. Sizes are bytes and times are milliseconds. A turn is one
- * iteration of the event loop. The host is the runtime that does the I/O. A backlog is output that waits for a slow
- * client.
+ * iteration of the event loop. The host is the runtime that does the I/O. A backlog is a slow client's unsent output.
  */
 import { invariant } from "./invariant.ts";
 

@@ -12,7 +12,11 @@ export interface MutantRow {
   readonly what: string;
   /** Apache's issue numbers, if ZooKeeper once had this bug. */
   readonly history?: string;
-  /** The ids of the invariants that it violates first. */
+  /**
+   * The invariants that it violates first, by their ids in sim/checkers/invariants.ts. The letter gives the area: I and
+   * A the order of Zab's broadcast, Q quorums, D durability and agreement, R repair of damaged servers, H diverged
+   * histories, E session expiry, S serving dead sessions, C client consistency, W watches, L liveness.
+   */
   readonly breaks: string;
 }
 

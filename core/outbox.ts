@@ -116,14 +116,12 @@ export class Outbox implements Context {
     if (halt !== undefined) sink.halt(halt.code, halt.reason);
   }
 
-  /** Closes the event and forgets its effects. */
   discard(): void {
     invariant(this.#inEvent, "only an open event is discarded");
     this.#inEvent = false;
     this.#reset();
   }
 
-  /** The open event has asked for nothing so far. */
   get isEmpty(): boolean {
     return this.#count === 0;
   }

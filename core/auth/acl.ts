@@ -5,9 +5,7 @@ import { OPEN_ACL_UNSAFE, Perms } from "../protocol/data.ts";
 import { SUPER_SCHEME } from "./providers.ts";
 import type { AuthProviders } from "./providers.ts";
 
-/**
- * More entries than a packet of the default size can hold. Expanding `auth` entries could otherwise produce far more.
- */
+/** More entries than a packet of the default size can hold. It bounds the expansion of `auth` entries. */
 const ENTRIES_MAX = 100_000;
 
 /** The result of a check with more comparisons than this is cached for each connection. */

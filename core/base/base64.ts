@@ -1,7 +1,6 @@
 /** Base64 encoding. It is written out because this package may not use platform APIs such as `Buffer` or `btoa`. */
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/** The standard alphabet, with padding. */
 export function base64(bytes: Uint8Array): string {
   let text = "";
   for (let i = 0; i < bytes.length; i += 3) {

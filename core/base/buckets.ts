@@ -67,7 +67,6 @@ export class Buckets<K> {
     return this.#earliest + this.#offset;
   }
 
-  /** Moves every deadline. */
   postpone(by: Millis): void {
     this.#offset += by;
   }

@@ -33,7 +33,6 @@ export class Deque<T> {
     return item;
   }
 
-  /** The oldest item, left where it is. */
   peek(): T | undefined {
     return this.#length === 0 ? undefined : this.#ring[this.#head];
   }

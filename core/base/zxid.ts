@@ -22,7 +22,6 @@ export function counterOf(zxid: Zxid): number {
   // `%` of doubles takes several times as long.
   return zxid - Math.trunc(zxid / COUNTER_RANGE) * COUNTER_RANGE;
 }
-/** The zxid that follows within the same epoch. */
 export function nextZxid(zxid: Zxid): Zxid {
   return (zxid + 1) as Zxid;
 }

@@ -11,9 +11,7 @@ import type { Operation } from "./operations.ts";
 
 /** Receives the outcome of a {@link Client} call. Its methods must not throw or call the client. */
 export interface Completion<T> {
-  /** The call succeeded. */
   resolve(value: T): void;
-  /** The call failed. */
   reject(error: ZooKeeperError): void;
   /** True if the caller has aborted: an unsent request is dropped, and no watch is registered. */
   withdrawn?(): boolean;

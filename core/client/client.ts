@@ -45,7 +45,6 @@ export interface ClientSink {
   watchFired(listener: WatchListener, event: WatchEvent): void;
 }
 
-/** The state of the connection. */
 type ConnectionState =
   | { readonly kind: "new" }
   | { readonly kind: "waiting"; readonly until: Millis }
@@ -90,7 +89,6 @@ export class Client implements Actor {
   /** The deadline for the first connection. Infinity once there has been one. */
   #giveUpAt: Millis = Infinity;
   #everConnected = false;
-  /** Why the last attempt or connection failed. */
   #lastFailure: string | undefined;
   #closing: Completion<void>[] | undefined;
   #closeBy: Millis = Infinity;
@@ -114,7 +112,6 @@ export class Client implements Actor {
     this.#lastZxid = config.lastZxidSeen;
   }
 
-  /** The current connection state. */
   get state(): ClientState {
     return this.#state;
   }
@@ -138,7 +135,6 @@ export class Client implements Actor {
   get addedCredentials(): Credentials[] {
     return this.#credentials.added();
   }
-  /** The server connected to. */
   get server(): Address | undefined {
     return this.#role.kind === "connected" ? this.#role.server : undefined;
   }
@@ -178,7 +174,8 @@ export class Client implements Actor {
     this.#hosts.replace(servers);
     this.#times.setServerCount(servers.length);
     const role = this.#role;
-    if ("server" in role && !servers.includes(role.server)) this.#onConnectionLost(cx, "the server was removed from the list");
+    if ("server" in role && !servers.includes(role.server))
+      this.#onConnectionLost(cx, "the server was removed from the list");
     completion.resolve();
   }
 
@@ -371,9 +368,7 @@ export class Client implements Actor {
     this.#onSessionReady(cx, role, login.readOnly);
   }
 
-  /**
-   * Credentials are sent first, since watches and requests need them. Watches precede requests, so no event is late.
-   */
+  /** Sends credentials first, since watches and requests need them. Watches precede requests, so no event is late. */
   #onSessionReady(cx: Context, { conn, server }: Connection, readOnly: boolean): void {
     this.#role = { kind: "connected", conn, server };
     const again = this.#everConnected;
@@ -456,10 +451,7 @@ export class Client implements Actor {
     }
   }
 
-  /**
-   * Sets a path's watches again, because a 3.8 server lets one watch replace another. On 3.9 this is a needless
-   * request.
-   */
+  /** Sets a path's watches again, since a 3.8 server lets one watch replace another. On 3.9 it is needless. */
   #setAgain(cx: Context, serverPath: string, batches: readonly SetWatchesBatch[]): void {
     const seen = this.#lastZxid;
     const reject = (): void => this.#renewals.settled();

@@ -19,7 +19,6 @@ export interface Followed<T> {
   readonly clientState: () => ClientState;
   /** Removes the watch. */
   readonly forget: (watch: WatchListener) => void;
-  /** The application's signal. */
   readonly signal: AbortSignalLike | undefined;
   /** Calls `f` when the signal aborts. Returns a function that unsubscribes. */
   readonly onAbort: (f: () => void) => () => void;

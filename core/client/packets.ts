@@ -14,7 +14,6 @@ export const PASSWORD_NONE: Uint8Array = new Uint8Array(16);
 export const PING: Uint8Array = pingPacket();
 /** The size of the length prefix, which does not count itself. */
 export const LENGTH_BYTES = 4;
-/** Where a request has its xid. */
 const XID_AT = LENGTH_BYTES;
 
 export class PacketWriter {
@@ -50,9 +49,7 @@ export class PacketWriter {
     return this.#end();
   }
 
-  /**
-   * The xid is filled in later by {@link number}. `covered`: set no watch, since a persistent watch reports the same.
-   */
+  /** {@link number} fills in the xid later. `covered`: set no watch, since a persistent watch reports the same. */
   request(operation: Operation<unknown>, root: Chroot, covered: boolean = false): Writer {
     const w = this.#begin();
     writeRequestHeader(w, 0, operation.type);

@@ -17,9 +17,7 @@ interface Renewal {
 
 export class Renewals {
   readonly #inFlight: Renewal[] = [];
-  /**
-   * From 3.9 on, only the events caused by SetWatches lack a zxid. On older servers a duplicate cannot be recognized.
-   */
+  /** From 3.9 on, only events caused by SetWatches lack a zxid. On older servers a duplicate cannot be recognized. */
   #serverSendsZxids = false;
 
   /** There is a new connection. */

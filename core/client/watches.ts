@@ -30,9 +30,7 @@ export interface RemovalPlan {
   readonly kinds: readonly WatchKind[];
   /** The types of the RemoveWatches requests to send. Often none, because other listeners remain. */
   readonly serverTypes: readonly number[];
-  /**
-   * The kinds to set again on the server, because their one-shot watches relied on a persistent one that is removed.
-   */
+  /** The kinds to set again on the server: their one-shot watches relied on a persistent one that is removed. */
   readonly toSetAgain: readonly WatchKind[];
 }
 
@@ -117,7 +115,7 @@ export class WatchRegistry {
   covers(kind: WatchKind, path: string, leaving: readonly WatchKind[] = []): boolean {
     const { persistent, persistentRecursive } = this.#lists;
     if (kind === "persistent" || kind === "persistentRecursive") return false;
-    // Of two modes on one path 3.8 keeps the recursive one, which gets no child events.
+    // If a path has both persistent modes, 3.8 keeps the recursive one, which gets no child events.
     const staysPersistent = persistent.has(path) && !leaving.includes("persistent");
     if (kind === "child") return staysPersistent && !persistentRecursive.has(path);
     return staysPersistent || (persistentRecursive.has(path) && !leaving.includes("persistentRecursive"));
@@ -128,7 +126,6 @@ export class WatchRegistry {
     return this.#listenersOf(["persistent", "persistentRecursive"], path);
   }
 
-  /** Empties the registry. */
   takeAll(): Iterable<WatchListener> {
     const all = this.#listenersOf(KINDS);
     for (const kind of KINDS) this.#lists[kind].clear();

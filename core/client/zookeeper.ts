@@ -1,6 +1,4 @@
-/**
- * The promise API over the client's actor, on any host (Java: ZooKeeper). With following.ts, the only promises in core.
- */
+/** The promise API over the client's state machine in client.ts, for any transport (Java: ZooKeeper). */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Actor, Address, Context, Millis } from "../actor.ts";
 import type { Acl, Stat } from "../protocol/data.ts";

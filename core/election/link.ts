@@ -8,9 +8,7 @@ import { ELECTION_FRAME_MAX } from "../protocol/election-messages.ts";
 
 /** For the greeting on an accepted connection. Java waits `tickTime * syncLimit`, and blocks its listener meanwhile. */
 export const GREETING_TIMEOUT: Millis = 3000;
-/**
- * A server with a larger id gets this long to connect back after a greeting. A newer link than this is not replaced.
- */
+/** A server with a larger id gets this long to connect back after a greeting. A younger link is not replaced. */
 export const CALLBACK_WAIT: Millis = 1000;
 /** The delay between attempts to connect to one peer doubles from the first of these up to the second. */
 export const RETRY_MIN: Millis = 100;

@@ -253,9 +253,7 @@ export class Links {
     this.#listener.onReachabilityChanged(cx);
   }
 
-  /**
-   * Doubles the retry pause. True when it first reaches its maximum: an earlier warning would come at every startup.
-   */
+  /** Doubles the retry pause. True when it reaches its maximum: an earlier warning would come at every startup. */
   #lengthenPause(peer: RemotePeer): boolean {
     const before = peer.retryPause;
     peer.retryPause = Math.min(Math.max(before * 2, RETRY_MIN), RETRY_MAX);

@@ -1,4 +1,7 @@
-/** Votes, and the pure predicates on them (Java: Vote, and the predicates of FastLeaderElection). */
+/**
+ * Votes, and the pure predicates on them (Java: Vote, and the predicates of FastLeaderElection). `bugs` switches on
+ * deliberate bugs, for tests.
+ */
 import type { Zxid } from "../base/zxid.ts";
 import type { Bugs } from "../mutants.ts";
 import { NO_BUGS } from "../mutants.ts";
@@ -16,7 +19,6 @@ export interface Vote {
   readonly peerEpoch: number;
 }
 
-/** A vote with the state of its sender. */
 export interface CastVote extends Vote {
   readonly state: PeerState;
   /** Java's version 0: the notification had the old format, or the vote is stored without its version. */

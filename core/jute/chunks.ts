@@ -57,7 +57,6 @@ export class ChunkBuffer {
     return (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!;
   }
 
-  /** Unread bytes as they are. */
   unread(): Uint8Array {
     return this.bytes.subarray(this.at, this.limit);
   }

@@ -29,7 +29,6 @@ export class Reader {
     this.lengthMax = lengthMax;
   }
 
-  /** Points the same reader at other bytes. */
   reset(bytes: Uint8Array, start: number, end: number): this {
     this.bytes = bytes;
     this.offset = start;

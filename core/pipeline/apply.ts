@@ -1,6 +1,7 @@
 /**
  * Applies committed txns to the tree and writes their replies (Java: FinalRequestProcessor). A txn's watch events are
- * written before its reply, because the tree triggers them while it changes.
+ * written before its reply, because the tree triggers them while it changes. `cx.facts` takes events for logs and test
+ * checkers.
  */
 import type { Context } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

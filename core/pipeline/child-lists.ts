@@ -4,10 +4,7 @@ import type { Writer } from "../jute/writer.ts";
 import { CHILD_LISTS_BYTES } from "../limits.ts";
 import type { DataTree, NodeRef } from "../tree/data-tree.ts";
 
-/**
- * Valid while the node's czxid, pzxid and child count match. The count is needed because creates no longer change pzxid
- * once cversion has wrapped.
- */
+/** Valid while all three fields match the node. `count` is needed because pzxid stalls once cversion wraps. */
 interface ChildList {
   readonly czxid: Zxid;
   readonly pzxid: Zxid;

@@ -21,8 +21,7 @@ interface Siblings {
  *
  * Java lists all paths, and learners reject the txn if it exceeds jute.maxbuffer. But every server also deletes the
  * ephemerals that the txn does not list (Java: DataTree.killSession). The list only serves to update a parent's stat on
- * replay, if a fuzzy snapshot has the old stat but lacks the children. So if not all fit, one child per parent is
- * listed.
+ * replay, if a fuzzy snapshot has the old stat but lacks the children. So one child per parent suffices.
  */
 export function deleteEphemerals(
   tree: DataTree,

@@ -1,7 +1,7 @@
 /**
  * Turns write requests into txns (Java: PrepRequestProcessor). Each is validated against the tree plus the pending
  * changes, gets a zxid, and is encoded for the log. An invalid write takes a zxid too, and becomes an error txn. The
- * checks run in Java's order, so that the same error is reported.
+ * checks run in Java's order, so that the same error is reported. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -50,7 +50,6 @@ export interface TxnSink {
   logTxn(cx: Context, request: Request, payload: Uint8Array, length: number): void;
 }
 
-/** Fields of a create of any kind, decoded. */
 export interface CreateFields {
   /** create, create2, createContainer or createTTL. */
   readonly type: number;
@@ -69,7 +68,6 @@ export class PrepareStage {
   readonly #quotaLog = new QuotaLog();
   readonly #changes: ChangeRecorder;
   readonly pending: PendingChanges;
-  /** The last zxid given. */
   lastZxid: Zxid;
 
   /** Shared by the sub-operations of the current request. */

@@ -59,7 +59,6 @@ export class Replies {
     return size;
   }
 
-  /** Bytes that are buffered and not yet sent. */
   get size(): number {
     return this.#w.length;
   }

@@ -10,7 +10,6 @@ import type { Request } from "./request.ts";
 import type { ServerState } from "./state.ts";
 
 export interface ThrottleSink {
-  /** The request enters the pipeline. */
   admit(cx: Context, request: Request): void;
   /** The request is stale and is dropped. Its connection is closed, so that no later request overtakes it. */
   dropStale(cx: Context, request: Request): void;

@@ -14,10 +14,7 @@ export interface DigestLogin {
   readonly password: string;
 }
 
-/**
- * Supplied by the caller: a real server needs secure nonces, a simulated one seeded nonces, and the client bundles no
- * MD5.
- */
+/** From the caller: real nonces must be secure, simulated ones seeded, and the client has no dependencies. */
 export interface DigestTools {
   readonly md5: (bytes: Uint8Array) => Uint8Array;
   readonly nonce: () => string;

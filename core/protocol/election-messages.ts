@@ -10,7 +10,6 @@ import { Reader } from "../jute/reader.ts";
 import { decodeUtf8, utf8Length } from "../jute/utf8.ts";
 import type { Writer } from "../jute/writer.ts";
 
-/** A peer's state on this wire. */
 export const PeerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
 export type PeerState = (typeof PeerState)[keyof typeof PeerState];
 

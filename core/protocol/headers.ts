@@ -86,7 +86,6 @@ export interface ConnectResponse {
   readonly sessionId: SessionId;
   /** A view into the packet. */
   readonly passwd: Uint8Array | null;
-  /** The server is a read-only one. */
   readonly readOnly: boolean;
   readonly hasReadOnly: boolean;
 }

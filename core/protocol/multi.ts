@@ -43,7 +43,6 @@ export function writeMultiEnd(w: Writer): void {
 }
 
 type CreateOpType = typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer;
-/** A sub-request of multi. */
 export type MultiOp =
   | { readonly type: CreateOpType; readonly request: CreateRequest }
   | { readonly type: typeof OpCode.createTTL; readonly request: CreateTtlRequest }
@@ -57,10 +56,7 @@ export interface MultiReadOp {
   readonly request: PathWatchRequest;
 }
 
-/**
- * Fails the reader and returns undefined if the multi is truncated or has an op that is not allowed, such as a read. An
- * empty multi is valid.
- */
+/** Fails the reader and returns undefined if the multi is truncated or has a forbidden op. It may be empty. */
 export function readMultiRequest(r: Reader): MultiOp[] | undefined {
   return readUntilDone(r, readMultiOp);
 }

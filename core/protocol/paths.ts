@@ -1,7 +1,4 @@
-/**
- * Validates node paths, for servers and clients (Java: PathUtils.validatePath). It compares UTF-16 code units, and
- * normalizes nothing.
- */
+/** Validates node paths by their UTF-16 code units, without normalizing them (Java: PathUtils.validatePath). */
 const SLASH = 0x2f;
 const DOT = 0x2e;
 

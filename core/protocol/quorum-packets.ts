@@ -41,9 +41,7 @@ export const PacketType = {
   refuseLead: 102,
   /** The leader's last packet. The zxid field is the id of the next leader. */
   handOver: 103,
-  /**
-   * Follows the snapshot of a SNAP that has data: the last zxid that the fuzzy snapshot may reflect, and its digest.
-   */
+  /** Follows the snapshot of a SNAP with data: the last zxid that the fuzzy snapshot may reflect, and its digest. */
   snapEnd: 104,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];

@@ -27,9 +27,7 @@ export const ABANDONED: SaslResult = { ok: false, reason: "the connection was cl
 export const EMPTY_TOKEN: Uint8Array = new Uint8Array(0);
 /** The largest Kerberos ticket that Active Directory issues. */
 export const SASL_TOKEN_MAX = 65_536;
-/**
- * Yielded in place of a token while a step runs in the background, as for Kerberos. Compared by identity; never sent.
- */
+/** Yielded in place of a token while a step runs in the background (Kerberos). Compared by identity; never sent. */
 export const STEP_PENDING: Uint8Array = new Uint8Array(0);
 
 const POLL_INTERVAL_MAX: Millis = 50;

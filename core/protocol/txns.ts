@@ -21,9 +21,7 @@ interface Payload {
   readonly path: string;
   /** A view into the encoded txn; null data stays null. */
   readonly data: Uint8Array | null;
-  /**
-   * The CRC-32 state over path and data, cached for the tree digest so that the data is summed once. Never serialized.
-   */
+  /** The CRC-32 of path and data, cached for the tree digest so that the data is summed once. Never serialized. */
   readonly digestPrefix?: number;
 }
 export interface CreateTxn extends Payload {

@@ -15,7 +15,6 @@ export class AckSet {
     this.#configs = configs;
   }
 
-  /** Does every configuration have its quorum? */
   get complete(): boolean {
     return this.#complete;
   }

@@ -43,7 +43,6 @@ export class QuorumConfig {
 
   readonly #voterSet: ReadonlySet<number>;
   readonly #groupOf = new Map<number, number>();
-  /** Total weight of each group that has any. */
   readonly #groupWeights = new Map<number, number>();
   #text: string | undefined;
 
@@ -99,9 +98,7 @@ export class QuorumConfig {
     return this.groups.size > 0;
   }
 
-  /**
-   * A server of weight 0 is never elected. Without groups it is 1, even for non-members (Java: QuorumMaj.getWeight).
-   */
+  /** A server of weight 0 is never elected. Without groups every id weighs 1 (Java: QuorumMaj.getWeight). */
   weightOf(id: number): number {
     return this.isHierarchical ? (this.weights.get(id) ?? 0) : 1;
   }

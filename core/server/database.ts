@@ -1,6 +1,7 @@
 /**
  * The data that a member keeps across roles: tree, sessions, log and the last committed txns (Java: ZKDatabase,
- * ZOOKEEPER-2678). Between roles it equals the log on disk, so a vote never understates the log.
+ * ZOOKEEPER-2678). Between roles it equals the log on disk, so a vote never understates the log. `bugs` switches on
+ * deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -54,10 +55,7 @@ export class Database {
     this.sessions.replaceAll(recovered.sessions, cx.now);
   }
 
-  /**
-   * Applies a txn that was logged but not committed when the role ended, so that memory matches the log
-   * (ZOOKEEPER-2845, 4712).
-   */
+  /** Applies a txn left uncommitted by the last role, so that memory matches the log (ZOOKEEPER-2845, 4712). */
   fastForward(cx: Context, proposal: Proposal): void {
     const { request, payload } = proposal;
     const txn = request.txn!;

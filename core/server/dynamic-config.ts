@@ -21,7 +21,6 @@ import { replaceFile } from "../storage/small-file.ts";
 import { editStaticConfig, namesDynamicFile } from "./static-config.ts";
 
 const DIRECTORY = "conf" as DirectoryName;
-/** The most that is read of a static file. */
 const STATIC_FILE_MAX: number = 1024 * 1024;
 
 interface Job {
@@ -54,7 +53,6 @@ export class DynamicConfigFiles {
     if (this.#configFile !== undefined) yield* io.outcome(io.cx.syncDirectory(DIRECTORY));
   }
 
-  /** No write is in progress. */
   get idle(): boolean {
     return this.#job === undefined;
   }

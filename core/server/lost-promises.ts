@@ -29,10 +29,7 @@ export class LostPromises {
     if (now >= this.settledAt && report?.currentEpoch !== 0) this.#witnesses.add(from);
   }
 
-  /**
-   * Whether {@link epoch} is at least any lost promise that matters: all voters, or a witness in every quorum,
-   * answered.
-   */
+  /** Whether {@link epoch} covers every lost promise: all voters have answered, or a witness in every quorum has. */
   get areCovered(): boolean {
     const view = this.#view;
     if (view.voters().every((id) => id === view.myId || this.#heard.has(id))) return true;

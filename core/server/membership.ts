@@ -3,6 +3,7 @@
  * QuorumPeer.setQuorumVerifier, setLastSeenQuorumVerifier, processReconfig). With reconfiguration disabled,
  * configurations from other servers are ignored. Snapshots and logs may be copied from another ensemble, so a
  * configuration found in them is used ("counts") only if this ensemble proposed it (`isOwn`; own-members.ts decides).
+ * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context } from "../actor.ts";
 import type { ServerConfig } from "../config.ts";
@@ -73,8 +74,7 @@ export class Membership {
 
   /**
    * Called when `tree` becomes this server's data, at startup or from its leader. A newer configuration of this
-   * ensemble in the tree is treated as proposed, even if no `.next` file was written and NEWLEADER has not announced it
-   * yet.
+   * ensemble in the tree is treated as proposed, even without a `.next` file or a NEWLEADER that announces it.
    */
   onRecovered(cx: Context, tree: DataTree): void {
     const logged = configIn(tree);

@@ -2,6 +2,7 @@
  * The main loop of an ensemble member (Java: QuorumPeer.run): recover, elect, take a role (lead, follow or observe),
  * serve, settle (finish the role's disk writes), and elect again. No other file changes the phase (peer-phase.ts). A
  * member with lost or damaged data does not vote until it has a leader's snapshot: see `rejoin`, `repair` and `loss`.
+ * `bugs` switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../actor.ts";
 import type { Prng } from "../base/prng.ts";

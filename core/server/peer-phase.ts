@@ -12,9 +12,7 @@ export type Phase =
   | { readonly kind: "read-only"; readonly since: Millis }
   | InRole
   | Settling
-  /**
-   * Both phases delay the next election. An `abstaining` server casts no vote, but follows a leader that others elect.
-   */
+  /** Both delay the next election. An `abstaining` server casts no vote, but follows a leader that others elect. */
   | { readonly kind: "waiting"; readonly until: Millis }
   | { readonly kind: "abstaining"; readonly since: Millis; readonly until: Millis }
   | { readonly kind: "stopped" };

@@ -1,7 +1,8 @@
 /**
  * A member of an ensemble (Java: QuorumPeer). This class routes each event to its owner, and is the interface that the
  * roles (leader and learner, in zab/), the election and the client port call. Most methods only delegate, and are
- * documented in those interfaces. peer-lifecycle.ts decides what the member does next.
+ * documented in those interfaces. peer-lifecycle.ts decides what the member does next. `bugs` switches on deliberate
+ * bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis, Port } from "../actor.ts";
 import { Prng } from "../base/prng.ts";

@@ -4,6 +4,7 @@
  * in the ensemble before. Then it needs a repair (a leader's snapshot; repair.ts), and follows no leader until it has
  * rebuilt its acceptedEpoch (its "promises") from the other voters'. A member whose history has diverged from the
  * ensemble's (`isOther`) needs a repair too. The `lineage` reveals that: it gives each epoch's leader a random id.
+ * `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context } from "../actor.ts";
 import { packZxid } from "../base/zxid.ts";
@@ -61,9 +62,7 @@ export class Rejoin {
     this.#promises = new LostPromises(host.view);
   }
 
-  /**
-   * Whether this member has ever taken a leader's epoch. An epoch derived from copied-in ("seeded") data is no proof.
-   */
+  /** Whether this member has ever taken a leader's epoch. One derived from copied-in ("seeded") data is no proof. */
   get hasAdopted(): boolean {
     const { epochs, lineage } = this.#host;
     return epochs.current > 0 && epochs.current !== lineage.seededEpoch;

@@ -1,7 +1,7 @@
 /**
  * The objects that a server builds on its database for one role (one term as leader, follower or observer): the request
  * pipeline's shared state, reads, snapshots, and the expiry of sessions and nodes. An ensemble member makes a new set
- * for each role and after SNAP or TRUNC; a standalone server has one.
+ * for each role and after SNAP or TRUNC; a standalone server has one. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../actor.ts";
 import { checkAcl, NO_IDS } from "../auth/acl.ts";
@@ -83,7 +83,6 @@ export class RoleState {
   }
 }
 
-/** A request's body that is nothing but a path. */
 function bodyOfPath(path: string): Reader {
   const w = new Writer(path.length + 16);
   w.string(path);

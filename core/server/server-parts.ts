@@ -1,4 +1,7 @@
-/** What a standalone server and a member of an ensemble both keep for the life of their process. */
+/**
+ * What a standalone server and a member of an ensemble both keep for the life of their process. `cx.facts` takes events
+ * for logs and test checkers.
+ */
 import type { Context } from "../actor.ts";
 import { AuthProviders } from "../auth/providers.ts";
 import type { Prng } from "../base/prng.ts";

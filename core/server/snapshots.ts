@@ -1,7 +1,7 @@
 /**
  * Takes snapshots and purges old files while requests are served (Java: SyncRequestProcessor's snapshot thread,
  * DatadirCleanupManager). One snapshot at a time: one that comes due meanwhile is skipped. A failed snapshot is logged,
- * and the next one tries again.
+ * and the next one tries again. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../actor.ts";
 import type { Zxid } from "../base/zxid.ts";

@@ -11,9 +11,7 @@ import { RestoreWriter } from "../storage/restore-files.ts";
 import type { RestoreOutcome } from "../zab/restore.ts";
 import type { ServerParts } from "./server-parts.ts";
 
-/**
- * `image` is the backup, and `last` the server's last zxid. The backup gets a later epoch, so that no zxid goes back.
- */
+/** `image` is the backup, and `last` the server's last zxid. The backup gets a later epoch, so zxids only grow. */
 export function restoreAlone(
   cx: Context,
   { config, disk }: ServerParts,

@@ -1,6 +1,4 @@
-/**
- * Explains why a member has no leader, and which command helps. The log, `vivarium status` and the status page show it.
- */
+/** Explains why a member has no leader and which command helps, for the log, `vivarium status` and the web page. */
 import { shellQuote } from "../base/printable.ts";
 import { formatZxid } from "../base/zxid.ts";
 import type { Notification } from "../protocol/election-messages.ts";

@@ -1,7 +1,4 @@
-/**
- * The session part of the four-letter word dump (Java: SessionTrackerImpl.dumpSessions, ExpiryQueue.dump), and the form
- * of date it uses.
- */
+/** The sessions in the four-letter word `dump` (Java: SessionTrackerImpl.dumpSessions, ExpiryQueue.dump). */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
 import { formatSession } from "../base/ids.ts";

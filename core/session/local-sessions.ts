@@ -35,7 +35,6 @@ export class LocalSessions {
   get size(): number {
     return this.#sessions.size;
   }
-  /** The sessions that are not closing. */
   living(): readonly SessionId[] {
     return [...this.#sessions.values()].filter(({ closing }) => !closing).map(({ id }) => id);
   }

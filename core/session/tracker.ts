@@ -112,7 +112,6 @@ export class SessionTracker {
     return id;
   }
 
-  /** A new local session. */
   createLocal(timeout: Millis, now: Millis): SessionId {
     const id = this.#takeId();
     this.local.add(id, timeout, now);
@@ -150,10 +149,7 @@ export class SessionTracker {
     session.committed = true;
   }
 
-  /**
-   * Renews the session until `now + timeout`, rounded up to ticks. `timeout` is the negotiated one. False if the
-   * session is unknown or closing.
-   */
+  /** Renews the session for its negotiated `timeout`, rounded up to ticks. False if it is unknown or closing. */
   touch(id: SessionId, timeout: Millis, now: Millis): boolean {
     const session = this.#sessions.get(id);
     return session !== undefined && this.#renew(session, timeout, now);

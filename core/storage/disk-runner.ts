@@ -27,7 +27,6 @@ export class StorageError extends Error {
   }
 }
 
-/** The handle that the starter of a job keeps. */
 export interface RunningJob {
   /** When a sleeping job wants {@link onDeadline}; otherwise Infinity. */
   readonly wakeAt: Millis;

@@ -4,7 +4,8 @@
  * Each is decimal text without a newline in the snapshot directory, as Java writes it.
  *
  * On disk, accepted >= current >= epoch of the last txn, and neither decreases within one history. A value takes effect
- * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them.
+ * in memory only once it is durable (ZOOKEEPER-2307). The roles decide when to raise them. `bugs` switches on
+ * deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, FileName } from "../actor.ts";
 import { epochOf } from "../base/zxid.ts";
@@ -46,7 +47,6 @@ export class Epochs {
   /** Durable values; 0 until {@link load} has finished. */
   accepted = 0;
   current = 0;
-  /** Why the last write failed. */
   writeFailure = "";
 
   readonly #disk: DiskRunner;
@@ -121,9 +121,7 @@ export class Epochs {
     }
   }
 
-  /**
-   * Lowers the epochs after a diverged history was replaced by one that ends with `last`, from the leader of `epoch`.
-   */
+  /** Lowers the epochs after a diverged history was replaced by one ending with `last`, from `epoch`'s leader. */
   *restart(io: DiskIo, last: Zxid, epoch: number): DiskJob {
     yield* explain(`${this.#name(CURRENT)} cannot be written`, writeSmallFile(io, CURRENT, `${epochOf(last)}`));
     this.current = epochOf(last);

@@ -1,6 +1,7 @@
 /**
  * From snapshots and logs to a tree: the newest snapshot that loads, and every logged txn after it (Java:
- * FileTxnSnapLog.restore). It changes no file. Files are read in chunks, so the tree bounds the memory needed.
+ * FileTxnSnapLog.restore). It changes no file. Files are read in chunks, so the tree bounds the memory needed. `bugs`
+ * switches on deliberate bugs, for tests.
  */
 import type { Millis } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -79,7 +80,6 @@ interface SnapshotSearch {
   loaded: Pick<LoadedSnapshot & SnapshotFile, "tree" | "reader" | "file" | "zxid"> | undefined;
   /** Newer snapshots that look complete and do not load. */
   readonly broken: (SnapshotFile & { readonly error: StorageError })[];
-  /** Newer snapshots that are cut short. */
   readonly incomplete: SnapshotFile[];
 }
 

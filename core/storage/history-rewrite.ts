@@ -72,8 +72,7 @@ export function* resetHistory(io: DiskIo, snapshot: FileName): DiskJob {
 /**
  * Like {@link resetHistory}, but the other files are moved to a subdirectory ("set aside"). `snapshot` is complete
  * under its temporary name, because the old history may have a snapshot of the same zxid. `isRepair`: the server's data
- * was damaged, so the note is not removed, but replaced by one that keeps the server from voting until it has caught
- * up.
+ * was damaged, so the note is replaced by one that keeps the server from voting until it has caught up.
  */
 export function* replaceKeeping(io: DiskIo, config: ServerConfig, snapshot: FileName, isRepair: boolean): DiskJob {
   const when = `${io.cx.wall}`;

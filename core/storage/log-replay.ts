@@ -1,6 +1,7 @@
 /**
  * Replays the transaction logs onto a tree and the session table (Java: FileTxnSnapLog.fastForwardFromEdits,
- * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries.
+ * processTransaction), and detects missing txns. txn-log-reader.ts splits the files into entries. `bugs` switches on
+ * deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../actor.ts";
 import { Deque } from "../base/deque.ts";
@@ -50,20 +51,14 @@ export interface ReplayInput {
   readonly fuzzyUntil: Zxid;
   /** Ascending. */
   readonly logs: readonly LogFile[];
-  /** The digest recorded in the snapshot. */
   readonly digest: SnapshotDigest | undefined;
   /** Any entry is fatal, because there is no snapshot to apply it to. */
   readonly refuseEntries: boolean;
   /** The first entry must directly follow the tree's lastProcessedZxid. */
   readonly followsSnapshot: boolean;
-  /**
-   * Later snapshots that could not be loaded. If the logs skip the zxid of one, txns up to it were only in that
-   * snapshot, and are lost.
-   */
+  /** Later snapshots that could not be loaded. If the logs skip the zxid of one, txns that only it held are lost. */
   readonly mustReach: readonly SnapshotFile[];
-  /**
-   * Later snapshots that are truncated, newest first. Java leaves them in a crash, so only a digest can show a loss.
-   */
+  /** Later snapshots that are truncated, newest first. Java leaves them in a crash, so the next digest decides. */
   readonly incomplete: readonly SnapshotFile[];
   readonly bugs: Bugs;
 }
@@ -81,9 +76,8 @@ export class LogReplay {
   txnsReplayed = 0;
   digestMismatches = 0;
   firstMismatchAt: Zxid = ZXID_ZERO;
-  /** Logs without a single entry. */
   readonly emptyLogs: LogFile[] = [];
-  /** Of the last entry read, even if the snapshot has it. */
+  /** The zxid of the last entry read, even if the snapshot has it. */
   lastLogged: Zxid | undefined;
   /** The end of the newest log, if a power loss left it half written. The caller must cut it off before it logs. */
   tornTail: TornTail | undefined;

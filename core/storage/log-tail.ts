@@ -7,7 +7,8 @@
  * (ZOOKEEPER-3231). Inside an epoch the zxids show a gap. Between epochs, a snapshot whose zxid is in no log shows one.
  *
  * A first pass checks all logs before any txn is returned, because txns before a gap may never have been committed, and
- * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all.
+ * a DIFF cannot turn into a SNAP. The txns after a SNAP need no such pass: this leader has logged them all. `bugs`
+ * switches on deliberate bugs, for tests.
  */
 import { counterOf, epochOf, formatZxid, nextZxid } from "../base/zxid.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -27,9 +28,9 @@ import { TxnLogReader } from "./txn-log-reader.ts";
 export type LogTailConfig = Pick<ServerConfig, "juteMaxBuffer" | "juteMaxBufferExtra" | "description">;
 
 export interface TailSizes {
-  /** Of the logs that would be read, with their padding, as Java counts. */
+  /** The size of the logs that would be read, with their padding, as Java counts. */
   readonly logBytes: number;
-  /** Of the newest snapshot. */
+  /** The size of the newest snapshot. */
   readonly snapshotBytes: number;
 }
 

@@ -48,7 +48,6 @@ export interface Recovered {
   readonly lastZxid: Zxid;
   /** The last txns replayed, at most commitLogCount, oldest first, for learners that need a DIFF. */
   readonly committed: readonly LoggedTxn[];
-  /** The snapshot that was loaded, if any. */
   readonly snapshot: FileName | undefined;
   readonly snapshotLoadTime?: Millis;
   /** The snapshot holds effects of txns up to here. If the logs end earlier, a leader has to send them again. */
@@ -61,7 +60,6 @@ export interface Recovered {
 
 const UNUSABLE = "the data directory cannot be used";
 
-/** The recovery at a server's start. */
 export function* recover(io: DiskIo, config: ServerConfig, bugs: Bugs = NO_BUGS): DiskJob<Recovered> {
   const files = yield* cleanUp(io, config);
   const markers = yield* explain(UNUSABLE, findMarkers(io, files));

@@ -272,7 +272,6 @@ const SEAM_BYTES = 4096;
 
 /** Parses records from pieces that may end anywhere, and keeps a copy of each piece's incomplete rest. */
 export class PieceJoiner {
-  /** How many bytes have been consumed. */
   consumed = 0;
   readonly #parse: (bytes: Uint8Array) => number;
   /** Reused, because a new buffer for each split record would create several times the tree's size in garbage. */

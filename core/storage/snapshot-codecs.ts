@@ -1,7 +1,4 @@
-/**
- * The compression of snapshot files: none, gzip or snappy (Java: SnapStream). The callers compute checksums over the
- * uncompressed bytes.
- */
+/** Compression of snapshots: none, gzip or snappy (Java: SnapStream). Checksums cover the uncompressed bytes. */
 import { Gunzip, Gzip } from "fflate";
 import type { Compression } from "./files.ts";
 import { SNAPPY_MAGIC } from "./formats.ts";

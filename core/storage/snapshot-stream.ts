@@ -70,7 +70,6 @@ export class SnapshotStreamReader {
   get nodeCount(): number {
     return this.#body.nodeCount;
   }
-  /** How long the stream has been so far. */
   get size(): number {
     return this.#joiner.consumed;
   }

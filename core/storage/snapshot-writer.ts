@@ -4,7 +4,7 @@
  * decides when to begin, and how long to pause between slices.
  *
  * The file gets its final name when it is complete and synced, so no crash leaves half a snapshot under that name, even
- * if one of the same zxid is replaced.
+ * if one of the same zxid is replaced. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, DiskOp, FileName, Millis } from "../actor.ts";
 import { adler32 } from "../base/checksums.ts";
@@ -36,9 +36,7 @@ export type SnapshotConfig = Pick<ServerConfig, "snapshotCompression" | "digestE
  */
 const STRETCH_BYTES: number = 4 * 1024 * 1024;
 
-/**
- * For a tree that arrived fuzzy from a leader: the last txn whose effects it may hold, and the digest after that txn.
- */
+/** For a fuzzy tree from a leader: the last txn whose effects it may hold, and the digest after that txn. */
 export type FuzzyEnd = Pick<SnapshotDigest, "zxid" | "high" | "low"> | "unknown";
 
 type Phase = "body" | "closing" | "written";

@@ -103,9 +103,7 @@ export class TxnLogReader {
     this.feed(bytes, endOfFile || bytes.length < this.wantedLength);
   }
 
-  /**
-   * After `damaged`: whether an earlier start took the damage for the log's end, and began `next` with the next zxid.
-   */
+  /** After `damaged`: whether an earlier start took the damage for the log's end, and continued in `next`. */
   isContinuedBy(next: LogFile | undefined): boolean {
     return this.isTorn && next?.zxid === this.lastZxid + 1;
   }

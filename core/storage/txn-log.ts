@@ -3,7 +3,8 @@
  * The pipeline decides when to sync and when to roll.
  *
  * A new file receives its first entry only when everything in the one before it is durable. Java writes both at once; a
- * crash between the two can then leave the later txns without the earlier ones.
+ * crash between the two can then leave the later txns without the earlier ones. `bugs` switches on deliberate bugs, for
+ * tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, DiskOutcome, FileName, Millis } from "../actor.ts";
 import { copyBytes } from "../base/bytes.ts";
@@ -54,9 +55,7 @@ export class TxnLog {
   #durablePosition = 0;
   #padded = 0;
   #nameDurable = true;
-  /**
-   * Marker files record the newest log, so that recovery notices its loss. The one due for {@link #file}, and the last.
-   */
+  /** A marker file names the newest log, so that recovery notices its loss: the next to create, and the last one. */
   #dueMark: FileName | undefined;
   #lastMark: FileName | undefined;
   /** The zxid of the last entry in {@link #file}. */
@@ -82,7 +81,6 @@ export class TxnLog {
   /** Entries and bytes appended since {@link roll}: what snapCount and snapSizeLimit are compared with. */
   txnsSinceRoll = 0;
   bytesSinceRoll = 0;
-  /** How long the last sync took. */
   lastSyncDuration: Millis = 0;
 
   /** `lastZxid` is where recovery ended. Existing files are never appended to. */
@@ -111,11 +109,9 @@ export class TxnLog {
   get unsynced(): boolean {
     return this.#appendedZxid !== this.#syncTarget;
   }
-  /** The message of the last failure. */
   get failure(): string {
     return this.#failure;
   }
-  /** The file that takes entries. */
   get file(): FileName | undefined {
     return this.#file;
   }

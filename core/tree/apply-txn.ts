@@ -67,7 +67,6 @@ export interface ApplyResult {
   readonly statAt: number;
   /** For a multi: the encoded Stats of its operations, each at its {@link statAt}. Empty otherwise. */
   readonly stats: Uint8Array;
-  /** The results of a multi's parts. */
   readonly results: readonly ApplyResult[];
 }
 

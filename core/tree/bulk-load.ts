@@ -1,8 +1,7 @@
 /**
  * The fast path from a snapshot's bytes into an empty tree, whose nodes are records in typed arrays (node-table.ts).
  * Servers write nodes in preorder, so a node's parent is the previous node or an ancestor of it. Finding it needs no
- * strings and no look-ups, and the path index is built once at the end. An unusual node takes DataTree.insertRaw
- * instead.
+ * strings and no look-ups, and the path index is built once at the end. Unusual nodes take DataTree.insertRaw.
  */
 import { crc32Words } from "../base/checksums.ts";
 import { decodeUtf8 } from "../jute/utf8.ts";

@@ -101,7 +101,6 @@ export class DataTree implements CursorSource {
     return read.nameIn(this.#state, n);
   }
 
-  /** NO_NODE for the root. */
   parent(n: NodeRef): NodeRef {
     return this.#state.nodes.ref(n, At.PARENT);
   }
@@ -126,7 +125,6 @@ export class DataTree implements CursorSource {
     return this.#state.nodes.int(n, At.CHILD_COUNT);
   }
 
-  /** Nodes below, at any depth. */
   descendantCount(n: NodeRef): number {
     return this.#state.nodes.usage(n).count - 1;
   }
@@ -174,7 +172,6 @@ export class DataTree implements CursorSource {
   isSessionEphemeral(n: NodeRef): boolean {
     return this.#state.owners.kindOf(n) === OwnerKind.session;
   }
-  /** The time to live of a TTL node. */
   ttl(n: NodeRef): Millis {
     const { nodes, options } = this.#state;
     return ttlOf(nodes.int(n, At.OWNER_HIGH), nodes.int(n, At.OWNER_LOW), options);
@@ -327,10 +324,7 @@ export class DataTree implements CursorSource {
     nodes.setDouble(n, At.MTIME, mtime);
   }
 
-  /**
-   * The zxid at which a backup was last restored, or 0. It is kept as the czxid of /zookeeper/config, which no txn
-   * sets.
-   */
+  /** The zxid of the last restore of a backup, or 0. It is the czxid of /zookeeper/config, which no txn sets. */
   get restoredAt(): Zxid {
     const n = this.find(CONFIG_PATH);
     return n === NO_NODE ? ZXID_ZERO : this.czxid(n);

@@ -69,7 +69,6 @@ export class NodeTable {
   #freed: number = NO_NODE;
   #size = 0;
 
-  /** Records in use. */
   get size(): number {
     return this.#size;
   }
@@ -94,9 +93,7 @@ export class NodeTable {
     this.#doubles[n >>> CHUNK_SHIFT]![((n & CHUNK_MASK) << RECORD_DOUBLES_SHIFT) + field] = value;
   }
 
-  /**
-   * For writing many fields: the record's chunk, valid until the next {@link allocate}. `firstWordOf` gives its offset.
-   */
+  /** For writing many fields: the record's chunk, valid until the next {@link allocate}. See `firstWordOf`. */
   wordsOf(n: NodeRef): Int32Array {
     return this.#words[n >>> CHUNK_SHIFT]!;
   }

@@ -21,7 +21,6 @@ export class OwnerLists {
   #firstTtl: NodeRef = NO_NODE;
   /** The next node of the iteration of containers or TTL nodes that is in progress. */
   #cursor: NodeRef = NO_NODE;
-  /** Nodes that belong to sessions. */
   ephemeralCount = 0;
   containerCount = 0;
   ttlCount = 0;

@@ -15,7 +15,6 @@ export interface OwnerOptions {
   readonly emulate353: boolean;
 }
 
-/** The stored owner of a container. */
 export const CONTAINER_OWNER: bigint = BigInt.asIntN(64, 0x8000_0000_0000_0000n);
 
 const TWO_32 = 0x1_0000_0000;
@@ -49,7 +48,6 @@ export function ttlOwner(ttl: Millis, options: OwnerOptions): bigint | undefined
   return BigInt.asIntN(64, top | BigInt(ttl));
 }
 
-/** The time to live a TTL node's owner carries. */
 export function ttlOf(high: number, low: number, options: OwnerOptions): Millis {
   // 3.5.3 had 60 bits for it; longer ones than a double can hold never expire anyway.
   const bits = options.emulate353 && high >>> 24 !== 0xff ? 0x0fff_ffff : 0xff;

@@ -54,8 +54,7 @@ export class PathIndex {
 
   /**
    * Indexes all nodes but the root after a bulk load: they are numbered from 1, and have their hashes. The chains are
-   * built in separate arrays, which fit the CPU cache better than the records do. False if two nodes have the same
-   * path.
+   * built in separate arrays, which fit the CPU cache better than the records do. False if a path occurs twice.
    */
   build(): boolean {
     invariant(this.#size === 0, "an index is built from nothing");

@@ -50,7 +50,6 @@ export class PreorderCursor {
     this.#table = tree.cursors.open(this);
   }
 
-  /** The next node, or NO_NODE at the end. */
   next(): NodeRef {
     const n = this.#next;
     if (n === NO_NODE) return NO_NODE;

@@ -10,7 +10,6 @@ const LIMITS = "/zookeeper_limits";
 const STATS = "/zookeeper_stats";
 const UNLIMITED = -1;
 
-/** What the quotas need of the tree. */
 export interface QuotaHost {
   find(path: string): NodeRef;
   dataOf(n: NodeRef): Uint8Array | null;
@@ -18,7 +17,6 @@ export interface QuotaHost {
   replaceData(n: NodeRef, data: Uint8Array): void;
   /** Nodes and data bytes of a subtree, its top included. */
   usageOf(n: NodeRef): Usage;
-  /** Every path below /zookeeper/quota. */
   quotaPaths(): readonly string[];
 }
 

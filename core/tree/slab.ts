@@ -85,7 +85,6 @@ export class Slab {
     return (this.#pages[block >>> OFFSET_BITS]!.view ??= new DataView(this.page(block).buffer));
   }
 
-  /** Where in its page a block begins. */
   offset(block: BlockRef): number {
     return (block & OFFSET_MASK) << GRANULE_SHIFT;
   }

@@ -46,9 +46,7 @@ import { type BlockRef, Slab } from "./slab.ts";
 export interface TreeOptions extends OwnerOptions {
   /** `zookeeper.digest.enabled`. Without it no digest is kept and {@link TreeState.digest} stays 0. */
   readonly digest: boolean;
-  /**
-   * Indexes a snapshot node by node. That is slower than one pass at the end, but never blocks the event loop for long.
-   */
+  /** Indexes a snapshot node by node. That is slower than one pass at the end, but never blocks for long. */
   readonly loadsInSlices?: boolean;
 }
 
@@ -56,7 +54,6 @@ const SLASH = 0x2f;
 /** The size of the lookup cache, and the number of lookups that bypass it after a node is removed. */
 const RECENT_MAX = 2048;
 const CACHE_BYPASSES = 256;
-/** The node is /zookeeper. */
 const FLAG_ZOOKEEPER = 1;
 /** The node is below /zookeeper and does not count in the digest. */
 const FLAG_BELOW_ZOOKEEPER = 2;
@@ -228,7 +225,6 @@ export class TreeState {
     if (this.countsInDigest(n)) nodes.setInt(n, DIGEST_PREFIX, digestPrefix ?? this.#prefixOf(n, data));
   }
 
-  /** Whether the node's digest is kept. */
   countsInDigest(n: NodeRef): boolean {
     return this.options.digest && (this.nodes.int(n, FLAGS) & FLAG_BELOW_ZOOKEEPER) === 0;
   }

@@ -12,7 +12,6 @@ type Paths = readonly (string | null)[] | null;
 
 /** The requests' bodies; setWatches is one without the persistent lists. */
 export interface CatchUpRequest {
-  /** The last zxid the client saw. */
   readonly relativeZxid: Zxid;
   readonly dataWatches: Paths;
   readonly existWatches: Paths;

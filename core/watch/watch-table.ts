@@ -3,7 +3,7 @@
  * triggerWatch, with the modes of 3.9). It decides the order of events, and that a connection gets one event for one
  * change. A {@link Watcher} sends the events; catch-up.ts restores watches after a reconnect.
  *
- * Without any watches, an event costs two comparisons.
+ * Without any watches, an event costs two comparisons. `bugs` switches on deliberate bugs, for tests.
  */
 import { Deque } from "../base/deque.ts";
 import type { Zxid } from "../base/zxid.ts";
@@ -32,7 +32,6 @@ export interface ReadCheck {
   anyoneMayRead(acl: number): boolean;
   mayRead(watcher: Watcher, acl: number): boolean;
 }
-/** Allows every event. */
 export const READ_ALL: ReadCheck = { anyoneMayRead: () => true, mayRead: () => true };
 
 export class WatchTable {

@@ -2,7 +2,8 @@
  * Replaces a server's history on disk: with a tree (SNAP, or a restored backup), or with its own truncated log (TRUNC)
  * (Java: Learner.syncWithLeader). The database in memory is replaced once the new one is durable, and nothing is
  * appended before that. A disk failure halts the server. The `lineage` file, which records the leader of each range
- * ("span") of zxids, is updated too. Files that are "set aside" are moved to a subdirectory for the operator.
+ * ("span") of zxids, is updated too. Files that are "set aside" are moved to a subdirectory for the operator. `bugs`
+ * switches on deliberate bugs, for tests.
  */
 import type { Context, Millis, SyncMode } from "../actor.ts";
 import type { SessionId } from "../base/ids.ts";
@@ -34,7 +35,6 @@ export type Installed = (cx: Context, result: InstallResult) => void;
 
 export interface Install {
   readonly job: RunningJob;
-  /** Bytes written so far. */
   readonly written: number;
   /**
    * Cancels the installation, unless it may already have changed the files that a restart reads. In that case it
@@ -106,9 +106,7 @@ function* adoptLineage(io: DiskIo, { lineage }: RoleHost, spans: Spans | undefin
   if (lineage.adopt(spans)) yield* lineage.write(io);
 }
 
-/**
- * Makes the backup `image` this server's history, as `zxid`. The members stay: the backup may be another ensemble's.
- */
+/** Makes the backup `image` this server's history, as `zxid`. The members stay: it may be another ensemble's. */
 export function installRestored(cx: Context, host: RoleHost, image: Image, zxid: Zxid, done: Installed): Install {
   const { tree } = image;
   const { current } = host.view;

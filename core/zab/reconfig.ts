@@ -166,7 +166,6 @@ export function membershipOf(id: number, config: QuorumConfig): Membership {
 }
 
 export interface RoleChange {
-  /** Its membership from now on. */
   readonly membership: Membership;
   /** Its role ends, because its membership or the leader changes. */
   readonly ends: boolean;

@@ -61,12 +61,9 @@ export interface RoleHost {
   /** The tree came from a snapshot that is ahead of the log. */
   readonly isTreeFuzzy?: boolean;
   readonly replies: Replies;
-  /** Forked for this role. */
   readonly prng: Prng;
 
-  /**
-   * Applies a committed txn to the tree, the sessions and the committed log, and answers a local client. In zxid order.
-   */
+  /** Applies a committed txn, in zxid order, to tree, sessions and committed log, and answers a local client. */
   apply(cx: Context, proposal: Proposal): void;
   /** Answers a local client's sync, once the txns before it are applied. */
   answerSync(cx: Context, request: Request): void;
@@ -99,9 +96,7 @@ export interface RoleHost {
   activateConfig(cx: Context, config: QuorumConfig, designated: number | undefined): boolean;
   /** Like {@link leave}, but the next role is taken without an election: leading if `designated` is this server. */
   leaveForConfig(cx: Context, designated: number | undefined): void;
-  /**
-   * Like {@link leaveForConfig}: the leader has named `designated` as the next leader, so that it can restore a backup.
-   */
+  /** Like {@link leaveForConfig}: the leader has named `designated` to lead next, so that it can restore a backup. */
   handOver(cx: Context, designated: number): void;
   /** Whether the server `id` lacks the packets for a restore: it last voted as Apache or an earlier release does. */
   lacksExtensions(id: number): boolean;
@@ -162,7 +157,6 @@ export interface Role {
 export interface RoleDescription {
   /** Leading: learners that are connected, by id. */
   readonly learners: readonly LearnerDescription[];
-  /** The leader's id. */
   readonly leader: number | undefined;
   /** Leading: syncs that wait for a commit. */
   readonly pendingSyncs?: number;

@@ -18,10 +18,7 @@ export class Demotion {
     this.#election = election;
   }
 
-  /**
-   * Whether `vote` beats `than`. A demoted candidate loses only to one whose history is as recent as this server's
-   * `own`.
-   */
+  /** Whether `vote` beats `than`. A demoted candidate loses only to one with a history as recent as `own`. */
   isBetter(vote: Vote, than: Vote, own: Vote): boolean {
     const { view } = this.#election.host;
     const isDemoted = this.isDemoted(vote.leader);

@@ -1,7 +1,8 @@
 /**
  * An addition to FastLeaderElection: a LOOKING server joins an existing leader on less evidence. Java requires both the
  * leader's own notification and a quorum of every configuration; each function here accepts less. To keep the evidence
- * fresh, a voter's entry in outofelection is removed when that voter is LOOKING again.
+ * fresh, a voter's entry in outofelection is removed when that voter is LOOKING again. `bugs` switches on deliberate
+ * bugs, for tests.
  */
 import type { Context } from "../../actor.ts";
 import { PeerState } from "../../protocol/election-messages.ts";
@@ -10,9 +11,7 @@ import type { Election } from "../election.ts";
 import type { CastVote, Vote } from "../vote.ts";
 import { coversHistory } from "./demotion.ts";
 
-/**
- * The sender says that it leads, and its history is as recent as `own`. A leader that this server just left must wait.
- */
+/** The sender says that it leads, with a history as recent as `own`. The leader just left is not retried at once. */
 export function isLeadersOwnClaim(cx: Context, election: Election, from: number, vote: CastVote, own: Vote): boolean {
   if (vote.state !== PeerState.leading || vote.leader !== from || !coversHistory(vote, own)) return false;
   if (election.bugs.votesComparedStrictly) return false;

@@ -21,10 +21,7 @@ export class ReconfigRound {
   }
 }
 
-/**
- * Whether `vote` beats `than`: Java's order, except that a server that is a candidate in its round beats one that is
- * not.
- */
+/** Whether `vote` beats `than`: Java's order, except that a candidate of its round beats a non-candidate. */
 export function outranks(view: QuorumView, vote: Vote, than: Vote): boolean {
   if (isCandidate(view, vote) === isCandidate(view, than)) return isBetter(view, vote, than);
   return isCandidate(view, vote) && view.weightOf(vote.leader) > 0;

@@ -38,8 +38,7 @@ export class SplitVote {
 
 /**
  * The candidates that no quorum of `voters` would follow, or the empty set if all are. A voter rejects a candidate if
- * it votes for a worse one. A rejected candidate that still votes for itself evidently hears no others, so it follows
- * none.
+ * it votes for a worse one. A rejected candidate that still votes for itself hears no others, and follows none.
  */
 function rejectedCandidates(view: QuorumView, voters: number[], votes: ReadonlyMap<number, Vote>): Set<number> {
   const rejected = new Set<number>();

@@ -5,10 +5,7 @@
 export class VoteReminders {
   readonly #reminded: Set<number> = new Set();
 
-  /**
-   * True once per voter and proposed leader. Two voters that rank candidates differently would otherwise resend
-   * forever.
-   */
+  /** True once per voter and proposed leader, or two voters that rank candidates differently would resend forever. */
   take(id: number): boolean {
     if (this.#reminded.has(id)) return false;
     this.#reminded.add(id);

@@ -1,7 +1,4 @@
-/**
- * Authenticates client connections. ACLs are checked in core/auth. Java: ZooKeeperServer.processPacket,
- * AuthenticationHelper.
- */
+/** Authenticates client connections (Java: ZooKeeperServer.processPacket, AuthenticationHelper). */
 import type { Context, Millis } from "../../actor.ts";
 import { mergeIds, SUPER_SCHEME } from "../../auth/providers.ts";
 import type { AuthProviders } from "../../auth/providers.ts";

@@ -1,6 +1,4 @@
-/**
- * The state of one client connection: identities, pending requests, flow control and statistics. Java: ServerCnxn.
- */
+/** The state of one client connection: ids, pending requests, flow control and statistics (Java: ServerCnxn). */
 import type { Address, ConnId, Context, Millis } from "../../actor.ts";
 import { Deque } from "../../base/deque.ts";
 import type { SessionId } from "../../base/ids.ts";
@@ -64,7 +62,6 @@ export class ClientLink implements Origin {
   /** When its session was last renewed: many requests come at one instant. */
   touchedAt: Millis = -Infinity;
   ids: readonly Id[];
-  /** It came in on secureClientPort. */
   secure = false;
   /** The SASL exchange in progress; null once it has ended. A connection gets one. */
   sasl: SaslDriver | null | undefined = undefined;

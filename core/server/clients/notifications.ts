@@ -1,4 +1,4 @@
-/** Encodes watch events and sends them to clients (Java: NIOServerCnxn.process). */
+/** Sends watch events to clients (Java: NIOServerCnxn.process). `bugs` switches on deliberate bugs, for tests. */
 import type { Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
 import { ZXID_ZERO } from "../../base/zxid.ts";

@@ -2,7 +2,7 @@
  * Keeps each connection's requests in order, and applies flow control (Java: ZooKeeperServer.processPacket,
  * CommitProcessor's queues per session). A read is answered at once, unless it must wait ("is parked") behind a write
  * of its connection. Writes go to the pipeline. A `Hold` is a reason to stop parsing a connection's input, and a turn
- * is one iteration of the event loop, whose work is limited.
+ * is one iteration of the event loop, whose work is limited. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -371,9 +371,7 @@ export class ClientRequests implements ThrottleSink {
     this.#heldBack.add(link);
   }
 
-  /**
-   * Large parked reads also stop the parsing. No write can then queue behind them, so they can wait for a later turn.
-   */
+  /** Large parked reads also stop the parsing, so that no write queues behind them and they can wait for a turn. */
   #isOverLimit(link: ClientLink): boolean {
     if (link.parkedBytes > this.#state.limits.parkedReplyBytes) return true;
     return link.outstanding > 0 && this.#inProcess > this.#config.globalOutstandingLimit;
@@ -441,7 +439,6 @@ function unsent(cx: Context, link: ClientLink): number {
   return cx.queued(link.conn) + (link.backlog?.size ?? 0);
 }
 
-/** Whether a request changes no data. */
 export function isRead(type: number): boolean {
   return READS.has(type) || type === OpCode.sync;
 }

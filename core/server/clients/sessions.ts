@@ -1,6 +1,7 @@
 /**
  * Creates, resumes and closes sessions, and maps each to its connection. The session tracker and the leader decide
- * whether a session exists. Java: ZooKeeperServer.processConnectRequest, finishSessionInit.
+ * whether a session exists. Java: ZooKeeperServer.processConnectRequest, finishSessionInit. `bugs` switches on
+ * deliberate bugs, for tests.
  */
 import type { Context, Millis } from "../../actor.ts";
 import { formatSession, SESSION_NONE } from "../../base/ids.ts";

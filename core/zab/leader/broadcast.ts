@@ -3,7 +3,8 @@
  * acknowledged by a quorum, and committed in zxid order (Java: Leader.propose, processAck, tryToCommit,
  * ProposalRequestProcessor, AckRequestProcessor, CommitProcessor). The txns come from the pipeline's prepare stage.
  *
- * The leader acknowledges a txn like any follower, when it is durable in its own log.
+ * The leader acknowledges a txn like any follower, when it is durable in its own log. `bugs` switches on deliberate
+ * bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -289,7 +290,6 @@ export class Broadcast implements TxnSink, LogSink {
   }
 }
 
-/** The configuration in a reconfig txn. */
 function configIn(request: Request): QuorumConfig {
   const txn = request.txn!;
   invariant(txn.type === OpCode.reconfig && txn.data !== null, "a reconfig brings a configuration");

@@ -5,7 +5,7 @@
  *
  * Each txn is sent as PROPOSAL and COMMIT. In the event in which no committed txn is left to send, the leader also
  * queues NEWLEADER and the outstanding proposals, so none is missed. Sending obeys backpressure, so a learner's queue
- * stays bounded however far behind it is.
+ * stays bounded however far behind it is. `bugs` switches on deliberate bugs, for tests.
  */
 import type { Context, Millis, SyncMode } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -82,7 +82,6 @@ export class CatchUp {
   get failure(): string {
     return this.#failure;
   }
-  /** The last zxid that was sent. */
   get sent(): Zxid {
     return this.#sent;
   }
@@ -128,7 +127,6 @@ export class CatchUp {
     }
   }
 
-  /** The learner's send queue has drained. */
   onDrained(cx: Context): void {
     if (this.#state === "busy" && this.#announced) this.#sendNext(cx);
   }
@@ -140,7 +138,6 @@ export class CatchUp {
     if (cx.now >= this.#turnAt) this.#sendNext(cx);
   }
 
-  /** Cancels the synchronization. */
   close(): void {
     this.#tree?.abandon();
     this.#tree = undefined;
@@ -281,9 +278,7 @@ export class CatchUp {
     else this.#beginSnapshot(cx, "the log on disk ends too early");
   }
 
-  /**
-   * As in Java, SNAP is preferred if the logs exceed snapshotSizeFactor times the newest snapshot. 0 means no limit.
-   */
+  /** As in Java, SNAP is preferred if the logs exceed snapshotSizeFactor (0: no limit) times the last snapshot. */
   #prefersSnapshot(disk: TailSizes): boolean {
     const limit = disk.snapshotBytes * this.#host.ensemble.snapshotSizeFactor;
     return limit > 0 && disk.logBytes > limit;

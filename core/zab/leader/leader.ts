@@ -4,7 +4,8 @@
  * learner-handler.ts, the synchronization of one learner in catch-up.ts, and proposals and commits in broadcast.ts.
  *
  * To restore a backup, the leader "hands over" to the server that has the backup, which then leads the next epoch. The
- * role ends only at the end of an event, so it never disappears under a caller.
+ * role ends only at the end of an event, so it never disappears under a caller. `bugs` switches on deliberate bugs, for
+ * tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";

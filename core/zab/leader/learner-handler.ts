@@ -3,7 +3,8 @@
  * LearnerHandler, Leader.LearnerCnxAcceptor). leader.ts chooses the epoch, and decides when the leader is established.
  * A learner that `takesExtensions` also understands Vivarium's extra packets, which serve the restore of a backup.
  *
- * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log.
+ * A malformed, late or unexpected packet only closes that learner's connection, with one line in the log. `bugs`
+ * switches on deliberate bugs, for tests.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -100,7 +101,6 @@ export class Learners {
     for (const link of this.table.links) if (link.state === "acknowledged") this.upToDate(cx, link);
   }
 
-  /** UPTODATE */
   upToDate(cx: Context, link: LearnerLink): void {
     const broadcast = this.#broadcast!;
     link.state = "synced";
@@ -112,9 +112,7 @@ export class Learners {
     if (!link.observer) broadcast.acknowledgeAll(cx, link.id, link.acknowledged);
   }
 
-  /**
-   * Extends the timeout of learners that are silent because they wait for this leader's disk, or for another learner.
-   */
+  /** Extends the timeout of learners that are silent because they wait for the leader's disk or another learner. */
   extendWaits(cx: Context): void {
     for (const link of this.table.links) {
       if (link.state === "promised" || link.state === "acknowledged") this.#extendWait(cx, link);
@@ -226,7 +224,6 @@ export class Learners {
     }
   }
 
-  /** The end of an event. */
   flush(cx: Context): void {
     this.table.sendShared(cx);
     for (const link of this.table.takeOverrun()) this.drop(cx, link, "its send queue is full");

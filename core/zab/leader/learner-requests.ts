@@ -1,7 +1,8 @@
 /**
  * Handles the packets that a synced learner sends for its clients: forwarded writes and syncs, session revalidations
  * and touches (Java: LearnerHandler.run, cases REQUEST, REVALIDATE and PING; Leader.revalidateSession,
- * LearnerSyncRequest). Each method returns a reason if the connection must be closed.
+ * LearnerSyncRequest). Each method returns a reason if the connection must be closed. `bugs` switches on deliberate
+ * bugs, for tests.
  */
 import type { Context } from "../../actor.ts";
 import { Reader } from "../../jute/reader.ts";

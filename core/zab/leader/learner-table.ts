@@ -36,7 +36,6 @@ export class LearnerTable {
   find(conn: ConnId): LearnerLink | undefined {
     return this.#byConn.get(conn);
   }
-  /** The connected learner with this id. */
   withId(id: number): LearnerLink | undefined {
     return this.#links.find((link) => link.id === id && link.state !== "closed" && link.state !== "arriving");
   }
@@ -65,7 +64,6 @@ export class LearnerTable {
     cx.close(link.conn, within);
   }
 
-  /** Its connection is over. */
   onClosed(cx: Context, link: LearnerLink): void {
     this.#leave(cx, link);
     this.remove(link);

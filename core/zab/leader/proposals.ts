@@ -113,9 +113,7 @@ export class Proposals {
     }
   }
 
-  /**
-   * Removes and returns the oldest proposal if it has a quorum. Commits are in order, so no later one is considered.
-   */
+  /** Removes and returns the oldest proposal if it has a quorum. Commits are in order, so later ones wait. */
   takeCommitted(): PendingProposal | undefined {
     const oldest = this.#queue.peek();
     if (oldest === undefined) return undefined;

@@ -66,9 +66,7 @@ export class Continuity {
     return this.#refuse(reportGap(cx, last, nextZxid(zxid)));
   }
 
-  /**
-   * Called while {@link isInDoubt}. A txn without a digest proves nothing. After an error txn, the next one is checked.
-   */
+  /** Called while in doubt. A txn without a digest proves nothing. After an error txn, the next one is checked. */
   onApplied(cx: Context, { zxid, digest, txn }: Request): string | undefined {
     if (digest < 0 && txn?.type === OpCode.error) return undefined;
     if (zxid >= this.#doubtUntil!) this.#doubtUntil = undefined;

@@ -1,6 +1,7 @@
 /**
  * A learner's handshake with its leader: FOLLOWERINFO, LEADERINFO and ACKEPOCH (Java: Learner.registerWithLeader).
- * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent.
+ * ACKEPOCH is a promise to follow no earlier epoch, so acceptedEpoch is durable before it is sent. `bugs` switches on
+ * deliberate bugs, for tests.
  */
 import type { Context } from "../../actor.ts";
 import { ZXID_ZERO, epochOf, packZxid } from "../../base/zxid.ts";
@@ -17,14 +18,10 @@ import {
 } from "../../protocol/quorum-packets.ts";
 import type { RoleHost } from "../role.ts";
 
-/** The last zxid of an empty history. */
 const NO_HISTORY = ZXID_ZERO;
-/**
- * Sent as the currentEpoch of an ACKEPOCH if this epoch was already accepted. The leader does not count that ACKEPOCH.
- */
+/** The currentEpoch in an ACKEPOCH if this epoch was already accepted. The leader does not count that ACKEPOCH. */
 const ALREADY_PROMISED = -1;
 
-/** FOLLOWERINFO, or OBSERVERINFO. */
 export function introduce(out: Writer, host: RoleHost, isObserver: boolean): void {
   const info = new Writer(24);
   writeLearnerInfo(info, {

@@ -2,7 +2,8 @@
  * A learner's connection to its leader: connecting with retries, input and output buffers, the read timeout and
  * backpressure (Java: Learner.connectToLeader, readPacket, writePacket).
  *
- * All packets of one event go to the leader in one send, at the end of that event.
+ * All packets of one event go to the leader in one send, at the end of that event. `cx.facts` takes events for logs and
+ * test checkers.
  */
 import type { Address, CloseCause, ConnId, Context, Millis } from "../../actor.ts";
 import type { Zxid } from "../../base/zxid.ts";
@@ -45,7 +46,6 @@ export class LeaderLink {
   #nextAddress = 0;
   #retryAt: Millis = Infinity;
   #connectBy: Millis = Infinity;
-  /** When all tries together have taken too long. */
   #giveUpAt: Millis = Infinity;
   /** The read timeout, and when the leader last sent bytes. */
   #silenceMax: Millis = Infinity;
@@ -145,7 +145,6 @@ export class LeaderLink {
     this.#acks[this.#ackCount++] = zxid;
   }
 
-  /** Sends this event's packets. */
   flush(cx: Context): void {
     for (let i = 0; i < this.#ackCount; i++) {
       const zxid = this.#acks[i]!;

@@ -4,7 +4,8 @@
  * packet is allowed in each phase. An unexpected packet ends the role, and the next election starts from the log.
  *
  * A leader that "takes extensions" runs Vivarium. It has extra packets for restoring a backup, and sends its lineage
- * (`spans`): a random id for each epoch, by which the learner detects that its own history has diverged.
+ * (`spans`): a random id for each epoch, by which the learner detects that its own history has diverged. `bugs`
+ * switches on deliberate bugs, for tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import type { SessionId } from "../../base/ids.ts";

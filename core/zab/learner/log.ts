@@ -3,7 +3,8 @@
  * is committed (Java: FollowerZooKeeperServer.logRequest and commit, pendingTxns, SyncRequestProcessor with
  * SendAckRequestProcessor). Synchronization and broadcast take the same path.
  *
- * For an invalid packet, methods return the reason why the role must end.
+ * For an invalid packet, methods return the reason why the role must end. `bugs` switches on deliberate bugs, for
+ * tests. `cx.facts` takes events for logs and test checkers.
  */
 import type { Context, DiskOp, DiskOutcome, Millis } from "../../actor.ts";
 import { ByteArena } from "../../base/arena.ts";
@@ -30,7 +31,6 @@ import type { Proposal, RoleHost } from "../role.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
-/** A txn that was received and not committed. */
 interface PendingTxn extends Proposal {
   /** It answers a request of a client here. */
   readonly isLocal: boolean;
@@ -60,9 +60,7 @@ export class LearnerLog implements LogSink {
   #late: PendingTxn[] | undefined = [];
   /** In zxid order. */
   readonly #pending = new Deque<PendingTxn>();
-  /**
-   * The newest pending txns, if the history may have diverged from the leader's. They are logged once a digest matches.
-   */
+  /** The newest pending txns, if the history may differ from the leader's. They are logged once a digest matches. */
   readonly #held: PendingTxn[] = [];
   #isFuzzy: boolean;
   /** The newest txn received, and the newest committed one. */

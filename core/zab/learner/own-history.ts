@@ -2,8 +2,7 @@
  * Checks that a learner's history has not diverged from its leader's, and decides whether a SNAP must keep the old
  * files. The leader chooses DIFF, TRUNC or SNAP by zxids alone, but two histories can use the same zxids. So the
  * learner compares their lineages: lists of `Spans`, each an epoch with a random id that its leader chose. By these, a
- * local txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be
- * committed.
+ * txn is `shared` with the leader, `dropped` by a later leader, or from an `other` history, where it may be committed.
  */
 import type { Zxid } from "../../base/zxid.ts";
 import { epochOf, formatZxid } from "../../base/zxid.ts";
@@ -63,9 +62,7 @@ export class OwnHistory {
     return spanOf(lineage.spans, last) !== undefined && (relation === "shared" || relation === "dropped");
   }
 
-  /**
-   * For a SNAP at `zxid`. Returns a function that decides, from the received tree, whether to keep the present files.
-   */
+  /** For a SNAP at `zxid`: returns a function that decides, from the received tree, whether to keep the old files. */
   keepsFiles(theirs: Spans | undefined, zxid: Zxid): (received: DataTree) => boolean {
     const { lineage, state } = this.#host;
     const { committed } = lineage;
