@@ -2,7 +2,9 @@
 import type { Millis } from "../core/actor.ts";
 import type { Environment, Exclusive, World } from "../testing/index.ts";
 import type { SessionOptions } from "./adapter.ts";
-import type { Held, Latch, Lock, Recipe } from "./recipes.ts";
+import type { Cache, Held, Latch, Lock, Recipe } from "./recipes.ts";
+import { CACHE_CONVERGES } from "./properties.ts";
+import { converges } from "../testing/properties.ts";
 
 export const SESSION: Millis = 1000;
 
@@ -41,6 +43,22 @@ export async function holdOnce(
   await work(held);
   await held.release();
   await mutex.close();
+}
+
+/** Works for `lasts` ms, but stops as soon as the process no longer considers itself the holder. */
+export async function workWhileHeld(env: Environment, held: Held, lasts: Millis): Promise<void> {
+  for (let remaining = lasts; remaining > 0 && held.held; remaining -= 10) await env.sleep(10);
+}
+
+/** Starts ann with a cache of /settings, which must converge to the tree. Resolves when the cache has the node. */
+export async function startCache(world: World, cache: Recipe<Cache>): Promise<void> {
+  let contents: Cache["contents"] = () => new Map();
+  converges(world, CACHE_CONVERGES, "/settings", () => contents());
+  world.process("ann", async (env) => {
+    const settings = await cache(env, "/settings", anyServer(world));
+    contents = () => settings.contents();
+  });
+  await world.until(() => contents().size === 1);
 }
 
 /** Partitions a client from all servers. */

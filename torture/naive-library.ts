@@ -15,12 +15,16 @@ import type { SessionOptions, Session, Watch } from "./adapter.ts";
 
 /** The calls of a read-only client. */
 export type ReadOnlySession = Pick<Session, "exists" | "children" | "close">;
-export type ConnectReadOnly = (env: Environment, options: SessionOptions) => Promise<ReadOnlySession>;
+export interface ReadOnlyClient {
+  connect(env: Environment, options: SessionOptions): Promise<ReadOnlySession>;
+}
 
-export const connectNaively: ConnectReadOnly = async (_its, options) => {
-  const library = new NaiveLibrary(options);
-  await library.connected;
-  return library;
+export const NAIVE_LIBRARY: ReadOnlyClient = {
+  async connect(_env, options) {
+    const library = new NaiveLibrary(options);
+    await library.connected;
+    return library;
+  },
 };
 
 interface Call {

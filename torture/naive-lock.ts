@@ -1,5 +1,5 @@
 /** A naive lock: it retries any call after a connection loss, ignores session expiry, and tries a release once. */
-import type { Adapter, Session } from "./adapter.ts";
+import type { Adapter, Session, Watch } from "./adapter.ts";
 import { isCode } from "./adapter.ts";
 import type { Closable, Held, Lock, Recipe } from "./recipes.ts";
 
@@ -63,9 +63,24 @@ function byNumber(names: readonly string[]): string[] {
 
 /** Resolves when a node is gone or has changed. */
 export async function changeOf(zk: Session, path: string): Promise<void> {
-  let changed = (): void => {};
-  const change = new Promise<void>((resolve) => (changed = resolve));
-  if ((await retrying(() => zk.exists(path, changed))) !== undefined) await change;
+  const { result, fired } = await readAndWatch((watch) => zk.exists(path, watch));
+  if (result !== undefined) await fired;
+}
+
+/** Makes a read that sets a watch, with retries. `fired` resolves when that watch fires. */
+export async function readAndWatch<T>(
+  read: (watch: Watch) => Promise<T>,
+): Promise<{ result: T; fired: Promise<void> }> {
+  let watch: Watch = () => {};
+  const fired = new Promise<void>((resolve) => (watch = resolve));
+  return { result: await retrying(() => read(watch)), fired };
+}
+
+export function succeeds(call: Promise<unknown>): Promise<boolean> {
+  return call.then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Repeats a call after each connection loss. */

@@ -11,6 +11,7 @@ import type { Checker } from "./checker.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const HEARS = ["promised", "logged", "synced", "adopted", "acknowledged", "role", "established"] as const;
 
@@ -34,7 +35,15 @@ export class Acknowledgements implements Checker {
   readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
   readonly #electorate: () => Electorate;
-  readonly #servers: Map<string, Server> = new Map();
+  readonly #servers = new DefaultMap<string, Server>(() => ({
+    observes: false,
+    promised: -1,
+    adopted: -1,
+    history: -1,
+    snapshot: -1,
+    leaderLast: -1,
+    resynced: false,
+  }));
   /** Epochs whose leader has reached a quorum. */
   readonly #established: Set<number> = new Set();
   premises = 0;
@@ -47,32 +56,27 @@ export class Acknowledgements implements Checker {
 
   fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
     const value = Number(a);
+    const server = this.#servers.of(host);
     switch (name) {
       case "promised":
-        this.#server(host).promised = value;
+        server.promised = value;
         return;
-      case "logged": {
-        const server = this.#server(host);
+      case "logged":
         if (epochOf(value as Zxid) >= server.promised) return;
         // A non-voter may follow an epoch below its promise. That leader's new proposals are not synchronized history.
         if (value <= server.leaderLast || this.#isCounted(host, epochOf(value as Zxid))) server.history = value;
         return;
-      }
-      case "synced": {
-        const server = this.#server(host);
+      case "synced":
         if (value !== SYNC_CODES.diff) server.history = -1;
         server.snapshot = value === SYNC_CODES.snap ? b : -1;
         server.leaderLast = b;
         server.resynced = true;
         return;
-      }
-      case "role": {
-        const server = this.#server(host);
+      case "role":
         server.observes = value === ROLE_CODES.observing;
         // An incomplete SNAP is discarded: the server keeps its old state, and may lead with it.
         if (value === ROLE_CODES.looking) server.snapshot = -1;
         return;
-      }
       case "established":
         this.#established.add(value);
         return;
@@ -87,25 +91,25 @@ export class Acknowledgements implements Checker {
 
   /** `host` has started to write its currentEpoch file. */
   adopting(host: string): void {
-    this.#server(host).resynced = false;
+    this.#servers.of(host).resynced = false;
   }
 
   ended(host: string): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.history = -1;
     server.snapshot = -1;
   }
 
   /** A paused server may report the adoption late, after its next synchronization has begun. */
   #onAdopted(host: string, epoch: number): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.adopted = epoch;
     if (!server.resynced) this.#hasHistory(host, `adopted epoch ${epoch}`);
   }
 
   #onAcknowledged(host: string, zxid: number): void {
     this.premises++;
-    const { promised, adopted } = this.#server(host);
+    const { promised, adopted } = this.#servers.of(host);
     const epoch = epochOf(zxid as Zxid);
     const isCounted = this.#isCounted(host, epoch);
     if (isCounted ? epoch !== promised : epoch > promised) {
@@ -124,35 +128,18 @@ export class Acknowledgements implements Checker {
    * Nor does it count an observer that is unaware of its new vote, once the leader has a quorum without it.
    */
   #isCounted(host: string, epoch: number): boolean {
-    if (this.#server(host).observes && this.#established.has(epoch)) return false;
+    if (this.#servers.of(host).observes && this.#established.has(epoch)) return false;
     return this.#electorate().voters.includes(host);
   }
 
   #hasHistory(host: string, did: string): void {
     this.premises++;
-    const { history, snapshot } = this.#server(host);
+    const { history, snapshot } = this.#servers.of(host);
     if (history >= 0 && !this.#truth.holds(host, history)) {
       this.#report("D2", `${host} ${did} before ${formatZxid(history)} was durable`);
     }
     if (snapshot >= 0 && this.#truth.snapshotOf(host) < snapshot) {
       this.#report("D2", `${host} ${did} before snapshot ${formatZxid(snapshot)} was durable`);
     }
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) {
-      server = {
-        observes: false,
-        promised: -1,
-        adopted: -1,
-        history: -1,
-        snapshot: -1,
-        leaderLast: -1,
-        resynced: false,
-      };
-      this.#servers.set(host, server);
-    }
-    return server;
   }
 }

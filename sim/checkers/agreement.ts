@@ -12,6 +12,7 @@ import { SYNC_CODES } from "../world/host/facts.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const HEARS = ["applied", "recovered", "synced", "established", "adopted"] as const;
 
@@ -34,7 +35,7 @@ export class Agreement implements Checker {
   readonly hears: typeof HEARS = HEARS;
   readonly #report: ReportViolation;
   readonly #firstCounter: number;
-  readonly #servers: Map<string, Server> = new Map();
+  readonly #servers = new DefaultMap<string, Server>(() => ({ last: -1, newest: 0, fuzzyTo: 0 }));
   readonly #applied: Map<number, Applied> = new Map();
   readonly #before: Map<number, number> = new Map();
   /** The last zxid of each epoch's initial history. */
@@ -58,17 +59,22 @@ export class Agreement implements Checker {
     if (other !== undefined) this.#report("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
     this.restores.set(zxid, host);
     this.#before.set(zxid, last);
-    this.#server(host).last = zxid;
+    this.#servers.of(host).last = zxid;
   }
 
   /** Its tree may hold effects of txns after its zxid. */
   mayBeFuzzy(host: string): boolean {
-    const { last, fuzzyTo } = this.#server(host);
+    const { last, fuzzyTo } = this.#servers.of(host);
     return last < fuzzyTo;
   }
 
   lastOf(host: string): number {
-    return this.#server(host).last;
+    return this.#servers.of(host).last;
+  }
+
+  /** The last zxid of an established epoch's initial history. */
+  tipOf(epoch: number): number | undefined {
+    return this.#tips.get(epoch);
   }
 
   /** Whether the history that ends with `tip` contains `zxid`; undefined if a predecessor in between is unknown. */
@@ -117,7 +123,7 @@ export class Agreement implements Checker {
         this.#tips.set(Number(a), b);
         return;
       case "adopted": {
-        const server = this.#server(host);
+        const server = this.#servers.of(host);
         // The snapshot is complete. It contains nothing newer than the newest txn that any server has applied.
         if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
         return;
@@ -128,7 +134,7 @@ export class Agreement implements Checker {
   }
 
   #onApplied(host: string, zxid: number, digest: number): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     const { last } = server;
     if (this.restores.has(zxid))
       this.#report("I4", `${host} applied a txn as ${formatZxid(zxid)}, which names a restore`);
@@ -168,7 +174,7 @@ export class Agreement implements Checker {
   }
 
   #onRecovered(host: string, zxid: number, digest: number): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.last = zxid;
     // The recovered snapshot may contain txns that were applied but never reached the log.
     if (server.fuzzyTo === Infinity) server.fuzzyTo = this.#newest;
@@ -178,14 +184,8 @@ export class Agreement implements Checker {
 
   #onSynced(host: string, how: number): void {
     if (how === SYNC_CODES.diff) return;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.last = -1;
     if (how === SYNC_CODES.snap) server.fuzzyTo = Infinity;
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) this.#servers.set(host, (server = { last: -1, newest: 0, fuzzyTo: 0 }));
-    return server;
   }
 }

@@ -19,7 +19,6 @@ import { Repairs } from "./repairs.ts";
 
 export interface EnsembleCheckers {
   readonly truth: DiskTruth;
-  readonly leaders: OneLeader;
   readonly agreement: Agreement;
   readonly commits: Commits;
   readonly repairs: Repairs;
@@ -96,5 +95,5 @@ export function ensembleCheckers(
       if (servers.has(host)) for (const checker of all) checker.ended?.(host, power, exit);
     },
   };
-  return { truth, leaders, agreement, commits, repairs, all, listener };
+  return { truth, agreement, commits, repairs, all, listener };
 }

@@ -39,8 +39,7 @@ export class Commits implements Checker {
   readonly #leads: Map<string, number> = new Map();
   readonly #serving: Set<string> = new Set();
   #newest = 0;
-  #learnerChecks = 0;
-  #leaderChecks = 0;
+  premises = 0;
 
   constructor(report: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
     this.#report = report;
@@ -49,9 +48,6 @@ export class Commits implements Checker {
     this.#electorate = electorate;
   }
 
-  get premises(): number {
-    return this.#leaderChecks + this.#learnerChecks;
-  }
   /** The newest txn that a leader has committed, or that was in an established leader's initial history. */
   get newest(): number {
     return this.#newest;
@@ -91,7 +87,7 @@ export class Commits implements Checker {
   #onCommitted(host: string, zxid: number): void {
     const epoch = epochOf(zxid as Zxid);
     if (this.#leads.get(host) !== epoch) return this.#onLearnerCommit(host, zxid);
-    this.#leaderChecks++;
+    this.premises++;
     const last = this.#lastOf.get(epoch);
     this.#lastOf.set(epoch, zxid);
     if (last !== undefined && zxid !== last + 1) {
@@ -114,16 +110,16 @@ export class Commits implements Checker {
   }
 
   #hasQuorum(host: string, zxid: number, electorate: Electorate, of: string): void {
-    const holders = electorate.voters.filter((voter) => this.#truth.vouchesFor(voter, zxid));
-    if (electorate.isQuorum(new Set(holders))) return;
-    const who = holders.join(", ") || "no server";
+    const holders = this.#holders(zxid, electorate);
+    if (electorate.isQuorum(holders)) return;
+    const who = [...holders].join(", ") || "no server";
     this.#report("Q1", `${host} committed ${formatZxid(zxid)} without a quorum: it is durable only on ${who}${of}`);
   }
 
   /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
   #onActivated(host: string, version: number): void {
     if (!this.#serving.has(host) || !this.#truth.payloads.has(version)) return;
-    this.#leaderChecks++;
+    this.premises++;
     const last = this.#agreement.lastOf(host);
     if (last < 0 || last >= version) return;
     const uses = `${host} uses configuration ${formatZxid(version)}`;
@@ -133,13 +129,13 @@ export class Commits implements Checker {
   /** A synchronizing learner is exempt: it treats the leader's history as committed early, but serves no client. */
   #onLearnerCommit(host: string, zxid: number): void {
     if (!this.#serving.has(host)) return;
-    this.#learnerChecks++;
+    this.premises++;
     if (zxid > this.#newest)
       this.#report("Q1", `${host} received a COMMIT for ${formatZxid(zxid)}, which no leader committed`);
   }
 
   #onEstablished(host: string, epoch: number, zxid: number): void {
-    this.#leaderChecks++;
+    this.premises++;
     this.#leads.set(host, epoch);
     const last = this.#agreement.lastOf(host);
     const tip = this.#agreement.isEpochStart(zxid) ? last : zxid;
@@ -175,7 +171,7 @@ export class Commits implements Checker {
    * while the TRUNC was in flight, and then proposes it to this server again.
    */
   #onTruncated(host: string, zxid: number): void {
-    this.#leaderChecks++;
+    this.premises++;
     const others = this.#holders(this.#newest);
     others.delete(host);
     if (this.#electorate().isQuorum(others)) return;
@@ -192,9 +188,7 @@ export class Commits implements Checker {
     this.#report("D1", `${when}, committed transaction ${formatZxid(this.#newest)} ${TOO_FEW_COPIES}`);
   }
 
-  #holders(zxid: number): Set<string> {
-    const holders = new Set<string>();
-    for (const voter of this.#electorate().voters) if (this.#truth.vouchesFor(voter, zxid)) holders.add(voter);
-    return holders;
+  #holders(zxid: number, { voters } = this.#electorate()): Set<string> {
+    return new Set(voters.filter((voter) => this.#truth.vouchesFor(voter, zxid)));
   }
 }

@@ -15,6 +15,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { traitsOf } from "../faults/table.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const LOG_FILE = /^\w+\/version-2\/log\.[0-9a-f]+$/;
 const SNAPSHOT_FILE = /^\w+\/version-2\/snapshot\.([0-9a-f]+)(?:\.gz|\.snappy)?$/;
@@ -69,17 +70,6 @@ class Server {
   lostSnapshot = -1;
 }
 
-/** A cache: every disk operation needs a parsed name, and there are few names. */
-class NameCache {
-  readonly #names: Map<string, ParsedName> = new Map();
-
-  of(name: string): ParsedName {
-    let parsed = this.#names.get(name);
-    if (parsed === undefined) this.#names.set(name, (parsed = parseName(normalize(name))));
-    return parsed;
-  }
-}
-
 function parseName(name: string): ParsedName {
   const snapshot = SNAPSHOT_FILE.exec(name);
   const epoch = EPOCH_FILE.exec(name);
@@ -100,8 +90,9 @@ export class DiskTruth implements Checker {
   readonly #report: ReportViolation;
   readonly #filesOf: FilesOf;
   readonly #oneVolume: boolean;
-  readonly #servers: Map<string, Server> = new Map();
-  readonly #names: NameCache = new NameCache();
+  readonly #servers = new DefaultMap<string, Server>(() => new Server());
+  /** A cache: every disk operation needs a parsed name, and there are few names. */
+  readonly #names = new DefaultMap((name: string) => parseName(normalize(name)));
   readonly #payloads: Map<number, Uint8Array> = new Map();
   /** Txns that a server logged under a zxid that `payloads` has for another txn. */
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
@@ -122,8 +113,7 @@ export class DiskTruth implements Checker {
 
   /** Whether `host` would have `zxid` after a power loss now. */
   holds(host: string, zxid: number): boolean {
-    const server = this.#servers.get(host);
-    if (server === undefined) return false;
+    const server = this.#servers.of(host);
     if (server.snapshot >= zxid) return true;
     for (const state of server.files.values()) {
       if (!state.isLinked || !state.parsed.isLog) continue;
@@ -137,46 +127,46 @@ export class DiskTruth implements Checker {
    * quorum can then include the server and miss the txn.
    */
   vouchesFor(host: string, zxid: number): boolean {
-    const { lostTxns, lostSnapshot } = this.#server(host);
+    const { lostTxns, lostSnapshot } = this.#servers.of(host);
     return this.holds(host, zxid) || lostSnapshot >= zxid || lostTxns.has(zxid);
   }
   rememberHeld(host: string): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.lostSnapshot = Math.max(server.lostSnapshot, server.snapshot);
     for (const { isLinked, entries, synced, parsed } of server.files.values()) {
       for (const { zxid, end } of isLinked && parsed.isLog ? entries : []) if (end <= synced) server.lostTxns.add(zxid);
     }
   }
   forgetLost(host: string): void {
-    this.#server(host).lostTxns.clear();
-    this.#server(host).lostSnapshot = -1;
+    this.#servers.of(host).lostTxns.clear();
+    this.#servers.of(host).lostSnapshot = -1;
   }
   /** A fault has changed, or may have dropped, bytes that the disk had confirmed. */
   mayBeDamaged(host: string): boolean {
-    return this.#server(host).mayBeDamaged;
+    return this.#servers.of(host).mayBeDamaged;
   }
   struck(fault: Fault): void {
     if (traitsOf(fault).damagesDisk && "host" in fault) this.noteDamage(fault.host);
   }
 
   noteDamage(host: string): void {
-    this.#server(host).mayBeDamaged = true;
+    this.#servers.of(host).mayBeDamaged = true;
   }
   /** Whether the log of `host` has `zxid`, durable or not. */
   logged(host: string, zxid: number): boolean {
-    for (const state of this.#servers.get(host)?.files.values() ?? []) {
+    for (const state of this.#servers.of(host).files.values()) {
       if (state.parsed.isLog && find(state.entries, zxid) !== undefined) return true;
     }
     return false;
   }
   hasDurableTxns(host: string, file: string): boolean {
-    const state = this.#server(host).files.get(normalize(file));
+    const state = this.#servers.of(host).files.get(normalize(file));
     return state !== undefined && state.isLinked && state.entries.some(({ end }) => end <= state.synced);
   }
   /** The newest log file, and the end of its last readable entry. */
   newestLogOf(host: string): { readonly file: string; readonly end: number } | undefined {
     let newest: FileState | undefined;
-    for (const state of this.#servers.get(host)?.files.values() ?? []) {
+    for (const state of this.#servers.of(host).files.values()) {
       if (!state.parsed.isLog || state.entries.length === 0) continue;
       if (newest === undefined || state.entries[0]!.zxid > newest.entries[0]!.zxid) newest = state;
     }
@@ -185,11 +175,11 @@ export class DiskTruth implements Checker {
     return { file: parsed.name.slice(parsed.name.lastIndexOf("/")), end: entries.at(-1)!.end };
   }
   snapshotOf(host: string): number {
-    return this.#servers.get(host)?.snapshot ?? -1;
+    return this.#servers.of(host).snapshot;
   }
   /** -1 before the first one. */
   epochOf(host: string, file: EpochFile): number {
-    return this.#servers.get(host)?.[file] ?? -1;
+    return this.#servers.of(host)[file];
   }
 
   fact(): void {}
@@ -197,7 +187,7 @@ export class DiskTruth implements Checker {
   did(host: string, request: DiskRequest, outcome: DiskOutcome): void {
     const { verb } = request;
     if (verb === "readAt" || verb === "list" || verb === "reserve") return;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     const ok = outcome.kind !== "failed";
     if (verb === "syncDirectory") {
       if (ok) this.#syncDirectory(server, request.name);
@@ -242,7 +232,7 @@ export class DiskTruth implements Checker {
 
   /** Rebuilds the state from the files on the disk. After a power loss all of them are durable. */
   reread(host: string, power: boolean): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     if (server.mayBeDamaged) this.rememberHeld(host);
     const files = new Map<string, FileState>();
     for (const [path, bytes] of this.#filesOf(host)) {
@@ -343,12 +333,6 @@ export class DiskTruth implements Checker {
       state.isLinked = true;
       recordIfDurable(server, state);
     }
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) this.#servers.set(host, (server = new Server()));
-    return server;
   }
 }
 

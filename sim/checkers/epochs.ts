@@ -8,6 +8,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const HEARS = ["promised", "adopted", "logged"] as const;
 
@@ -21,7 +22,7 @@ export class MonotonicEpochs implements Checker {
   readonly hears: typeof HEARS = HEARS;
   readonly #report: ReportViolation;
   readonly #truth: DiskTruth;
-  readonly #servers: Map<string, Server> = new Map();
+  readonly #servers = new DefaultMap<string, Server>(() => ({ promised: -1, adopted: -1 }));
   premises = 0;
 
   constructor(report: ReportViolation, truth: DiskTruth) {
@@ -45,7 +46,7 @@ export class MonotonicEpochs implements Checker {
 
   #onPromised(host: string, epoch: number): void {
     this.premises++;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     if (epoch < server.promised) this.#report("D3", `${host} promised ${epoch} after ${server.promised}`);
     server.promised = Math.max(server.promised, epoch);
     const durable = this.#truth.epochOf(host, "acceptedEpoch");
@@ -55,7 +56,7 @@ export class MonotonicEpochs implements Checker {
 
   #onAdopted(host: string, epoch: number): void {
     this.premises++;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     if (epoch < server.adopted) this.#report("D3", `${host} adopted ${epoch} after ${server.adopted}`);
     if (epoch > server.promised) this.#report("D3", `${host} adopted ${epoch}, having promised ${server.promised}`);
     server.adopted = Math.max(server.adopted, epoch);
@@ -66,15 +67,9 @@ export class MonotonicEpochs implements Checker {
 
   /** A server logs a txn only from a leader whose epoch it has accepted. */
   #onLogged(host: string, zxid: number): void {
-    const { promised } = this.#server(host);
+    const { promised } = this.#servers.of(host);
     if (epochOf(zxid as Zxid) > promised) {
       this.#report("D3", `${host} logged ${formatZxid(zxid)}, having promised epoch ${promised}`);
     }
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) this.#servers.set(host, (server = { promised: -1, adopted: -1 }));
-    return server;
   }
 }

@@ -9,7 +9,7 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 
-const HEARS = ["established", "role"] as const;
+const HEARS = ["role"] as const;
 
 /** The log messages of a learner that received a packet out of order. */
 const OUT_OF_ORDER = / has to come$| had not proposed$/;
@@ -19,8 +19,6 @@ export class Following implements Checker {
   readonly hears: typeof HEARS = HEARS;
   readonly #report: ReportViolation;
   readonly #agreement: Agreement;
-  /** The last zxid of each epoch's initial history. */
-  readonly #began: Map<number, number> = new Map();
   premises = 0;
 
   constructor(report: ReportViolation, agreement: Agreement) {
@@ -28,9 +26,8 @@ export class Following implements Checker {
     this.#agreement = agreement;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
-    if (name === "established") this.#began.set(Number(a), b);
-    else if (name === "role" && (a === ROLE_CODES.following || a === ROLE_CODES.observing)) this.#onServing(host, b);
+  fact(host: string, _name: "role", role: number | bigint, epoch: number): void {
+    if (role === ROLE_CODES.following || role === ROLE_CODES.observing) this.#onServing(host, epoch);
   }
 
   log(host: string, _level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
@@ -48,7 +45,7 @@ export class Following implements Checker {
 
   /** The `role` fact carries an epoch once the server is serving. After SNAP or TRUNC the last txn is unknown (-1). */
   #onServing(host: string, epoch: number): void {
-    const began = this.#began.get(epoch);
+    const began = this.#agreement.tipOf(epoch);
     const last = this.#agreement.lastOf(host);
     if (began === undefined || last < 0 || this.#agreement.isEpochStart(began)) return;
     this.premises++;

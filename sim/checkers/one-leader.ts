@@ -23,14 +23,6 @@ export class OneLeader implements Checker {
     this.#report = report;
   }
 
-  /** The established leader of an epoch. */
-  leaderOf(epoch: number): string | undefined {
-    return this.#leaders.get(epoch);
-  }
-  get epochs(): number {
-    return this.#leaders.size;
-  }
-
   fact(host: string, name: (typeof HEARS)[number], a: number | bigint): void {
     if (name === "established") this.#onEstablished(host, Number(a));
     else if (name === "proposed") this.#onProposed(host, Number(a));

@@ -4,6 +4,7 @@ import type { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 const HEARS = ["logged", "applied", "durable", "synced", "adopted", "recovered", "role"] as const;
 
@@ -21,7 +22,7 @@ export class CrashRecovery implements Checker {
   readonly hears: typeof HEARS = HEARS;
   readonly #report: ReportViolation;
   readonly #agreement: Agreement;
-  readonly #servers: Map<string, Server> = new Map();
+  readonly #servers = new DefaultMap<string, Server>(() => ({ durable: 0, logged: 0, replacing: false, sent: -1 }));
   premises = 0;
 
   constructor(report: ReportViolation, agreement: Agreement) {
@@ -31,31 +32,26 @@ export class CrashRecovery implements Checker {
 
   fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
     const value = Number(a);
+    const server = this.#servers.of(host);
     switch (name) {
       case "logged":
       // An observer may keep snapshots only.
-      case "applied": {
-        const server = this.#server(host);
+      case "applied":
         server.logged = Math.max(server.logged, value);
         return;
-      }
-      case "durable": {
-        const server = this.#server(host);
+      case "durable":
         server.durable = Math.max(server.durable, value);
         return;
-      }
       case "synced":
         return this.#onSynced(host, value, b);
-      case "adopted": {
-        const server = this.#server(host);
+      case "adopted":
         // The snapshot is durable before the epoch is adopted.
         server.durable = Math.max(server.durable, server.sent);
         server.replacing = false;
         return;
-      }
       // An incomplete SNAP is discarded.
       case "role":
-        if (value === ROLE_CODES.looking) this.#server(host).sent = -1;
+        if (value === ROLE_CODES.looking) server.sent = -1;
         return;
       case "recovered":
         return this.#onRecovered(host, value);
@@ -65,7 +61,7 @@ export class CrashRecovery implements Checker {
   }
 
   #onSynced(host: string, how: number, zxid: number): void {
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     server.sent = how === SYNC_CODES.snap ? zxid : -1;
     // After TRUNC or SNAP, recovery may still find the old txns until their removal is durable.
     if (how === SYNC_CODES.diff) return;
@@ -77,7 +73,7 @@ export class CrashRecovery implements Checker {
 
   #onRecovered(host: string, zxid: number): void {
     this.premises++;
-    const server = this.#server(host);
+    const server = this.#servers.of(host);
     if (zxid < server.durable) {
       this.#report("D4", `${host} recovered up to ${formatZxid(zxid)}; it had ${formatZxid(server.durable)} durable`);
     }
@@ -91,11 +87,5 @@ export class CrashRecovery implements Checker {
     server.durable = zxid;
     server.sent = -1;
     if (!server.replacing) server.logged = zxid;
-  }
-
-  #server(host: string): Server {
-    let server = this.#servers.get(host);
-    if (server === undefined) this.#servers.set(host, (server = { durable: 0, logged: 0, replacing: false, sent: -1 }));
-    return server;
   }
 }

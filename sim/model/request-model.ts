@@ -11,8 +11,8 @@ import type { SubTxn, TxnEntry } from "../../core/protocol/txns.ts";
 import { ACLS, bytesOf, digestIdOf } from "../workload/encode.ts";
 import type { CreateStep, MultiStep, Request, SetDataStep } from "../workload/steps.ts";
 import { roomFor } from "./quota-model.ts";
-import type { ModelNode, TreeModel } from "./tree-model.ts";
-import { parentOf } from "./tree-model.ts";
+import type { TreeModel } from "./tree-model.ts";
+import { formatAcl, parentOf } from "./tree-model.ts";
 import { hasClass } from "../workload/steps.ts";
 
 /** Whether `acl` grants `perm` to any of `users`. */
@@ -182,11 +182,7 @@ class RequestModel {
     const node = this.#model.nodes.get(path);
     if (node === undefined) return undefined;
     const { version, aversion, cversion, acl, children } = node;
-    return { version, aversion, cversion, acl, childCount: children.size, ephemeral: this.#isEphemeral(node) };
-  }
-
-  #isEphemeral(node: ModelNode): boolean {
-    return this.#model.isEphemeral(node);
+    return { version, aversion, cversion, acl, childCount: children.size, ephemeral: this.#model.isEphemeral(node) };
   }
 }
 
@@ -253,10 +249,6 @@ function explainPart(
   if (request.op === "create" && !hasMode(txn, request)) return `creates ${path} in another mode than was requested`;
   if (!("data" in txn) || !("data" in request)) return undefined;
   return isSame(txn.data, bytesOf(request.data)) ? undefined : `has other data for ${path} than was sent`;
-}
-
-function formatAcl(acl: readonly Acl[]): string {
-  return acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join();
 }
 
 function hasMode(txn: SubTxn, { mode = "persistent", ttl }: CreateStep): boolean {

@@ -299,9 +299,12 @@ function isSame(one: Value, other: Value): boolean {
 
 function formatField(field: Field, value: Value): string {
   if (value instanceof Uint8Array) return `${value.length} bytes with the CRC ${crc32(value, 0, value.length)}`;
-  if (typeof value === "object" && value !== null)
-    return value.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(",");
+  if (typeof value === "object" && value !== null) return formatAcl(value);
   return field.endsWith("zxid") ? formatZxid(Number(value)) : String(value);
+}
+
+export function formatAcl(acl: readonly Acl[]): string {
+  return acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join();
 }
 
 function nameOf(path: string): string {

@@ -11,6 +11,8 @@ import { mayDo } from "./request-model.ts";
 import type { Change, TreeModel } from "./tree-model.ts";
 import { parentOf } from "./tree-model.ts";
 import type { Watch as ClientWatch } from "../workload/watches.ts";
+import { eventName } from "../workload/watches.ts";
+import { formatZxid } from "../base/names.ts";
 
 type Table = "data" | "child";
 type Mode = "standard" | "persistent" | "recursive";
@@ -24,6 +26,18 @@ export interface PendingEvent {
   readonly path: string;
   /** The zxid of the change; -1 for a missed change that setWatches reports. */
   readonly zxid: number;
+}
+
+export function formatEvent({
+  type,
+  path,
+  zxid = -1,
+}: {
+  type: number;
+  path: string;
+  zxid: number | undefined;
+}): string {
+  return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
 }
 
 const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
@@ -45,10 +59,6 @@ export class WatchModel {
     this.#rules = rules;
   }
 
-  get isEmpty(): boolean {
-    return this.#watches.length === 0;
-  }
-
   #add(table: Table, path: string, mode: Mode = "standard"): void {
     if (this.#watches.some((one) => one.table === table && one.path === path && one.mode === mode)) return;
     this.#watches = [...this.#watches, { table, mode, path }];
@@ -68,7 +78,7 @@ export class WatchModel {
 
   /** Call it for each applied change. `acl`: the node's ACL, or its last one if it was deleted. */
   onChange(path: string, change: Change, zxid: number, acl: readonly Acl[], parentAcl: readonly Acl[]): void {
-    if (this.isEmpty) return;
+    if (this.#watches.length === 0) return;
     if (change === "changed") return void this.#fire("data", EventType.nodeDataChanged, path, zxid, acl);
     if (change === "created") this.#fire("data", EventType.nodeCreated, path, zxid, acl);
     // A client with a data watch and a child watch on the node gets only one NodeDeleted.

@@ -85,15 +85,14 @@ export function logins({ connect, host, prng, path, config }: ProbeContext): voi
   expectEqual("whoAmI", ids.sort().join(), `ip:${host.process.name},sasl:${SASL_USER}`);
   client.call({ op: "create", path, acl: "creator" });
   client.call({ op: "setData", path });
-  const { sessionId, passwd } = client.session;
-  const anonymous = connect().handshake({ sessionId, passwd });
+  const anonymous = connect().resume(client);
   anonymous.call({ op: "setData", path }, config.skipAcl ? Code.OK : Code.NOAUTH);
   const failure = pick(prng, ["password", "password", "ensemble", "x509", "sasl", "unknown"]);
   if (failure === "password") saslLogin(anonymous, prng.next(), "wrong");
   else if (failure === "ensemble") sendAuth(anonymous, failure, "another");
   else sendAuth(anonymous, failure, "a").expectReply(`an auth packet for ${failure}`, Code.AUTHFAILED);
   anonymous.expectClosed(`a failed login (${failure})`);
-  connect().handshake({ sessionId, passwd }).closeSession();
+  connect().resume(client).closeSession();
 }
 
 /** Each write is audited once, with its result. */

@@ -99,6 +99,11 @@ export class ProbeConnection {
     this.session = readConnectResponse(this.sendConnect(fields).frame("a connect request"));
     return this;
   }
+  /** The handshake that resumes the session of `earlier`. */
+  resume({ session: { sessionId, passwd } }: ProbeConnection): this {
+    return this.handshake({ sessionId, passwd });
+  }
+
   stopReading(lasts: Millis): void {
     this.#host.process.run((cx) => cx.pause(this.#conn));
     this.#host.wait(lasts);

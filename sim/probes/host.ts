@@ -6,6 +6,7 @@ import type { SimHost } from "../world/host/host.ts";
 import type { Simulator } from "../faults/simulator.ts";
 import { address } from "../world/world.ts";
 import { ProbeConnection, REPLY_WITHIN } from "./connection.ts";
+import { idle } from "../world/idle-actor.ts";
 
 const EVENTS_MAX = 200_000;
 
@@ -19,21 +20,16 @@ export class ProbeHost {
   constructor(world: Simulator) {
     this.#world = world;
     const actor: Actor = {
+      ...idle,
       onConnected: (_cx, conn) => void (this.#connections.get(conn)!.state = "open"),
       onReceived: (_cx, conn, bytes) => this.#connections.get(conn)!.input.raw(bytes, 0, bytes.length),
       onClosed: (_cx, conn) => void (this.#connections.get(conn)!.state = "closed"),
-      onStarted() {},
       onAccepted: (_cx, conn) => {
         const connection = new ProbeConnection(this, conn);
         connection.state = "open";
         this.#connections.set(conn, connection);
         this.accepted.push(connection);
       },
-      onDrained() {},
-      onDiskDone() {},
-      onDeadline() {},
-      onStopRequested() {},
-      deadline: () => Infinity,
     };
     this.process = world.addHost({ name: "probe", boot: () => actor });
     this.process.start();

@@ -18,7 +18,7 @@ export function resume({ connect, host, prng, config, resumesAt }: ProbeContext)
   const first = connect().handshake({ hasReadOnly: prng.chance(1, 2) });
   const { sessionId, passwd, timeOut } = first.session;
   expectEqual("the longest timeout", timeOut, config.maxSessionTimeout);
-  const second = connect().handshake({ sessionId, passwd });
+  const second = connect().resume(first);
   expectEqual("the resumed session", second.session.sessionId, sessionId);
   first.expectClosed("its session was resumed");
   const flipped = prng.below(16);
@@ -26,10 +26,10 @@ export function resume({ connect, host, prng, config, resumesAt }: ProbeContext)
     ? passwd!.slice(0, flipped)
     : passwd!.map((byte, i) => (i === flipped ? byte ^ 1 : byte));
   expectExpired("a wrong password", connect().handshake({ sessionId, passwd: wrong }));
-  const moved = host.connect(pick(prng, resumesAt)).handshake({ sessionId, passwd });
+  const moved = host.connect(pick(prng, resumesAt)).resume(first);
   expectEqual("the session after a wrong password", moved.session.sessionId, sessionId);
   moved.closeSession();
-  expectExpired("a closed session", connect().handshake({ sessionId, passwd }));
+  expectExpired("a closed session", connect().resume(first));
   connect()
     .sendConnect({ lastZxidSeen: (2 ** 50) as Zxid })
     .expectClosed("a zxid from the future");
@@ -40,7 +40,7 @@ export function silence({ connect, host, config: { tickTime, minSessionTimeout }
   const shortest = connect().handshake({ timeOut: 1 });
   expectEqual("the shortest timeout", shortest.session.timeOut, minSessionTimeout);
   const client = connect().handshake({ timeOut: 3 * tickTime });
-  const { sessionId, passwd, timeOut } = client.session;
+  const { timeOut } = client.session;
   for (let i = 0; i < 5; i++) {
     host.wait(timeOut / 3);
     client.ping();
@@ -49,7 +49,7 @@ export function silence({ connect, host, config: { tickTime, minSessionTimeout }
   shortest.expectClosed("the shortest timeout");
   // The connection may time out just before its session.
   host.wait(3 * tickTime);
-  expectExpired("an expired session", connect().handshake({ sessionId, passwd }));
+  expectExpired("an expired session", connect().resume(client));
 }
 
 /** A malformed request fails or ends its connection, and leaves its session usable. */
@@ -80,8 +80,7 @@ export function malformed({ connect, prng, path }: ProbeContext): void {
   else if (mistake === "a short header") client.sendFrame((w) => w.int(1));
   else client.sendBytes(Uint8Array.of(mistake === "a negative length" ? 0x80 : 0x7f, 0, 0, 0));
   client.expectClosed(mistake);
-  const { sessionId, passwd } = client.session;
-  connect().handshake({ sessionId, passwd }).closeSession();
+  connect().resume(client).closeSession();
   const stranger = connect();
   stranger.sendFrame((w) => w.int(0));
   stranger.expectClosed("a truncated connect request");

@@ -10,7 +10,6 @@ import { Fallbacks } from "../checkers/fallbacks.ts";
 import { Files } from "../checkers/files.ts";
 import { Health } from "../checkers/health.ts";
 import { Terms } from "../checkers/history/expiry.ts";
-import { CommitTimes } from "../checkers/history/timeliness.ts";
 import { SetAside } from "../checkers/set-aside.ts";
 import { SnapshotPace } from "../checkers/snapshot-pace.ts";
 import { Voters, votersIn } from "../checkers/voters.ts";
@@ -53,7 +52,6 @@ export class EnsembleRun {
   readonly marks: Marks = new Marks();
   readonly setAside: SetAside = new SetAside();
   readonly epochs: Epochs = new Epochs();
-  readonly commits: CommitTimes = new CommitTimes(() => this.ensemble.world.now);
   readonly terms: Terms = new Terms(() => this.ensemble.world.now);
   readonly admin: Admin = new Admin(() => this.ensemble.world);
   readonly premises: Map<string, number> = new Map();
@@ -122,7 +120,6 @@ export class EnsembleRun {
         this.marks,
         this.setAside,
         this.epochs,
-        this.commits,
         this.terms,
         this.operator,
         this.admin,

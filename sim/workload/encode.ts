@@ -27,17 +27,16 @@ import {
 import type { CreateRequest, SetDataRequest } from "../../core/protocol/requests.ts";
 import type { AclName, CreateStep, MultiStep, Request, SetDataStep, StepData } from "./steps.ts";
 import { generatedValue } from "./values.ts";
+import { DefaultMap } from "../base/default-map.ts";
 
 /** The digest credentials of a test user: `user:user`. */
 export function credentialsOf(user: string): string {
   return `${user}:${user}`;
 }
-const DIGESTS: Map<string, string> = new Map();
+const DIGESTS = new DefaultMap((user: string) => digestId(credentialsOf(user), "SHA1"));
 /** A user's id in an ACL. */
 export function digestIdOf(user: string): string {
-  let id = DIGESTS.get(user);
-  if (id === undefined) DIGESTS.set(user, (id = digestId(credentialsOf(user), "SHA1")));
-  return id;
+  return DIGESTS.of(user);
 }
 
 export const ACLS: Readonly<Record<AclName, readonly Acl[]>> = {

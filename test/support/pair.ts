@@ -2,7 +2,7 @@
 import type { Actor, Address, ConnId } from "../../core/actor.ts";
 import type { ScheduledFault } from "../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
-import { idle } from "./idle-actor.ts";
+import { idle } from "../../sim/world/idle-actor.ts";
 
 const ADDRESS = "server:2181" as Address;
 const LISTENS = [{ address: ADDRESS, port: "client" }] as const;

@@ -8,7 +8,7 @@ import { OpCode } from "../../core/protocol/op-codes.ts";
 import { clientAddressOf } from "../../sim/ensemble/ensemble.ts";
 import type { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import type { SimHost } from "../../sim/world/host/host.ts";
-import { idle } from "./idle-actor.ts";
+import { idle } from "../../sim/world/idle-actor.ts";
 import { Inbox } from "./inbox.ts";
 import type { Body, ConnectOptions, Reply } from "./raw-client.ts";
 import { bytesOf, connectFrame, createBody, isEvent, readPacket, requestFrame } from "./raw-client.ts";

@@ -4,7 +4,7 @@ import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying, NaiveLock } from "../naive-lock.ts";
 import type { Lock, Recipe } from "../recipes.ts";
-import { SESSION, holdOnce } from "../helpers.ts";
+import { holdOnce, SESSION, workWhileHeld } from "../helpers.ts";
 
 export const nodeOfExpiringSession: Mode = mode({
   number: 2,
@@ -22,7 +22,7 @@ export const nodeOfExpiringSession: Mode = mode({
         holdOnce(world, env, lock, (held) =>
           holding.run(async () => {
             if (name === "ann" && env.run === 1) contender.crash(50);
-            for (let remaining = 150; remaining > 0 && held.held; remaining--) await env.sleep(10);
+            await workWhileHeld(env, held, 1500);
           }),
         ),
       );

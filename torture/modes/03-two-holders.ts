@@ -2,7 +2,7 @@ import { exclusive } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { isolate, SESSION, holdOnce } from "../helpers.ts";
+import { holdOnce, isolate, SESSION, workWhileHeld } from "../helpers.ts";
 
 export const twoHolders: Mode = mode({
   number: 3,
@@ -20,7 +20,7 @@ export const twoHolders: Mode = mode({
         holdOnce(world, env, lock, (held) =>
           holding.run(async () => {
             if (name === "ann") isolate(world, "ann", 2.5 * SESSION);
-            for (let remaining = 300; remaining > 0 && held.held; remaining--) await env.sleep(10);
+            await workWhileHeld(env, held, 3000);
           }),
         ),
       );

@@ -1,7 +1,7 @@
 import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying, changeOf } from "../naive-lock.ts";
+import { changeOf, retrying, succeeds } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
 import { anyServer } from "../helpers.ts";
 import { LIVENESS } from "../../testing/violation.ts";
@@ -48,10 +48,6 @@ async function add(zk: Session, path: string, delta: number): Promise<boolean> {
   for (;;) {
     const { data, version } = await retrying(() => zk.get(path));
     if (Number(data) + delta < 0) return false;
-    const isSet = await zk.set(path, String(Number(data) + delta), version).then(
-      () => true,
-      () => false,
-    );
-    if (isSet) return true;
+    if (await succeeds(zk.set(path, String(Number(data) + delta), version))) return true;
   }
 }

@@ -1,10 +1,9 @@
-import { converges } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying } from "../naive-lock.ts";
 import type { Cache, Recipe } from "../recipes.ts";
-import { anyServer, isolate } from "../helpers.ts";
+import { isolate, startCache } from "../helpers.ts";
 import { CACHE_CONVERGES } from "../properties.ts";
 
 export const recreatedNode: Mode = mode({
@@ -18,13 +17,7 @@ export const recreatedNode: Mode = mode({
   async test(world, cache) {
     const zk = await world.connect();
     await zk.create("/settings", "old");
-    let contents: Cache["contents"] = () => new Map();
-    converges(world, CACHE_CONVERGES, "/settings", () => contents());
-    world.process("ann", async (env) => {
-      const settings = await cache(env, "/settings", anyServer(world));
-      contents = () => settings.contents();
-    });
-    await world.until(() => contents().size === 1);
+    await startCache(world, cache);
     world.disconnect("ann");
     isolate(world, "ann", 200);
     await zk.delete("/settings");

@@ -1,9 +1,9 @@
 import type { Adapter, Session } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying } from "../naive-lock.ts";
 import { anyServer, isolate } from "../helpers.ts";
 import { LIVENESS } from "../../testing/violation.ts";
+import { readAndWatch } from "../naive-lock.ts";
 
 interface Waiting {
   readonly client: Adapter;
@@ -37,14 +37,12 @@ export const missedCreateAndDelete: Mode = mode({
 });
 
 async function untilItExists(zk: Session, parent: string, name: string): Promise<void> {
-  let arrived = (): void => {};
-  const arrival = new Promise<void>((resolve) => (arrived = resolve));
-  if ((await retrying(() => zk.exists(`${parent}/${name}`, arrived))) === undefined) await arrival;
+  const { result, fired } = await readAndWatch((watch) => zk.exists(`${parent}/${name}`, watch));
+  if (result === undefined) await fired;
 }
 
 /** A child watch on the parent fires after the reconnect, even if the child has been deleted again. */
 async function untilChildrenChange(zk: Session, parent: string, name: string): Promise<void> {
-  let changed = (): void => {};
-  const change = new Promise<void>((resolve) => (changed = resolve));
-  if (!(await retrying(() => zk.children(parent, changed))).includes(name)) await change;
+  const { result, fired } = await readAndWatch((watch) => zk.children(parent, watch));
+  if (!result.includes(name)) await fired;
 }

@@ -1,10 +1,10 @@
 import { eventually } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import type { ConnectReadOnly } from "../naive-library.ts";
-import { connectNaively } from "../naive-library.ts";
 import { anyServer } from "../helpers.ts";
 import { WATCH_FIRES } from "../properties.ts";
+import { NAIVE_LIBRARY } from "../naive-library.ts";
+import type { ReadOnlyClient } from "../naive-library.ts";
 
 /** Together the paths exceed the server's limit for one request. */
 const WATCHES = 120;
@@ -16,18 +16,15 @@ export const tooManyWatches: Mode = mode({
   reported: "go-zookeeper#167, ZOOKEEPER-706",
   whose: "client",
   breaks: WATCH_FIRES,
-  naive: (): ConnectReadOnly => connectNaively,
-  careful:
-    (client): ConnectReadOnly =>
-    (env, options) =>
-      client.connect(env, options),
+  naive: () => NAIVE_LIBRARY,
+  careful: (client): ReadOnlyClient => client,
   plan: { config: { juteMaxBuffer: 200_000 } },
-  async test(world, connect) {
+  async test(world, client) {
     const zk = await world.connect();
     let hasFired = false;
     eventually(world, WATCH_FIRES, () => hasFired, 1000);
     const ann = world.process("ann", async (env) => {
-      const session = await connect(env, anyServer(world));
+      const session = await client.connect(env, anyServer(world));
       const watches = Array.from({ length: WATCHES }, (_, n) =>
         session.exists(`/${NAME}${n}`, () => (hasFired = true)),
       );

@@ -1,10 +1,10 @@
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { retrying } from "../naive-lock.ts";
-import type { ConnectReadOnly } from "../naive-library.ts";
-import { connectNaively } from "../naive-library.ts";
 import { anyServer } from "../helpers.ts";
 import { LIVENESS } from "../../testing/violation.ts";
+import { NAIVE_LIBRARY } from "../naive-library.ts";
+import type { ReadOnlyClient } from "../naive-library.ts";
 
 /** Together the names exceed the naive client's limit for one reply. */
 const CHILDREN = 120;
@@ -16,17 +16,14 @@ export const oversizedReply: Mode = mode({
   reported: "ZOOKEEPER-2940, ZOOKEEPER-3593, pulsar#22373",
   whose: "client",
   breaks: LIVENESS,
-  naive: (): ConnectReadOnly => connectNaively,
-  careful:
-    (client): ConnectReadOnly =>
-    (env, options) =>
-      client.connect(env, options),
-  async test(world, connect) {
+  naive: () => NAIVE_LIBRARY,
+  careful: (client): ReadOnlyClient => client,
+  async test(world, client) {
     const zk = await world.connect();
     await zk.create("/many");
     await Promise.all(Array.from({ length: CHILDREN }, (_, n) => zk.create(`/many/${NAME}${n}`)));
     world.process("ann", async (env) => {
-      const session = await connect(env, anyServer(world));
+      const session = await client.connect(env, anyServer(world));
       await retrying(() => session.children("/many"));
       await session.close();
     });

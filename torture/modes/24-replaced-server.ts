@@ -3,7 +3,7 @@ import { always } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying } from "../naive-lock.ts";
+import { retrying, succeeds } from "../naive-lock.ts";
 import { withConnect } from "../naive-session.ts";
 import { SESSION } from "../helpers.ts";
 import { FOLLOWS_DNS } from "../properties.ts";
@@ -25,10 +25,7 @@ export const replacedServer: Mode = mode({
     const ann = world.process("ann", async (env) => {
       const session = await client.connect(env, { hosts: `${NAME}:2181`, sessionTimeout: 2 * SESSION });
       await env.sleep(200);
-      found = await retrying(() => session.get("/found")).then(
-        () => true,
-        () => false,
-      );
+      found = await succeeds(retrying(() => session.get("/found")));
       if (!found) world.reportViolation(FOLLOWS_DNS, "ann's session ended first");
     });
     await world.sleep(100);

@@ -1,7 +1,7 @@
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying } from "../naive-lock.ts";
+import { readAndWatch, retrying } from "../naive-lock.ts";
 import type { Barrier, Recipe } from "../recipes.ts";
 import { anyServer } from "../helpers.ts";
 import { BARRIER_WAITS } from "../properties.ts";
@@ -45,9 +45,8 @@ function barrierOfEvents(client: Adapter): Recipe<Barrier, [count: number]> {
     return {
       async enter() {
         await retrying(() => zk.create(`${path}/${env.name}`, "", "ephemeral"));
-        let changed = (): void => {};
-        const change = new Promise<void>((resolve) => (changed = resolve));
-        if ((await retrying(() => zk.children(path, changed))).length < count) await change;
+        const { result, fired } = await readAndWatch((watch) => zk.children(path, watch));
+        if (result.length < count) await fired;
       },
       close: () => zk.close(),
     };

@@ -2,7 +2,7 @@ import { PacketLog } from "../../sim/wire/packet-log.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying, firstOf } from "../naive-lock.ts";
+import { firstOf, readAndWatch, retrying } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
 import { holdOnce } from "../helpers.ts";
 import { NO_HERD } from "../properties.ts";
@@ -41,11 +41,9 @@ function lockWatchingAllChildren(client: Adapter): Recipe<Lock> {
     const acquire = async (): Promise<Held> => {
       const own = await retrying(() => zk.create(`${path}/lock-`, "", "ephemeral_sequential"));
       for (;;) {
-        let changed = (): void => {};
-        const change = new Promise<void>((resolve) => (changed = resolve));
-        await retrying(() => zk.children(path, changed));
+        const { fired } = await readAndWatch((watch) => zk.children(path, watch));
         if ((await firstOf(zk, path)) === own) break;
-        await change;
+        await fired;
       }
       return {
         held: true,

@@ -2,7 +2,7 @@ import { exclusive } from "../../testing/index.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
 import { naiveLock } from "../naive-lock.ts";
-import { SESSION, holdOnce } from "../helpers.ts";
+import { holdOnce, SESSION, workWhileHeld } from "../helpers.ts";
 
 export const pause: Mode = mode({
   number: 35,
@@ -21,7 +21,7 @@ export const pause: Mode = mode({
         holdOnce(world, env, lock, (held) =>
           holding.run(async () => {
             if (name === "ann") contender.pause(1.5 * SESSION);
-            for (let remaining = 100; remaining > 0 && held.held; remaining--) await env.sleep(10);
+            await workWhileHeld(env, held, 1000);
           }),
         ),
       );

@@ -2,9 +2,9 @@ import { exclusive } from "../../testing/index.ts";
 import type { Adapter } from "../adapter.ts";
 import type { Mode } from "../mode.ts";
 import { mode } from "../mode.ts";
-import { retrying } from "../naive-lock.ts";
+import { retrying, succeeds } from "../naive-lock.ts";
 import type { Held, Lock, Recipe } from "../recipes.ts";
-import { holdOnce } from "../helpers.ts";
+import { holdOnce, workWhileHeld } from "../helpers.ts";
 
 export const clockSkew: Mode = mode({
   number: 37,
@@ -19,11 +19,7 @@ export const clockSkew: Mode = mode({
     const holding = exclusive(world, "the lock");
     for (const name of ["ann", "bob"]) {
       world.process(name, (env) =>
-        holdOnce(world, env, lock, (held) =>
-          holding.run(async () => {
-            for (let remaining = 30; remaining > 0 && held.held; remaining--) await env.sleep(10);
-          }),
-        ),
+        holdOnce(world, env, lock, (held) => holding.run(() => workWhileHeld(env, held, 300))),
       );
       if (name === "bob") world.strike({ kind: "stepWall", host: name, by: 60_000 });
       await world.sleep(50);
@@ -41,12 +37,7 @@ function lockWithDeadline(client: Adapter): Recipe<Lock> {
       for (;;) {
         const { data, version } = await retrying(() => zk.get(path));
         const until = Date.now() + LEASE;
-        const isMine =
-          Date.now() > Number(data) &&
-          (await zk.set(path, String(until), version).then(
-            () => true,
-            () => false,
-          ));
+        const isMine = Date.now() > Number(data) && (await succeeds(zk.set(path, String(until), version)));
         if (!isMine) {
           await env.sleep(20);
           continue;

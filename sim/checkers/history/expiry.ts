@@ -19,11 +19,12 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 
-/** The leader and start of each epoch, and the time of each proposal. */
+/** The leader and start of each epoch, and when each txn was proposed and first committed. */
 export class Terms implements FactListener {
-  readonly hears: readonly FactName[] = ["established", "proposed"];
+  readonly hears: readonly FactName[] = ["established", "proposed", "committed"];
   readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
   readonly proposed: Map<number, Micros> = new Map();
+  readonly committed: Map<number, Micros> = new Map();
   readonly #now: () => Micros;
 
   constructor(now: () => Micros) {
@@ -32,6 +33,7 @@ export class Terms implements FactListener {
   fact(host: string, name: FactName, a: number | bigint): void {
     if (name === "established") this.leaders.set(Number(a), { host, since: this.#now() });
     else if (name === "proposed") this.proposed.set(Number(a), this.#now());
+    else if (name === "committed" && !this.committed.has(Number(a))) this.committed.set(Number(a), this.#now());
   }
 }
 

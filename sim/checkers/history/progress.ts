@@ -2,7 +2,6 @@
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
-import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Electorate } from "../../ensemble/electorate.ts";
@@ -15,8 +14,7 @@ const COMMITS_WITHIN: Millis = 500;
 
 /** `electorates`: every configuration of the run. Returns how many proposals were checked. */
 export function checkProgress(
-  { leaders, proposed }: Terms,
-  committed: ReadonlyMap<number, Micros>,
+  { leaders, proposed, committed }: Terms,
   health: Health,
   electorates: readonly Electorate[],
   report: ReportViolation,

@@ -12,12 +12,11 @@ import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
 import type { Change, TreeModel } from "../../model/tree-model.ts";
-import type { PendingEvent } from "../../model/watch-model.ts";
-import { WatchModel } from "../../model/watch-model.ts";
+import { formatEvent, WatchModel } from "../../model/watch-model.ts";
 import type { Call, Connection, ReceivedPacket, ReceivedEvent } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";
 import type { Watch } from "../../workload/watches.ts";
-import { covers, eventName, isPersistent, formatWatch, triggers, watchOf } from "../../workload/watches.ts";
+import { covers, isPersistent, formatWatch, triggers, watchOf } from "../../workload/watches.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
@@ -34,7 +33,7 @@ interface ClientCursor {
 }
 
 export class ReadsAndWatches {
-  readonly #cursors: ClientCursor[] = [];
+  readonly #cursors: readonly ClientCursor[];
   readonly #model: TreeModel;
   readonly #options: HistoryOptions;
   readonly #report: ReportViolation;
@@ -45,17 +44,14 @@ export class ReadsAndWatches {
     this.#options = options;
     this.#report = options.report;
     this.#count = count;
-    const byClient = new Map<string, ClientCursor>();
-    for (const connection of connections) {
-      const { client } = connection;
-      let cursor = byClient.get(client);
-      if (cursor === undefined) {
-        cursor = { client, connections: [], at: 0, next: 0, watches: new WatchModel(this.#options), early: [] };
-        byClient.set(client, cursor);
-        this.#cursors.push(cursor);
-      }
-      cursor.connections.push(connection);
-    }
+    this.#cursors = Array.from(new Set(connections.map(({ client }) => client)), (client) => ({
+      client,
+      connections: connections.filter((connection) => connection.client === client),
+      at: 0,
+      next: 0,
+      watches: new WatchModel(options),
+      early: [],
+    }));
   }
 
   /** The txn `zxid` changed the model: queues the events that watchers must receive. */
@@ -211,8 +207,4 @@ function describeWatches({ connections, at, next }: ClientCursor, matches: (watc
   }
   if (watches.size === 0) return " (the session set no watch there)";
   return ` (${[...watches].join(", ")}; ${reconnects.length === 0 ? "no reconnect since" : `reconnected ${reconnects.join(", ")}`})`;
-}
-
-function formatEvent({ type, path, zxid }: PendingEvent): string {
-  return `${eventName(type)} ${path}${zxid === -1 ? "" : ` (${formatZxid(zxid)})`}`;
 }

@@ -7,24 +7,8 @@ import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
-import type { FactListener } from "../../faults/simulator.ts";
-import type { FactName } from "../../world/host/facts.ts";
 import type { Call } from "../../workload/history.ts";
 import { hasClass } from "../../workload/steps.ts";
-
-/** When each txn was first committed. */
-export class CommitTimes implements FactListener {
-  readonly hears: readonly FactName[] = ["committed"];
-  readonly of: Map<number, Micros> = new Map();
-  readonly #now: () => Micros;
-
-  constructor(now: () => Micros) {
-    this.#now = now;
-  }
-  fact(_host: string, name: FactName, a: number | bigint): void {
-    if (name === "committed" && !this.of.has(Number(a))) this.of.set(Number(a), this.#now());
-  }
-}
 
 /** `history`: the zxids of all txns, in order. Returns how many reads were stale. */
 export function checkTimeliness(

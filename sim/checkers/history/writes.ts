@@ -16,6 +16,7 @@ import { isWrite } from "../../workload/history.ts";
 import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { isEnded, isRefused, isSessionRefusal } from "./txns.ts";
+import { DefaultMap } from "../../base/default-map.ts";
 
 /** A server returns these errors without asking its leader. Any other error is a transaction. */
 const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
@@ -38,7 +39,7 @@ export class Writes {
   readonly #options: HistoryOptions;
   readonly #report: ReportViolation;
   readonly #count: Count;
-  readonly #sessions: Map<bigint, Session> = new Map();
+  readonly #sessions = new DefaultMap<bigint, Session>(() => ({ calls: new Map(), refused: undefined, last: 0 }));
   readonly #zxids: Map<Call, number> = new Map();
 
   readonly #isLocal: (session: bigint) => boolean;
@@ -57,11 +58,7 @@ export class Writes {
     this.#report = options.report;
     this.#count = count;
     for (const call of calls) {
-      if (!isWrite(call.request)) continue;
-      let session = this.#sessions.get(call.session);
-      if (session === undefined)
-        this.#sessions.set(call.session, (session = { calls: new Map(), refused: undefined, last: 0 }));
-      session.calls.set(call.xid, call);
+      if (isWrite(call.request)) this.#sessions.of(call.session).calls.set(call.xid, call);
     }
   }
 
@@ -96,7 +93,7 @@ export class Writes {
     const { header, txn } = entry;
     if (call.answered === Infinity) return this.#count("write without an answer");
     this.#count("C7");
-    if (isEnded(entry)) this.#sessions.get(call.session)!.refused ??= call;
+    if (isEnded(entry)) this.#sessions.of(call.session).refused ??= call;
     const err = txn.type === OpCode.error ? txn.err : Code.OK;
     const report = (otherwise: string): void => this.#report("C7", `${formatCall(call)}${otherwise}`, call.answered);
     const reply = ` returned ${codeName(call.err)} as of ${formatZxid(call.zxid)}`;
@@ -140,7 +137,7 @@ export class Writes {
    */
   #inOrder(call: Call, entry: TxnEntry): void {
     if (isRefused(entry) || entry.header.type === OpCode.closeSession) return;
-    const session = this.#sessions.get(call.session)!;
+    const session = this.#sessions.of(call.session);
     this.#count("C2");
     if (call.xid < session.last)
       this.#report("C2", `${formatCall(call)} took effect after xid ${session.last}`, momentOf(call));

@@ -9,10 +9,11 @@ import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import type { Rules } from "../../model/request-model.ts";
 import { mayDo } from "../../model/request-model.ts";
 import { parentOf, TreeModel } from "../../model/tree-model.ts";
-import type { CallerLog, Listener, ListenerCall, Observation } from "../../workload/library/caller-log.ts";
-import { eventName, isPersistent, formatWatch, triggers } from "../../workload/watches.ts";
+import type { CallerLog, Listener, Observation } from "../../workload/library/caller-log.ts";
+import { isPersistent, formatWatch, triggers } from "../../workload/watches.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
+import { formatEvent } from "../../model/watch-model.ts";
 
 /** An event for the watchers that may read under `acl`. */
 interface Change {
@@ -125,8 +126,4 @@ function checkListener(
       undelivered = undelivered.toSpliced(at, 1).slice(skipped.length);
     }
   }
-}
-
-function formatEvent({ type, path, zxid }: Change | ListenerCall): string {
-  return `${eventName(type)} ${path}${zxid === undefined ? "" : ` (${formatZxid(zxid)})`}`;
 }

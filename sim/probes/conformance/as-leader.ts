@@ -68,12 +68,7 @@ function lead(bed: Testbed, phase: number, chosen?: (epoch: number) => Uint8Arra
   learner.expectSilence(`the valid packets of phase ${phase}`);
   if (chosen === undefined && prng.chance(1, 6)) {
     const limit = phase < 3 ? INIT_TIME : SYNC_TIME;
-    return bed.expectWithin(
-      `it leaves a silent leader in phase ${phase}`,
-      limit - DELIVERY,
-      limit,
-      () => learner.state === "closed",
-    );
+    return bed.expectClosedWithin(`it leaves a silent leader in phase ${phase}`, limit - DELIVERY, limit, learner);
   }
   const txn = (of: number, type: number, body: Field): Field => [1n, 1, BigInt(of), 0n, type, body];
   const undecodable = [

@@ -104,7 +104,7 @@ function misbehave(bed: Testbed, learner: ProbeConnection, observes: boolean, wr
   const isClosed = (): boolean => learner.state === "closed";
   const how = pick(bed.prng, ["silence", "no acknowledgements", "a wrong packet", "a wrong packet"]);
   if (how === "silence") {
-    bed.expectWithin("it drops a silent learner", SYNC_TIME, SYNC_TIME + TICK / 2, isClosed);
+    bed.expectClosedWithin("it drops a silent learner", SYNC_TIME, SYNC_TIME + TICK / 2, learner);
     return expectBetween("pings within syncLimit", learner.unread / packet(T.ping, 0).length, 5, 7);
   }
   if (how === "no acknowledgements") {
@@ -128,5 +128,5 @@ function misbehave(bed: Testbed, learner: ProbeConnection, observes: boolean, wr
     packet(T.request, -1, [1n, 0, OpCode.createSession, -1]),
   ]);
   learner.sendBytes(mistake);
-  bed.expectWithin(`it drops a learner after ${formatFields(mistake)}`, 0, 0, isClosed);
+  bed.expectClosedWithin(`it drops a learner after ${formatFields(mistake)}`, 0, 0, learner);
 }

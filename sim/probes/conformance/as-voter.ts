@@ -115,7 +115,7 @@ function deciding(bed: Testbed): void {
   expectVote(bed, asker, "its decision, for a server that had asked", settled);
   const late = greet(bed, 2);
   expectVote(bed, late, "its decision, on a new connection", settled);
-  bed.expectWithin("the end of the replaced connection", 0, 0, () => voters[0]!.state === "closed");
+  bed.expectClosedWithin("the end of the replaced connection", 0, 0, voters[0]!);
   for (const peer of [late, asker]) {
     sendVote(bed, peer, settled);
     peer.expectSilence("the vote of a follower");
@@ -163,7 +163,7 @@ function repeating(bed: Testbed): void {
     bed.expectWithin("the next repetition", interval, interval, () => voters[0]!.unread > 0);
   }
   // A link that stays silent for five seconds may be half-open.
-  bed.expectWithin("the end of a silent link", 3000, 4000, () => voters[0]!.state === "closed");
+  bed.expectClosedWithin("the end of a silent link", 3000, 4000, voters[0]!);
 }
 
 function greetings(bed: Testbed): void {
@@ -192,8 +192,8 @@ function greetings(bed: Testbed): void {
   expectBytes("its greeting", restOf(bed.host.accepted[0]!.read("its greeting", greeting.length)), greeting);
   const unfinished = open(-65_536n);
   const early = bed.host.connect(bed.server, "quorum");
-  bed.expectWithin("the end of a learner's early connection", 1000, 1000, () => early.state === "closed");
-  bed.expectWithin("the end of an unfinished greeting", 2000, 2000, () => unfinished.state === "closed");
+  bed.expectClosedWithin("the end of a learner's early connection", 1000, 1000, early);
+  bed.expectClosedWithin("the end of an unfinished greeting", 2000, 2000, unfinished);
 }
 
 /** After two failures to follow a leader, a server prefers another one. */

@@ -47,7 +47,7 @@ function fullDisk(bed: Testbed): void {
   bed.host.wait(SETTLING);
   const free = bed.disk.fill(bed.prng.below(40));
   writer.send(create);
-  bed.expectWithin("the end of a connection whose write was lost", 0, SETTLING, () => writer.state === "closed");
+  bed.expectClosedWithin("the end of a connection whose write was lost", 0, SETTLING, writer);
   if (!isStandalone) {
     free();
     const { exit } = bed.ensemble.host(bed.server);

@@ -12,15 +12,13 @@ const WRITE = { op: "setData", path: "/" } as const;
 
 export function probeHandover(bed: Testbed): void {
   const other = pickOther(bed.prng, bed.ensemble.names, bed.server);
-  const resume = ({ session: { sessionId, passwd } }: ProbeConnection, at: string): ProbeConnection =>
-    bed.connect(at).handshake({ sessionId, passwd });
   const expectResumes = (client: ProbeConnection, at: string, isValid: boolean): void =>
-    expectEqual(`whether ${at} resumes the session`, resume(client, at).session.timeOut > 0, isValid);
+    expectEqual(`whether ${at} resumes the session`, bed.connect(at).resume(client).session.timeOut > 0, isValid);
 
   bed.word("srst", bed.leader);
   let client = bed.session();
   const { version } = readStat(client.call(WRITE));
-  const moved = resume(client, other);
+  const moved = bed.connect(other).resume(client);
   client.send(bed.prng.chance(1, 2) ? WRITE : { op: "multi", ops: [WRITE] }).expectClosed("a write of a moved session");
   moved.call({ ...WRITE, version });
   moved.closeSession();
@@ -39,7 +37,7 @@ export function probeHandover(bed: Testbed): void {
     true,
   );
   expectResumes(client, other, false);
-  client = resume(client, bed.server);
+  client = bed.connect().resume(client);
   const create = {
     op: "create",
     path: "/e",
@@ -56,10 +54,10 @@ export function probeHandover(bed: Testbed): void {
     ephemerals_count: Number(upgrades),
   });
   expectResumes(client, other, upgrades);
-  client = resume(client, bed.server).send(WRITE).send({ op: "closeSession" });
+  client = bed.connect().resume(client).send(WRITE).send({ op: "closeSession" });
   for (const what of ["a write", "a closeSession behind a write"]) client.expectReply(what);
   client = bed.connect().handshake({ timeOut: 2 * TICK });
-  bed.expectWithin("the expiry of a local session", 2 * TICK, 3 * TICK, () => client.state === "closed");
+  bed.expectClosedWithin("the expiry of a local session", 2 * TICK, 3 * TICK, client);
   bed.host.wait(TICK);
   expectResumes(client, bed.server, false);
   bed.expectMetrics({ local_sessions: 0, global_sessions: 0, stale_sessions_expired: 1 });

@@ -39,11 +39,11 @@ function withoutQuorum(bed: Testbed): void {
   bed.host.wait(SETTLING);
   ensemble.isolate(server);
   // Pings come twice a tick, and a leader counts its followers once a tick.
-  bed.expectWithin(
+  bed.expectClosedWithin(
     "the end of the role",
     SYNC_TIME - TICK / 2,
     SYNC_TIME + (server === bed.leader ? 2 * TICK : 0),
-    () => client.state === "closed",
+    client,
   );
   const since = bed.host.now;
   for (const [word, text] of Object.entries({ ruok: "imok", isro: "null", gtmk: "306", envi: "Environment:\n" }))

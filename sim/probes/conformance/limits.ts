@@ -31,7 +31,7 @@ function connections(bed: Testbed): void {
   bed.host.process.identity = { address: "10.0.0.1" };
   const idle = bed.connect();
   bed.connect().expectClosed("maxCnxns", DELIVERY);
-  bed.expectWithin("the end of a connection without a session", 500, 1000, () => idle.state === "closed");
+  bed.expectClosedWithin("the end of a connection without a session", 500, 1000, idle);
   second.closeSession();
   bed.expectMetrics({ connection_rejected: 3, sessionless_connections_expired: 1, connection_drop_count: 1 });
   expectEqual("warnings about refused clients", bed.warnings.filter((text) => text.includes("too many")).length, 1);

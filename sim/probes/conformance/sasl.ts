@@ -54,12 +54,7 @@ export function probeSasl(bed: Testbed): void {
   const silent = Array.from({ length: 65 }, () => open("quorum", 0));
   silent[0]!.expectClosed("64 more unauthenticated connections", DELIVERY);
   silent[1]!.expectSilence("63 more unauthenticated connections");
-  bed.expectWithin(
-    "the end of an unfinished login",
-    SYNC_TIME - 2 * DELIVERY,
-    SYNC_TIME,
-    () => silent[64]!.state === "closed",
-  );
+  bed.expectClosedWithin("the end of an unfinished login", SYNC_TIME - 2 * DELIVERY, SYNC_TIME, silent[64]!);
 }
 
 /** The proof is right for the fields as sent, so only the mistake can make the login fail. */

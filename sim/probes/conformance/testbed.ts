@@ -57,27 +57,19 @@ export class Testbed {
     this.audit = audit;
     this.hasQuorumSasl = scenario.quorumSasl === true && scenario.standalone !== true;
     this.#isStandalone = scenario.standalone === true;
-    const {
-      sizes,
-      auth,
-      audit: auditing,
-      fourLetterWords,
-      digestEnabled,
-      reconfigEnabled,
-      snapshotCompression,
-    } = { ...DEFAULT_SERVER_CONFIG, ...featureSettings(scenario, audit).config };
+    const own = { ...DEFAULT_SERVER_CONFIG, ...featureSettings(scenario, audit).config };
     this.baseline = {
-      auth,
-      audit: auditing,
-      fourLetterWords,
-      digestEnabled,
-      reconfigEnabled,
-      snapshotCompression,
+      auth: own.auth,
+      audit: own.audit,
+      fourLetterWords: own.fourLetterWords,
+      digestEnabled: own.digestEnabled,
+      reconfigEnabled: own.reconfigEnabled,
+      snapshotCompression: own.snapshotCompression,
       extendedTypesEnabled: true,
       tickTime: TICK,
       minSessionTimeout: 2 * TICK,
       maxSessionTimeout: 50 * TICK,
-      ...(sizes && { sizes }),
+      ...(own.sizes && { sizes: own.sizes }),
     };
     ensemble.world.hear({
       hears: ["recovered"],
@@ -182,6 +174,11 @@ export class Testbed {
     this.host.wait(most + 2 * DELIVERY, happened);
     if (!happened()) throw new ProbeFailure(`${what}: not within ${most} ms`);
     expectBetween(`ms until ${what}`, Math.round(this.host.now - since), least - DELIVERY, Infinity);
+  }
+
+  /** The server must close the connection between `least` and `most` ms from now. */
+  expectClosedWithin(what: string, least: Millis, most: Millis, connection: ProbeConnection): void {
+    this.expectWithin(what, least, most, () => connection.state === "closed");
   }
 
   connect(server: string = this.server): ProbeConnection {

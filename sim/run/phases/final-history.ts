@@ -15,8 +15,7 @@ import { checkListeners } from "../../checkers/library/listeners.ts";
 import { votersIn } from "../../checkers/voters.ts";
 import { staleReadLimitOf } from "../../scenario/bounds.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
-
-const CONFIG_NODE = "/zookeeper/config";
+import { CONFIG_PATH } from "../../../core/tree/paths.ts";
 
 /** If the ensemble stalled, the history up to its last commit is still checked: it may show why. */
 export function checkFinalHistory(run: EnsembleRun): void {
@@ -49,7 +48,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   for (const [name, times] of premises) run.premises.set(name, times);
   const restoredAt = restored[0]?.zxid ?? Infinity;
   run.premises.set("K2", checkListeners(run.history.callers, txns, { ...rules, restoredAt, report }));
-  const late = checkTimeliness(calls, chain, run.commits.of, staleReadLimitOf(run.scenario), report);
+  const late = checkTimeliness(calls, chain, run.terms.committed, staleReadLimitOf(run.scenario), report);
   run.premises.set("C8", late);
   run.premises.set(
     "end of a silent session",
@@ -58,17 +57,17 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   checkSessionMoves(txns, run.history, run.terms, report);
   const configs = [...payloads.values()].flatMap((txn) => votersIn(txn) ?? []);
   const electorates = [majorityOf(run.ensemble.voters, run.scenario.weights), ...configs];
-  run.premises.set("L7", checkProgress(run.terms, run.commits.of, run.health, electorates, report));
+  run.premises.set("L7", checkProgress(run.terms, run.health, electorates, report));
   if (!compare) return;
   const since = run.terms.leaders.get(run.epochs.newest)?.since ?? Infinity;
   const { now } = run.ensemble.world;
   const removed = premises.get("removal by servers")!;
   const walls = run.ensemble.names.map((name) => run.ensemble.host(name).clock.wall(now));
   const wall = rules.clocksJump ? -Infinity : Math.min(...walls);
-  checkReaping(model, { removed, committed: run.commits.of, since, now, wall }, run.scenario.config, report);
+  checkReaping(model, { removed, committed: run.terms.committed, since, now, wall }, run.scenario.config, report);
   for (const name of run.ensemble.names) {
     const { tree, sessions } = run.databaseOf(name)!;
-    const difference = model.difference(tree, CONFIG_NODE) ?? model.sessionDifference(sessions.committed());
+    const difference = model.difference(tree, CONFIG_PATH) ?? model.sessionDifference(sessions.committed());
     if (difference !== undefined) run.report("D6", `at the end, on ${name}, ${difference}`);
     for (const owner of tree.sessionsWithEphemerals()) {
       if (!model.sessions.has(owner)) run.report("E1", `at the end ${name} has ephemeral nodes of a closed session`);

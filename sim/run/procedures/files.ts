@@ -10,6 +10,7 @@ import { SnapshotWriter } from "../../../core/storage/snapshot-writer.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import { Simulator } from "../../faults/simulator.ts";
 import type { BackupPart } from "../../scenario/procedure.ts";
+import { idle } from "../../world/idle-actor.ts";
 
 export type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 
@@ -84,16 +85,9 @@ export class FileReader {
     const runner = new DiskRunner();
     let result: Result | StorageError = new StorageError("the job did not end");
     const actor: Actor = {
+      ...idle,
       onStarted: (cx) => void runner.run(cx, job, (_cx, outcome) => void (result = outcome)),
       onDiskDone: (cx, op, outcome) => void runner.onDiskDone(cx, op, outcome),
-      deadline: () => Infinity,
-      onAccepted() {},
-      onConnected() {},
-      onReceived() {},
-      onDrained() {},
-      onClosed() {},
-      onDeadline() {},
-      onStopRequested() {},
     };
     const world = new Simulator({ seed: 0 });
     const host = world.addHost({ name: "scratch", boot: () => actor, oneVolume: this.#oneVolume });

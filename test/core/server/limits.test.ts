@@ -16,7 +16,7 @@ import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { writePathRequest } from "../../../core/protocol/requests.ts";
 import { StandaloneServer } from "../../../core/server/standalone.ts";
 import { address, Simulator } from "../../../sim/index.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { connectFrame, createBody, isEvent, RawClient, requestFrame, setDataBody } from "../../support/raw-client.ts";
 import type { Body } from "../../support/raw-client.ts";
 import { secondsOf } from "../../support/seconds-of.ts";

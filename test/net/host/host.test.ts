@@ -6,7 +6,7 @@ import { afterEach, expect, test } from "vitest";
 import { startNetHost } from "../../../net/host/host.ts";
 import type { NetHost } from "../../../net/host/host.ts";
 import type { Actor, Address, ConnId } from "../../../core/actor.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { JournalActor } from "./journal-actor.ts";
 
 const cleanups: (() => void | Promise<unknown>)[] = [];

@@ -13,7 +13,7 @@ import { formatCampaign, writeJunit } from "../../../sim/explore/format-campaign
 import type { RunOptions } from "../../../sim/index.ts";
 import { drawScenario, runScenario } from "../../../sim/index.ts";
 import { MARKS, LOG_MARKS } from "../../../sim/run/marks.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 
 const SEEDS = 12;
 const OUTCOMES = Array.from({ length: SEEDS }, (_, index) => exploreSeed(index + 1, {}));

@@ -5,7 +5,7 @@ import { Peer } from "../../../core/server/peer.ts";
 import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { bytes } from "../../support/pair.ts";
 
 const LOG = "log/version-2/log.1" as FileName;

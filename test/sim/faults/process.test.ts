@@ -7,7 +7,7 @@ import type { Fault } from "../../../sim/index.ts";
 import { runScenario, scenario, Simulator } from "../../../sim/index.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { after, bytes, pair } from "../../support/pair.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
-import { idle } from "../../support/idle-actor.ts";
+import { idle } from "../../../sim/world/idle-actor.ts";
 import { after, bytes, pair } from "../../support/pair.ts";
 
 const FILE = "log/version-2/a" as FileName;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Simulator, TripwireError } from "../../../../sim/index.ts";
-import { idle } from "../../../support/idle-actor.ts";
+import { idle } from "../../../../sim/world/idle-actor.ts";
 
 function runOnce(handler: () => void): void {
   const world = new Simulator({ seed: 1 });

@@ -1,6 +1,6 @@
 import type { Actor } from "../../core/actor.ts";
 
-/** An actor that does nothing. A test spreads it and overrides the handlers that it needs. */
+/** An actor that does nothing. Spread it, and override the handlers that you need. */
 export const idle: Actor = {
   onStarted() {},
   onAccepted() {},
