@@ -4,14 +4,14 @@ import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { ROUND_MAX } from "../../core/election/messenger.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleOptions } from "../../sim/ensemble/ensemble.ts";
-import { Ensemble } from "../../sim/ensemble/ensemble.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
 import type { TroubleName } from "../../sim/scenario/troubles.ts";
 import { faultsOf, TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
+import { newEnsemble, settledEnsemble } from "../support/simulated.ts";
 
 /** Whether a new ensemble elects a leader although its highest ids, which are elected first, have permanent faults. */
 function findsLeader(servers: number, troubles: readonly TroubleName[]): boolean {
-  const ensemble = new Ensemble({ seed: 1, servers, boot: (config, seed) => new Peer(config, seed) });
+  const ensemble = newEnsemble({ servers });
   const { voters } = ensemble;
   const healthy = voters.slice(0, -troubles.length);
   troubles.forEach((trouble, i) => {
@@ -38,9 +38,7 @@ test("a healthy quorum elects a leader, whatever is wrong with each of the other
 });
 
 test("a candidate that only some voters can reach does not keep winning elections on their votes (L3)", () => {
-  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
-  ensemble.start();
-  expect(ensemble.settle(10_000)).toBe(true);
+  const ensemble = settledEnsemble({ servers: 5 });
   expect(ensemble.leader()).toBe("server5");
   ensemble.crash("server4");
   ensemble.partition([["server5"], ["server1", "server2"]]);
@@ -50,9 +48,7 @@ test("a candidate that only some voters can reach does not keep winning election
 test.each(["server1", "server2"])(
   "%s joins a leader whose election port is unreachable, on a follower's word (L3)",
   (late) => {
-    const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
-    ensemble.start();
-    expect(ensemble.settle(10_000)).toBe(true);
+    const ensemble = settledEnsemble();
     const leader = ensemble.leader()!;
     expect(leader).toBe("server3");
     ensemble.strike({ kind: "refuse", host: leader, port: "election", how: "refused", lasts: Infinity });
@@ -69,7 +65,7 @@ test("a wiped member does not rejoin on the word of one follower that has no rec
       return isLost(from, this.myId) ? "ignored" : super.screen(cx, from, n);
     }
   }
-  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new LossyPeer(config, seed) });
+  const ensemble = newEnsemble({ servers: 5, boot: (config, seed) => new LossyPeer(config, seed) });
   const others = ["server1", "server3", "server4", "server5"];
   ensemble.start(...others);
   expect(ensemble.settle(10_000, others)).toBe(true);
@@ -94,7 +90,7 @@ test("a corrupt notification with the highest round does not stop later election
       return super.screen(cx, from, n);
     }
   }
-  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new CorruptingPeer(config, seed) });
+  const ensemble = newEnsemble({ boot: (config, seed) => new CorruptingPeer(config, seed) });
   ensemble.start();
   for (let i = 0; i < 5; i++) {
     expect(ensemble.settle(12_000)).toBe(true);
@@ -104,16 +100,11 @@ test("a corrupt notification with the highest round does not stop later election
 });
 
 test("two servers do not keep following a dead leader because of each other's notifications (L3)", () => {
-  const ensemble = new Ensemble({
-    seed: 1,
-    servers: 3,
-    boot: (config, seed) => new Peer(config, seed),
+  const ensemble = settledEnsemble({
     // A looking server finds the leader down before the follower has given up on it.
     config: { tickTime: 2000 },
     ensemble: DEFAULT_ENSEMBLE_CONFIG,
   });
-  ensemble.start();
-  expect(ensemble.settle(10_000)).toBe(true);
   expect(ensemble.leader()).toBe("server3");
   ensemble.strike({ kind: "refuse", host: "server3", port: "election", how: "refused", lasts: Infinity });
   ensemble.strike({ kind: "crash", host: "server1", seed: 0, down: 50 });
@@ -124,9 +115,7 @@ test("two servers do not keep following a dead leader because of each other's no
 });
 
 test("two servers that are partitioned from each other both follow the leader that they elect (L3)", () => {
-  const ensemble = new Ensemble({ seed: 1, servers: 5, boot: (config, seed) => new Peer(config, seed) });
-  ensemble.start();
-  expect(ensemble.settle(10_000)).toBe(true);
+  const ensemble = settledEnsemble({ servers: 5 });
   ensemble.crash("server4");
   ensemble.partition([["server1"], ["server2"]]);
   ensemble.strike({ kind: "crash", host: "server5", seed: 0, down: 50 });
@@ -135,18 +124,15 @@ test("two servers that are partitioned from each other both follow the leader th
 });
 
 /** A server that exits is started again `after` microseconds later. */
-const restarting = (after: number): Pick<EnsembleOptions, "boot" | "onExit"> => ({
-  boot: (config, seed) => new Peer(config, seed),
-  onExit: (host, { kind }) => kind !== "crashed" && host.startLater(after),
-});
+function restartAfter(after: number): EnsembleOptions["onExit"] {
+  return (host, { kind }) => kind !== "crashed" && host.startLater(after);
+}
 
 test.each([600, 1200, 1800, 2400])(
   "two servers agree on one leader, although a voter with a failing disk votes for each, %i ms apart (L3)",
   (apart) => {
     for (const after of [35_000, 95_000, 110_000, 185_000]) {
-      const ensemble = new Ensemble({ seed: 1, servers: 3, ...restarting(after) });
-      ensemble.start();
-      expect(ensemble.settle(10_000)).toBe(true);
+      const ensemble = settledEnsemble({ onExit: restartAfter(after) });
       for (const fault of faultsOf("epoch write fails", "server1", [], new Prng(1))) ensemble.strike(fault);
       ensemble.strike({ kind: "crash", host: "server1", seed: 0, down: 30 });
       ensemble.strike({ kind: "crash", host: "server3", seed: 0, down: 50 });
@@ -164,16 +150,13 @@ const BLOCKED_LINKS = "2>4 4>2 3>4 4>5 1>5 5>1 5>3";
 test("a quorum forms although each of two candidates can be followed by only one other server (L3)", () => {
   const lost: number[] = [];
   for (let seed = 1; seed <= 40; seed++) {
-    const ensemble = new Ensemble({
+    const ensemble = settledEnsemble({
       seed,
       servers: 5,
-      boot: (config, its) => new Peer(config, its),
       // With long ticks the servers time out one by one, so some are LOOKING while others try to follow.
       config: { tickTime: 1000 },
       network: { ...FAST_NETWORK, latency: [20, 6000], connectTimeout: [100_000, 400_000] },
     });
-    ensemble.start();
-    expect(ensemble.settle(10_000)).toBe(true);
     for (const line of BLOCKED_LINKS.split(" ")) {
       const [from, to] = line.split(">").map((id) => `server${id}`) as [string, string];
       ensemble.strike({ kind: "block", from, to, lasts: Infinity });
@@ -190,7 +173,7 @@ function recovers(seed: number): boolean {
   const prng = new Prng(seed);
   const pick = <T>(from: readonly T[]): T => from[prng.below(from.length)]!;
   const servers = pick([3, 3, 5, 5, 7]);
-  const ensemble = new Ensemble({ seed, servers, ...restarting(5000 + prng.below(400_000)) });
+  const ensemble = newEnsemble({ seed, servers, onExit: restartAfter(5000 + prng.below(400_000)) });
   ensemble.start();
   if (prng.chance(2, 3)) ensemble.settle(10_000);
   const healthy = [...ensemble.voters];

@@ -8,6 +8,7 @@ import * as zk from "../../core/client/operations.ts";
 import { address } from "../../sim/index.ts";
 import { idle } from "../../sim/world/idle-actor.ts";
 import { TestCluster } from "./test-cluster.ts";
+import { reset } from "../../sim/faults/records.ts";
 
 function text(data: { readonly data: Uint8Array | null }): string {
   return String.fromCharCode(...(data.data ?? []));
@@ -51,11 +52,11 @@ test("single system image (C3): a server refuses a client that has seen a newer 
   const cluster = TestCluster.started();
   const [lagging, other] = cluster.followers;
   const client = cluster.client(lagging!, other!);
-  const at = client.client.server!.split(":")[0]!;
+  const at = client.server;
   const elsewhere = at === lagging ? other! : lagging!;
   cluster.ensemble.strike({ kind: "slow", from: cluster.leader, to: elsewhere, by: 80, lasts: 2000 });
   cluster.do(client, zk.create("/a", "1"));
-  cluster.ensemble.strike({ kind: "cut", from: client.name, to: at, how: "reset" });
+  cluster.ensemble.strike(reset(client.name, at));
   cluster.ensemble.strike({ kind: "block", from: client.name, to: at, lasts: 40 });
   cluster.until(() => client.client.state !== "connected", "the loss");
   cluster.until(() => client.client.state === "connected", "another connection");
@@ -70,7 +71,7 @@ test("a write whose connection is lost takes effect at most once (C7)", () => {
     const cluster = TestCluster.started({ seed });
     const client = cluster.client();
     cluster.do(client, zk.create("/n", null));
-    const at = client.client.server!.split(":")[0]!;
+    const at = client.server;
     const lost = client.ask(zk.create("/n/s", null, { mode: "persistent_sequential" }));
     cluster.pass(seed % 2);
     cluster.ensemble.crash(at);
@@ -111,8 +112,7 @@ test("an ephemeral node exists on all servers until its session ends, also when 
   cluster.do(client, zk.create("/e", "x", { mode: "ephemeral" }));
   cluster.until(() => cluster.hasConverged());
   for (let moves = 0; moves < 3; moves++) {
-    const at = client.client.server!.split(":")[0]!;
-    cluster.ensemble.strike({ kind: "cut", from: client.name, to: at, how: "reset" });
+    cluster.ensemble.strike(reset(client.name, client.server));
     cluster.do(client, zk.exists("/e"));
     cluster.pass(600);
     for (const name of cluster.ensemble.names) expect(cluster.dataOn(name, "/e")).toBe("x");

@@ -3,20 +3,15 @@ import { expect, test } from "vitest";
 import { DEFAULT_ENSEMBLE_CONFIG } from "../../core/config.ts";
 import { Peer } from "../../core/server/peer.ts";
 import { FAST_NETWORK } from "../../sim/world/network/network.ts";
-import { Ensemble } from "../../sim/ensemble/ensemble.ts";
+import { settledEnsemble } from "../support/simulated.ts";
 
 /** Crashes and restarts all followers, and ends the leader's role when the first of them has chosen it again. Virtual time. */
 function millisWithoutLeader(servers: number, seed: number): number {
-  const ensemble = new Ensemble({
-    seed,
-    servers,
-    network: { ...FAST_NETWORK, latency: [2000, 10_000] },
-    config: { tickTime: 2000 },
-    ensemble: DEFAULT_ENSEMBLE_CONFIG,
-    boot: (config, bootSeed) => new Peer(config, bootSeed),
-  });
-  ensemble.start();
-  expect(ensemble.settle(20_000)).toBe(true);
+  const network = { ...FAST_NETWORK, latency: [2000, 10_000] } as const;
+  const ensemble = settledEnsemble(
+    { seed, servers, network, config: { tickTime: 2000 }, ensemble: DEFAULT_ENSEMBLE_CONFIG },
+    20_000,
+  );
   const leader = ensemble.leader()!;
   const followers = ensemble.names.filter((name) => name !== leader);
   for (const name of followers) ensemble.crash(name);

@@ -5,22 +5,16 @@ import { findOrder, zookeeper } from "../../check/index.ts";
 import type { MutantName } from "../../core/mutants.ts";
 import { writesOf } from "../../sim/checkers/history/linearizable.ts";
 import type { Scenario } from "../../sim/index.ts";
-import { runScenario } from "../../sim/index.ts";
-import type { ClientHistory } from "../../sim/workload/history.ts";
 import { scenarios } from "../../testing/fast-check.ts";
+import { runWithHistory } from "../support/simulated.ts";
 
 const writers = scenarios({ ops: ["create", "setData", "delete", "multi", "reconnect"] });
 
 function writesAreLinearizable(...bugs: MutantName[]): fc.IProperty<[Scenario]> {
   return fc.property(writers, (scenario) => {
-    let history: ClientHistory | undefined;
-    const { violation } = runScenario(scenario, {
-      mutants: new Set(bugs),
-      brief: true,
-      attach: (_world, clients) => (history = clients),
-    });
+    const { history, violation } = runWithHistory(scenario, { mutants: new Set(bugs), brief: true });
     // The check uses only what clients saw: requests, replies and their times.
-    expect(findOrder(writesOf(history!)!, zookeeper).kind).toBe("linearizable");
+    expect(findOrder(writesOf(history)!, zookeeper).kind).toBe("linearizable");
     // A violation of any other invariant would have ended the run early.
     expect(violation).toBeUndefined();
   });

@@ -1,15 +1,11 @@
 import { expect, test } from "vitest";
-import { Peer } from "../../core/server/peer.ts";
-import { Ensemble } from "../../sim/ensemble/ensemble.ts";
+import { settledEnsemble } from "../support/simulated.ts";
 
 const HOUR = 3_600_000;
 
 test("a quorum that returns after an hour elects a leader in seconds, and does not spin meanwhile (L1)", () => {
   for (const servers of [3, 5]) {
-    const boot = (config: ConstructorParameters<typeof Peer>[0], seed: number): Peer => new Peer(config, seed);
-    const ensemble = new Ensemble({ seed: servers, servers, boot });
-    ensemble.start();
-    expect(ensemble.settle(10_000)).toBe(true);
+    const ensemble = settledEnsemble({ seed: servers, servers });
     const lost = ensemble.voters.slice(-Math.ceil(servers / 2));
     for (const name of lost) ensemble.crash(name);
     const left = ensemble.names.filter((name) => !lost.includes(name));

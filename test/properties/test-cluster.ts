@@ -106,13 +106,13 @@ export class TestCluster {
 
   /** A client of these servers, connected. */
   client(...servers: readonly string[]): TestClient {
-    const testClient = this.caller(...servers);
+    const testClient = new TestClient(
+      this,
+      `client${++this.#clients}`,
+      servers.length === 0 ? this.ensemble.names : servers,
+    );
     this.until(() => testClient.client.state === "connected", "a connection");
     return testClient;
-  }
-  /** A client of these servers, without waiting for a connection. */
-  caller(...servers: readonly string[]): TestClient {
-    return new TestClient(this, `client${++this.#clients}`, servers.length === 0 ? this.ensemble.names : servers);
   }
 
   /** Waits for a call's result. */
@@ -160,6 +160,11 @@ export class TestClient {
     const sink = { stateChanged() {}, watchFired: (_: unknown, event: WatchEvent) => void this.events.push(event) };
     this.client = new Client(config, cluster.ensemble.world.fork(name).next(), sink);
     cluster.ensemble.world.addHost({ name, boot: () => this.client }).start();
+  }
+
+  /** The host that it is connected to. */
+  get server(): string {
+    return this.client.server!.split(":")[0]!;
   }
 
   ask<T>(operation: Operation<T>): Pending<T> {

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import * as zk from "../../core/client/operations.ts";
 import type { PacketLog } from "../../sim/wire/packet-log.ts";
 import { TestCluster } from "./test-cluster.ts";
+import { reset } from "../../sim/faults/records.ts";
 
 async function matches(name: string, { lines }: PacketLog): Promise<void> {
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(`transcripts/${name}.txt`);
@@ -98,12 +99,12 @@ test("session move: the new server revalidates with the leader, which refuses th
   const [one, two] = cluster.followers;
   const client = cluster.client(one!, two!);
   cluster.do(client, zk.create("/e", null, { mode: "ephemeral" }));
-  const at = client.client.server!.split(":")[0]!;
+  const at = client.server;
   packets.note(`what ${at} sends to its leader is slow from here on`);
   cluster.ensemble.strike({ kind: "slow", from: at, to: cluster.leader, by: 250, lasts: 300 });
   const late = client.ask(zk.setData("/e", "late"));
   cluster.pass(5);
-  cluster.ensemble.strike({ kind: "cut", from: client.name, to: at, how: "reset" });
+  cluster.ensemble.strike(reset(client.name, at));
   cluster.until(() => late.settled && client.client.state === "connected");
   expect(late.error).toBe("CONNECTIONLOSS");
   cluster.do(client, zk.setData("/e", "here"));

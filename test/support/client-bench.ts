@@ -27,6 +27,7 @@ import {
 } from "../../core/protocol/headers.ts";
 import type { ConnectRequest } from "../../core/protocol/headers.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
+import { frame } from "./raw-client.ts";
 
 /** The server's end of a connection that the client opened. */
 export interface Peer {
@@ -109,9 +110,9 @@ export class ClientBench {
 
   connected(peer: Peer = this.peer): ConnectRequest {
     this.run((cx) => this.client.onConnected(cx, peer.conn));
-    const frame = takeFrame(peer);
-    if (frame === undefined) throw new Error("no ConnectRequest");
-    return readConnectRequest(new Reader(frame));
+    const bytes = takeFrame(peer);
+    if (bytes === undefined) throw new Error("no ConnectRequest");
+    return readConnectRequest(new Reader(bytes));
   }
 
   /** Accepts the connection and answers the handshake. */
@@ -134,8 +135,8 @@ export class ClientBench {
 
   requests(peer: Peer = this.peer): SentRequest[] {
     const requests: SentRequest[] = [];
-    for (let frame = takeFrame(peer); frame !== undefined; frame = takeFrame(peer)) {
-      const body = new Reader(frame);
+    for (let bytes = takeFrame(peer); bytes !== undefined; bytes = takeFrame(peer)) {
+      const body = new Reader(bytes);
       const xid = body.int();
       const type = body.int();
       requests.push({ xid, type, name: opName(type), body });
@@ -151,28 +152,19 @@ export class ClientBench {
   }
 
   call<T>(operation: Operation<T>, name?: string): Outcome<T> {
-    const outcome: Outcome<T> = { value: undefined, error: undefined, settled: false };
-    this.run((cx) => this.client.submit(cx, operation, this.#completion(outcome, name)));
-    return outcome;
+    return this.#submit((cx, completion) => this.client.submit(cx, operation, completion), name);
   }
 
   addCredentials(scheme: string, auth: string): Outcome<void> {
-    const outcome: Outcome<void> = { value: undefined, error: undefined, settled: false };
-    const credentials = { scheme, auth: ascii(auth) };
-    this.run((cx) => this.client.addCredentials(cx, credentials, this.#completion(outcome)));
-    return outcome;
+    return this.#submit((cx, completion) => this.client.addCredentials(cx, { scheme, auth: ascii(auth) }, completion));
   }
 
   removeWatches(path: string, type: WatcherType, listener?: WatchListener): Outcome<void> {
-    const outcome: Outcome<void> = { value: undefined, error: undefined, settled: false };
-    this.run((cx) => this.client.removeWatches(cx, path, type, listener, this.#completion(outcome)));
-    return outcome;
+    return this.#submit((cx, completion) => this.client.removeWatches(cx, path, type, listener, completion));
   }
 
   close(): Outcome<void> {
-    const outcome: Outcome<void> = { value: undefined, error: undefined, settled: false };
-    this.run((cx) => this.client.close(cx, this.#completion(outcome, "close")));
-    return outcome;
+    return this.#submit((cx, completion) => this.client.close(cx, completion), "close");
   }
 
   /** A watch listener that logs its events under `name`. */
@@ -183,13 +175,14 @@ export class ClientBench {
     };
   }
 
-  #completion<T>(outcome: Outcome<T>, name?: string): Completion<T> {
+  #submit<T>(start: (cx: Context, completion: Completion<T>) => void, name?: string): Outcome<T> {
+    const outcome: Outcome<T> = { value: undefined, error: undefined, settled: false };
     const settle = (what: string): void => {
       if (outcome.settled) throw new Error("a call was settled twice");
       outcome.settled = true;
       if (name !== undefined) this.log.push(`${name}: ${what}`);
     };
-    return {
+    const completion: Completion<T> = {
       resolve: (value) => {
         outcome.value = value;
         settle("ok");
@@ -200,6 +193,8 @@ export class ClientBench {
       },
       withdrawn: () => outcome.withdrawn === true,
     };
+    this.run((cx) => start(cx, completion));
+    return outcome;
   }
 
   #effects(): EffectSink {
@@ -233,24 +228,15 @@ export function ascii(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** A packet: its length, then what `write` writes. */
-export function packet(write: (w: Writer) => void): Uint8Array {
-  const w = new Writer();
-  w.int(0);
-  write(w);
-  w.patchInt(0, w.length - 4);
-  return w.take();
-}
-
 export function connectResponse(answer: { timeOut?: number; readOnly?: boolean; sessionId?: SessionId }): Uint8Array {
   const { timeOut = 9000, readOnly = false, sessionId = SESSION } = answer;
-  return packet((w) =>
+  return frame((w) =>
     writeConnectResponse(w, { protocolVersion: 0, timeOut, sessionId, passwd: PASSWORD, readOnly, hasReadOnly: true }),
   );
 }
 
 export function reply(xid: number, zxid: number, err = 0, body: (w: Writer) => void = () => {}): Uint8Array {
-  return packet((w) => {
+  return frame((w) => {
     writeReplyHeader(w, xid, zxid as Zxid, err);
     body(w);
   });
@@ -274,7 +260,7 @@ function takeFrame(peer: Peer): Uint8Array | undefined {
   if (peer.sent.length < 4) return undefined;
   const end = 4 + new Reader(peer.sent).int();
   if (peer.sent.length < end) return undefined;
-  const frame = peer.sent.slice(4, end);
+  const bytes = peer.sent.slice(4, end);
   peer.sent = peer.sent.subarray(end);
-  return frame;
+  return bytes;
 }

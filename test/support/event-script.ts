@@ -10,6 +10,7 @@ import { majorityOf } from "../../sim/ensemble/electorate.ts";
 import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
 import type { FactName } from "../../sim/world/host/facts.ts";
 import { ROLE_CODES } from "../../sim/world/host/facts.ts";
+import { DefaultMap } from "../../sim/base/default-map.ts";
 
 export const SERVERS = ["a", "b", "c"] as const;
 export type Name = (typeof SERVERS)[number];
@@ -21,10 +22,10 @@ export class EventScript {
   readonly checkers: EnsembleCheckers;
   readonly #opened: Set<Name> = new Set();
   /** What each disk really holds, for {@link crash}. */
-  readonly #disks: Map<Name, Map<string, Uint8Array>> = new Map();
+  readonly #disks = new DefaultMap<Name, Map<string, Uint8Array>>(() => new Map());
 
   constructor() {
-    const files = (host: string): Iterable<readonly [string, Uint8Array]> => this.#disks.get(host as Name) ?? [];
+    const files = (host: string): Iterable<readonly [string, Uint8Array]> => this.#disks.of(host as Name);
     this.checkers = ensembleCheckers(
       (invariant, what) => void this.violations.push(`${invariant}: ${what}`),
       files,
@@ -53,11 +54,9 @@ export class EventScript {
     this.fact(host, "logged", zxid);
     const header = this.#opened.has(host) ? new Uint8Array(0) : logHeader();
     this.#opened.add(host);
-    const entry = entryOf(zxid, content);
-    const bytes = new Uint8Array(header.length + entry.length);
-    bytes.set(header);
-    bytes.set(entry, header.length);
-    this.#keep(host, LOG, bytes);
+    const bytes = Buffer.concat([header, entryOf(zxid, content)]);
+    const disk = this.#disks.of(host);
+    disk.set(LOG, Buffer.concat([disk.get(LOG) ?? new Uint8Array(0), bytes]));
     return this.did(host, "append", LOG, { bytes });
   }
   sync(host: Name): this {
@@ -109,20 +108,10 @@ export class EventScript {
 
   /** A power loss. The first `keeps` bytes of the log survive (default: all). */
   crash(host: Name, keeps?: number): this {
-    const disk = this.#disks.get(host);
-    if (disk !== undefined && keeps !== undefined) disk.set(LOG, disk.get(LOG)!.slice(0, keeps));
+    const disk = this.#disks.of(host);
+    if (keeps !== undefined) disk.set(LOG, disk.get(LOG)!.slice(0, keeps));
     this.checkers.listener.ended!(host, true, { kind: "crashed" });
     return this;
-  }
-
-  #keep(host: Name, name: string, bytes: Uint8Array): void {
-    let disk = this.#disks.get(host);
-    if (disk === undefined) this.#disks.set(host, (disk = new Map<string, Uint8Array>()));
-    const before = disk.get(name) ?? new Uint8Array(0);
-    const after = new Uint8Array(before.length + bytes.length);
-    after.set(before);
-    after.set(bytes, before.length);
-    disk.set(name, after);
   }
 }
 

@@ -31,8 +31,6 @@ interface MemoryFile {
 }
 interface Pending {
   readonly op: DiskOp;
-  readonly name: string;
-  readonly what: string;
   readonly run: () => DiskOutcome;
 }
 export interface DiskUser {
@@ -178,11 +176,7 @@ export class MemoryDisk implements EffectSink {
     const fits = Math.max(0, Math.min(end - start, this.capacity - used));
     if (fits < end - start) file.failure = "full";
     const needed = file.position + fits;
-    if (needed > file.bytes.length) {
-      const larger = new Uint8Array(Math.max(needed, file.bytes.length * 2));
-      larger.set(file.bytes);
-      file.bytes = larger;
-    }
+    if (needed > file.bytes.length) grow(file, Math.max(needed, file.bytes.length * 2));
     file.bytes.set(bytes.subarray(start, start + fits), file.position);
     file.position = needed;
     file.size = Math.max(file.size, needed);
@@ -193,11 +187,7 @@ export class MemoryDisk implements EffectSink {
   reserve(name: FileName, length: number): void {
     const file = this.#fileFor(name);
     file.size = Math.max(file.size, length);
-    if (length > file.bytes.length) {
-      const larger = new Uint8Array(length);
-      larger.set(file.bytes);
-      file.bytes = larger;
-    }
+    if (length > file.bytes.length) grow(file, length);
   }
 
   sync(op: DiskOp, name: FileName): void {
@@ -205,7 +195,7 @@ export class MemoryDisk implements EffectSink {
     const at = this.files.get(name);
     const position = at?.position ?? 0;
     const size = at?.size ?? 0;
-    this.#queue(op, name, `sync ${name}`, () => {
+    this.#queue(op, `sync ${name}`, () => {
       const file = this.files.get(name);
       if (file === undefined || at === undefined) return failed("missing");
       if (file.failure !== undefined) {
@@ -222,7 +212,7 @@ export class MemoryDisk implements EffectSink {
   }
 
   syncDirectory(op: DiskOp, directory: DirectoryName): void {
-    this.#queue(op, directory, `syncDirectory ${directory}`, () => {
+    this.#queue(op, `syncDirectory ${directory}`, () => {
       for (const name of this.#durableNames.keys()) {
         if (directoryOf(name) === directory && !this.files.has(name)) this.#durableNames.delete(name);
       }
@@ -232,7 +222,7 @@ export class MemoryDisk implements EffectSink {
   }
 
   readAt(op: DiskOp, name: FileName, offset: number, length: number): void {
-    this.#queue(op, name, `readAt ${name}`, () => {
+    this.#queue(op, `readAt ${name}`, () => {
       const file = this.files.get(name);
       if (file === undefined) return failed("missing");
       const end = Math.min(file.size, offset + length);
@@ -241,7 +231,7 @@ export class MemoryDisk implements EffectSink {
   }
 
   list(op: DiskOp, directory: DirectoryName): void {
-    this.#queue(op, directory, `list ${directory}`, () => {
+    this.#queue(op, `list ${directory}`, () => {
       const names = this.names().filter((name) => directoryOf(name) === directory);
       return {
         kind: "listed",
@@ -251,7 +241,7 @@ export class MemoryDisk implements EffectSink {
   }
 
   rename(op: DiskOp, from: FileName, to: FileName): void {
-    this.#queue(op, from, `rename ${from} ${to}`, () => {
+    this.#queue(op, `rename ${from} ${to}`, () => {
       const file = this.files.get(from);
       if (file === undefined) return failed("missing");
       this.files.delete(from);
@@ -261,13 +251,13 @@ export class MemoryDisk implements EffectSink {
   }
 
   remove(op: DiskOp, name: FileName): void {
-    this.#queue(op, name, `remove ${name}`, () => {
+    this.#queue(op, `remove ${name}`, () => {
       return this.files.delete(name) ? { kind: "removed" } : failed("missing");
     });
   }
 
   truncate(op: DiskOp, name: FileName, length: number): void {
-    this.#queue(op, name, `truncate ${name} ${length}`, () => {
+    this.#queue(op, `truncate ${name} ${length}`, () => {
       const file = this.files.get(name);
       if (file === undefined) return failed("missing");
       if (length < file.durablePosition) file.durableBytes ??= file.bytes.slice(0, file.durablePosition);
@@ -288,9 +278,9 @@ export class MemoryDisk implements EffectSink {
   pause(_conn: ConnId): void {}
   resume(_conn: ConnId): void {}
 
-  #queue(op: DiskOp, name: string, what: string, run: () => DiskOutcome): void {
+  #queue(op: DiskOp, what: string, run: () => DiskOutcome): void {
     this.trace.push(what);
-    this.#pending.push({ op, name, what, run });
+    this.#pending.push({ op, run });
   }
 
   #used(): number {
@@ -320,6 +310,12 @@ function fileOf(bytes: Uint8Array): MemoryFile {
     durableBytes: undefined,
     failure: undefined,
   };
+}
+
+function grow(file: MemoryFile, length: number): void {
+  const larger = new Uint8Array(length);
+  larger.set(file.bytes);
+  file.bytes = larger;
 }
 
 function failed(error: DiskError): DiskOutcome {

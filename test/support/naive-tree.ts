@@ -86,9 +86,9 @@ export class NaiveTree {
     if (txn.type === OpCode.setData || txn.type === OpCode.reconfig) {
       const n = this.nodes.get(txn.path);
       if (n === undefined) return -101;
-      this.#countUsage(txn.path, (txn.data?.length ?? 0) - (n.data?.length ?? 0), 0, () => {
-        Object.assign(n, { data: copyOf(txn.data), version: txn.version, mzxid: header.zxid, mtime: header.time });
-      });
+      const growth = (txn.data?.length ?? 0) - (n.data?.length ?? 0);
+      Object.assign(n, { data: copyOf(txn.data), version: txn.version, mzxid: header.zxid, mtime: header.time });
+      this.#countUsage(txn.path, growth, 0);
       this.events.push(["changed", txn.path, header.zxid]);
       return 0;
     }
@@ -158,8 +158,7 @@ export class NaiveTree {
   }
 
   /** The deepest path with a limits node has its stats node changed, if there is one. */
-  #countUsage(path: string, bytes: number, count: number, change?: () => void): void {
-    change?.();
+  #countUsage(path: string, bytes: number, count: number): void {
     for (let prefix = path; prefix !== "/"; prefix = parentOf(prefix)) {
       if (!this.nodes.has(`/zookeeper/quota${prefix}/zookeeper_limits`)) continue;
       const stats = this.nodes.get(`/zookeeper/quota${prefix}/zookeeper_stats`);

@@ -8,21 +8,19 @@ import { Prng } from "../../core/base/prng.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import { Disk, FAST_DISK } from "../../sim/world/disk/disk.ts";
-import type { DiskVerb } from "../../sim/world/disk/disk.ts";
+import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
 import type { DiskFault } from "../../sim/world/disk/faults.ts";
 import type { Survival } from "../../sim/world/disk/file-image.ts";
 import { Agenda } from "../../sim/world/kernel/agenda.ts";
+import type { DiskUser } from "./memory-disk.ts";
 
 export type Files = ReadonlyMap<string, Uint8Array>;
-interface User {
-  onDiskDone(cx: Context, op: DiskOp, outcome: DiskOutcome): unknown;
-}
 
 export class SimStorage implements EffectSink {
   readonly #agenda: Agenda = new Agenda();
   readonly #disk: Disk;
   #outbox: Outbox;
-  #user: User | undefined;
+  #user: DiskUser | undefined;
   /** Operations that have taken effect in this run. */
   operations = 0;
   #now = 0;
@@ -54,7 +52,7 @@ export class SimStorage implements EffectSink {
   }
 
   /** Runs until no operation is pending, or `operations` of them have taken effect. */
-  settle(user: User, operations = Infinity): void {
+  settle(user: DiskUser, operations = Infinity): void {
     this.#user = user;
     this.operations = 0;
     while (this.operations < operations && this.#agenda.step());
@@ -109,14 +107,8 @@ export class SimStorage implements EffectSink {
   pause(): void {}
   resume(): void {}
 
-  #submit(
-    verb: DiskVerb,
-    op: DiskOp,
-    name: string,
-    more: { otherName?: string; offset?: number; length?: number; bytes?: Uint8Array } = {},
-  ): void {
-    const { otherName = "", offset = 0, length = 0, bytes } = more;
-    this.#disk.submit({ verb, op, name, otherName, offset, length, bytes });
+  #submit(verb: DiskVerb, op: DiskOp, name: string, more: Partial<DiskRequest> = {}): void {
+    this.#disk.submit({ verb, op, name, otherName: "", offset: 0, length: 0, bytes: undefined, ...more });
   }
 }
 

@@ -15,11 +15,11 @@ import {
   connectResponse,
   joined,
   notification,
-  packet,
   PASSWORD,
   reply,
   SESSION,
 } from "../../support/client-bench.ts";
+import { frame } from "../../support/raw-client.ts";
 
 const zxid = (value: number): Zxid => value as Zxid;
 const STAT: Stat = {
@@ -124,7 +124,7 @@ test("client: an out-of-order reply closes the connection, and pending calls hav
 });
 
 test.each([
-  ["shorter than its header", packet((w) => w.int(1))],
+  ["shorter than its header", frame((w) => w.int(1))],
   ["of a negative length", Uint8Array.of(0xff, 0xff, 0xff, 0xff)],
   ["of a length beyond the bound", Uint8Array.of(0x7f, 0xff, 0xff, 0xff)],
   ["without a body where there must be one", reply(1, 5)],

@@ -1,12 +1,13 @@
 /** The watches that chaos tracks for each connection, and the report of a hang. */
 import { expect, test } from "vitest";
-import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { EventType, Xids } from "../../../core/protocol/headers.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import { describeWaiting } from "../../../real/chaos/hang.ts";
 import { Watches } from "../../../real/chaos/watches.ts";
 import type { Tappable, TappedEnd } from "../../../sim/wire/tap.ts";
+import type { Field } from "../../../sim/probes/jute.ts";
+import { sized } from "../../../sim/probes/jute.ts";
 
 /** A connection after its handshake. A frame is given as its fields. */
 function connection() {
@@ -14,21 +15,13 @@ function connection() {
   const far = { host: { name: "server1" }, to: "server1:2181", peer: near };
   let tap: Parameters<Tappable["overhear"]>[0];
   const watches = new Watches({ overhear: (given) => ((tap = given), () => {}), standing: () => [near, far] });
-  const send = (side: TappedEnd, ...fields: (number | string | boolean)[]) => {
-    const w = new Writer();
-    w.int(0);
-    for (const field of fields) {
-      if (typeof field === "number") w.int(field);
-      else if (typeof field === "string") w.string(field);
-      else w.boolean(field);
-    }
-    const bytes = Buffer.from(w.bytes.subarray(0, w.length));
-    bytes.writeInt32BE(w.length - 4);
+  const send = (side: TappedEnd, ...fields: Field[]) => {
+    const bytes = sized(fields);
     tap(side, "", bytes, 0, bytes.length);
   };
   for (const side of [near, far]) send(side, 0);
   return {
-    ask: (op: number, err: number, ...fields: (number | string | boolean)[]) => {
+    ask: (op: number, err: number, ...fields: Field[]) => {
       send(near, 1, op, ...fields);
       send(far, 1, 0, 0, err);
     },

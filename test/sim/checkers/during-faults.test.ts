@@ -5,18 +5,18 @@ import { DataTree } from "../../../core/tree/data-tree.ts";
 import { Broadcast } from "../../../core/zab/leader/broadcast.ts";
 import { clientAt } from "../../../scenarios/client-at.ts";
 import type { Scenario, Step } from "../../../sim/index.ts";
-import { runScenario, scenario } from "../../../sim/index.ts";
+import { scenario } from "../../../sim/index.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
+import { around, violationWith } from "../../support/planted-bugs.ts";
 
-afterEach(() => vi.restoreAllMocks());
+/** Whether the faults of the current run still last. */
+let isDuringFaults: () => boolean;
 
-/** `plant` gets whether the faults still last. The scenario must pass without it. */
-function violationOf(plan: Scenario, plant: (isDuringFaults: () => boolean) => void) {
-  expect(runScenario(plan, { brief: true }).violation).toBeUndefined();
-  const attach = (world: { now: number }) => plant(() => world.now > 400_000 && world.now < 1000 * plan.calmAt);
-  return runScenario(plan, { brief: true, attach }).violation;
+function violationOf(plan: Scenario, plant: () => unknown) {
+  const attach = (world: { now: number }) =>
+    (isDuringFaults = () => world.now > 400_000 && world.now < 1000 * plan.calmAt);
+  return violationWith(plant, plan, { brief: true, attach });
 }
-const original = <T extends object, K extends keyof T>(prototype: T, method: K) => prototype[method];
 
 test("the checkers report a leader that stops committing while a minority is cut off (L7)", () => {
   const groups = [["server1"], ["server2", "server3"]];
@@ -26,13 +26,10 @@ test("the checkers report a leader that stops committing while a minority is cut
     faults: [{ when: { at: 400 }, fault: { kind: "partition", groups, oneWay: false, lasts: 1000 } }],
     calmAt: 1500,
   });
-  const violation = violationOf(plan, (isDuringFaults) => {
-    const acknowledge = original(Broadcast.prototype, "acknowledge");
-    vi.spyOn(Broadcast.prototype, "acknowledge").mockImplementation(function (this: Broadcast, cx, id, zxid) {
-      if (!isDuringFaults() || id !== 2) acknowledge.call(this, cx, id, zxid);
-    });
+  const ignoresAcks = around(Broadcast, "acknowledge", (acknowledge, _, cx, id, zxid) => {
+    if (!isDuringFaults() || id !== 2) acknowledge(cx, id, zxid);
   });
-  expect(violation).toMatchObject({
+  expect(violationOf(plan, ignoresAcks)).toMatchObject({
     invariant: "L7",
     what: expect.stringMatching(/no fault affected server2, server3/),
   });
@@ -53,10 +50,9 @@ test("a wrong ACL after a restart is reported, although digests omit ACLs and th
   const violation = violationOf(plan, () => {
     // Disables the fast path, so that every node of a snapshot goes through insertRaw.
     vi.spyOn(DataTree.prototype, "insertRecord").mockReturnValue(false);
-    const insertRaw = original(DataTree.prototype, "insertRaw");
-    vi.spyOn(DataTree.prototype, "insertRaw").mockImplementation(function (this: DataTree, path, data, acl, stat) {
-      return insertRaw.call(this, path, data, path === "/a" ? -1 : acl, stat);
-    });
+    around(DataTree, "insertRaw", (insertRaw, _, path, data, acl, stat) =>
+      insertRaw(path, data, path === "/a" ? -1 : acl, stat),
+    )();
   });
   expect(violation?.invariant).toBe("D6");
   expect(violation?.what).toMatch(
@@ -64,36 +60,25 @@ test("a wrong ACL after a restart is reported, although digests omit ACLs and th
   );
 });
 
-test("the checkers report a session that expires although a follower answers its reads (E2)", () => {
-  const reads = Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "exists", path: "/" }));
-  const violation = violationOf(scenario({ clients: [clientAt("server1", reads)] }), (isDuringFaults) => {
-    const touch = original(SessionTracker.prototype, "touchFromLearner");
-    vi.spyOn(SessionTracker.prototype, "touchFromLearner").mockImplementation(function (this: SessionTracker, ...args) {
-      if (!isDuringFaults()) touch.apply(this, args);
-    });
+test.each([
+  ["reads", Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "exists", path: "/" }))],
+  ["pings", []],
+])("the checkers report a session that expires although a follower answers its %s (E2)", (_, steps) => {
+  const ignoresTouches = around(SessionTracker, "touchFromLearner", (touch, _tracker, ...args) => {
+    if (!isDuringFaults()) touch(...args);
   });
-  expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
-});
-
-test("the checkers report a session that expires although a follower answers its pings (E2)", () => {
-  const violation = violationOf(scenario({ clients: [clientAt("server1", [])] }), (isDuringFaults) => {
-    const touch = original(SessionTracker.prototype, "touchFromLearner");
-    vi.spyOn(SessionTracker.prototype, "touchFromLearner").mockImplementation(function (this: SessionTracker, ...args) {
-      if (!isDuringFaults()) touch.apply(this, args);
-    });
-  });
+  const violation = violationOf(scenario({ clients: [clientAt("server1", steps)] }), ignoresTouches);
   expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });
 });
 
 test("the checkers report a session that expires although its client keeps resuming it (E2)", () => {
   const moves = Array.from({ length: 20 }, (_, i): Step => ({ at: 300 + 100 * i, op: "reconnect", to: "server3" }));
-  const violation = violationOf(scenario({ clients: [clientAt("server3", moves)] }), (isDuringFaults) => {
+  const violation = violationOf(scenario({ clients: [clientAt("server3", moves)] }), () => {
     for (const method of ["touch", "renew"] as const) {
-      const renew = original(SessionTracker.prototype, method);
-      vi.spyOn(SessionTracker.prototype, method).mockImplementation(function (this: SessionTracker, ...args) {
-        if (!isDuringFaults()) return renew.apply(this, args);
-        return method === "touch" && this.get(args[0])?.closing === false;
-      });
+      around(SessionTracker, method, (renew, tracker, ...args) => {
+        if (!isDuringFaults()) return renew(...args);
+        return method === "touch" && tracker.get(args[0])?.closing === false;
+      })();
     }
   });
   expect(violation).toMatchObject({ invariant: "E2", what: expect.stringContaining("last heard from it") });

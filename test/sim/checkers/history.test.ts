@@ -6,6 +6,7 @@ import { runScenario, scenario } from "../../../sim/index.ts";
 import { checkTimeliness } from "../../../sim/checkers/history/timeliness.ts";
 import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { Act, Step } from "../../../sim/workload/steps.ts";
+import { runWithHistory } from "../../support/simulated.ts";
 
 function inSequence(...acts: readonly Act[]): Step[] {
   return acts.map((act, i) => ({ ...act, at: 400 + 100 * i }));
@@ -89,9 +90,8 @@ test("the check for stale reads covers every type of read (C8)", () => {
     { op: "getEphemerals", path },
     { op: "multiRead", paths: [path] },
   ];
-  let history!: ClientHistory;
   const steps = inSequence({ op: "create", path }, ...reads);
-  runScenario(scenario({ clients: [{ steps }] }), { brief: true, attach: (_, clients) => (history = clients) });
+  const { history } = runWithHistory(scenario({ clients: [{ steps }] }), { brief: true });
   const [created, ...calls] = history.calls.slice(0, steps.length);
   const missed = created!.zxid + 1;
   const violations: string[] = [];

@@ -1,37 +1,31 @@
 /** The linearizability search finds contradictory replies without using zxids. */
 import { expect, test } from "vitest";
 import { Code } from "../../../core/protocol/codes.ts";
-import { runScenario, scenario } from "../../../sim/index.ts";
+import { scenario } from "../../../sim/index.ts";
 import { searchForOrder } from "../../../sim/checkers/history/linearizable.ts";
-import type { Call, ClientHistory } from "../../../sim/workload/history.ts";
+import type { Call } from "../../../sim/workload/history.ts";
+import { runWithHistory } from "../../support/simulated.ts";
 
-function recordHistory(): ClientHistory {
-  let history!: ClientHistory;
-  const report = runScenario(
-    scenario({
-      clients: [
-        {
-          steps: [
-            { at: 500, op: "create", path: "/a" },
-            { at: 900, op: "delete", path: "/a" },
-          ],
-        },
-        {
-          steps: [
-            { at: 600, op: "create", path: "/a" },
-            { at: 700, op: "setData", path: "/a", data: "x" },
-          ],
-        },
+const TWO_WRITERS = scenario({
+  clients: [
+    {
+      steps: [
+        { at: 500, op: "create", path: "/a" },
+        { at: 900, op: "delete", path: "/a" },
       ],
-    }),
-    { attach: (_, clients) => (history = clients) },
-  );
-  expect(report.violation).toBeUndefined();
-  return history;
-}
+    },
+    {
+      steps: [
+        { at: 600, op: "create", path: "/a" },
+        { at: 700, op: "setData", path: "/a", data: "x" },
+      ],
+    },
+  ],
+});
 
 function violations(change: (calls: readonly Call[]) => void): string[] {
-  const history = recordHistory();
+  const { history, violation } = runWithHistory(TWO_WRITERS);
+  expect(violation).toBeUndefined();
   change(history.calls);
   const reported: string[] = [];
   searchForOrder(

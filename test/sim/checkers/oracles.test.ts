@@ -26,18 +26,11 @@ import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import { ClientAuth } from "../../../core/server/clients/auth.ts";
 import { Discovery } from "../../../core/zab/leader/discovery.ts";
+import { around, returning, violationWith } from "../../support/planted-bugs.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
-const returning = (owner, method: string, value?: unknown) => () =>
-  vi.spyOn(owner.prototype, method).mockReturnValue(value);
-/** `change` gets the original method, bound, then the instance and the arguments. */
-const around = (owner, method: string, change) => () => {
-  const original = owner.prototype[method];
-  vi.spyOn(owner.prototype, method).mockImplementation(function (this: unknown, ...args) {
-    return change(original.bind(this), this, ...args);
-  });
-};
 const misconfigured = (wrong: object) =>
   around(Ensemble, "configure", (configure, _, { config, ensemble }) =>
     configure({ config: { ...config, ...wrong }, ensemble }),
@@ -81,7 +74,7 @@ const clients = [
   { steps: Array.from({ length: 30 }, (_, i) => ({ at: 50 + 10 * i, op: "create" as const, path: `/n${i}` })) },
 ];
 const purging = { config: { snapCount: 4, purgeInterval: 200, snapRetainCount: 5 } };
-const crash = { when: { at: 200 }, fault: { kind: "crash", host: "server1", seed: 0, down: 50 } } as const;
+const crash = crashAt(200, "server1", { down: 50 });
 const rot = { when: { at: 200 }, fault: { kind: "rot", host: "server1", name: "/log.", offset: 40, mask: 1 } } as const;
 
 test.each([
@@ -109,10 +102,7 @@ test.each([
     around(Peer, "onDeadline", (onDeadline, peer, cx) => (cx.now > 1500 || cx.now > peer.deadline()) && onDeadline(cx)),
   ],
 ])("invariant %s holds on a correct server, and is violated on a buggy one", (invariant, more, plant) => {
-  const given = scenario({ clients, calmAt: 500, ...more });
-  expect(runScenario(given).violation).toBeUndefined();
-  plant();
-  expect(runScenario(given).violation).toMatchObject({ invariant });
+  expect(violationWith(plant, scenario({ clients, calmAt: 500, ...more }))).toMatchObject({ invariant });
 });
 
 test("a timeline names the final checks that passed or did not apply, and omits the restarts they cause", () => {

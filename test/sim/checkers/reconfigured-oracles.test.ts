@@ -9,6 +9,7 @@ import type { Scenario, Step } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { memberLine } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault } from "../../../sim/faults/table.ts";
+import { around, violationWith } from "../../support/planted-bugs.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -35,25 +36,20 @@ test("a leader is reported if it takes its own accepted epoch for a quorum of th
   const slow: Fault = { kind: "slowDisk", host: "server3", by: 20, lasts: 1000 };
   const given = reconfigured({ voters: 5 }, demoted(1, 2), [slow, ...["server1", "server2", "server5"].map(crash)]);
   expect(runScenario(given).violation).toBeUndefined();
-  const propose = Reflect.get(Discovery.prototype, "propose");
-  const promise = Reflect.get(Discovery.prototype, "promise");
   const attach = (world: { now: number }): void => {
     const voters = (id: number): number[] => (world.now > 800_000 ? [3, 4, 5] : [id]);
-    vi.spyOn(Discovery.prototype, "propose").mockImplementation(function (this: Discovery, id, accepted) {
-      for (const voter of voters(id)) propose.call(this, voter, accepted);
-    });
-    vi.spyOn(Discovery.prototype, "promise").mockImplementation(function (this: Discovery, id, ...rest) {
-      return voters(id).map((voter) => promise.call(this, voter, ...rest))[0]!;
-    });
+    around(Discovery, "propose", (propose, _, id, accepted) =>
+      voters(id).forEach((voter) => propose(voter, accepted)),
+    )();
+    around(Discovery, "promise", (promise, _, id, ...rest) => voters(id).map((voter) => promise(voter, ...rest))[0])();
   };
   expect(runScenario(given, { attach }).violation).toMatchObject({ invariant: "Q2" });
 });
 
 test("a damaged server that does not repair itself after a reconfiguration is reported (R3)", () => {
   const given = reconfigured({ voters: 4 }, demoted(1), damage("server2"));
-  expect(runScenario(given).violation).toBeUndefined();
-  vi.spyOn(Repair.prototype, "recover").mockImplementation((io) => recover(io, DEFAULT_SERVER_CONFIG));
-  expect(runScenario(given).violation).toMatchObject({ invariant: "R3" });
+  const neverRepairs = around(Repair, "recover", (_, __, io) => recover(io, DEFAULT_SERVER_CONFIG));
+  expect(violationWith(neverRepairs, given)).toMatchObject({ invariant: "R3" });
 });
 
 test("it is no violation if a damaged server that has become the only voter refuses to start", () => {

@@ -7,6 +7,8 @@ import type { ClientHistory } from "../../../sim/workload/history.ts";
 import type { RunOptions, Scenario } from "../../../sim/index.ts";
 import { runScenario, scenario } from "../../../sim/index.ts";
 import { HostFacts } from "../../../sim/world/host/facts.ts";
+import { around, violationWith } from "../../support/planted-bugs.ts";
+import { crashAt } from "../../../sim/faults/records.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -25,12 +27,13 @@ const MOVE = scenario({
 });
 
 test("the checkers report a leader that keeps a moved session's former server as its owner (E3)", () => {
-  expect(whatFails(MOVE)).toBeUndefined();
-  vi.spyOn(SessionTracker.prototype, "setOwner").mockImplementation(function (this: SessionTracker, id, owner) {
-    this.checkOwner(id, owner);
+  const keepsOwner = around(SessionTracker, "setOwner", (_, tracker, id, owner) => {
+    tracker.checkOwner(id, owner);
     return true;
   });
-  expect(whatFails(MOVE)).toMatch(/as moved, but the request came from its latest connection, at server[13]$/);
+  expect(violationWith(keepsOwner, MOVE)?.what).toMatch(
+    /as moved, but the request came from its latest connection, at server[13]$/,
+  );
 });
 
 test("a server is reported if it answers a moved session's request instead of closing the connection (E3)", () => {
@@ -58,23 +61,16 @@ test("a server is reported if it answers a moved session's request instead of cl
 });
 
 test("the checkers report a voter that acts only as an observer (L1)", () => {
-  const role = Reflect.get(HostFacts.prototype, "role");
-  vi.spyOn(HostFacts.prototype, "role").mockImplementation(function (this: HostFacts, name, epoch) {
-    role.call(this, name === "following" ? "observing" : name, epoch);
-  });
+  around(HostFacts, "role", (role, _, name, epoch) => role(name === "following" ? "observing" : name, epoch))();
   expect(whatFails(scenario({ calmAt: 100, phases: [] }))).toMatch(/^server1 is a voter .* but only observes$/);
 });
 
 test("the checkers report a bare quorum that elects no leader until the last voter returns (L3)", () => {
-  const down = { kind: "crash", host: "server3", seed: 0, down: Infinity } as const;
-  const given = scenario({ faults: [{ when: { at: 0 }, fault: down }], calmAt: 100, phases: ["quorum"] });
-  expect(whatFails(given)).toBeUndefined();
+  const given = scenario({ faults: [crashAt(0, "server3", { down: Infinity })], calmAt: 100, phases: ["quorum"] });
   let isBack = () => false;
   const attach: RunOptions["attach"] = (world) => void (isBack = () => world.host("server3").running);
-  const onReceived = Reflect.get(Links.prototype, "onReceived");
-  vi.spyOn(Links.prototype, "onReceived").mockImplementation(function (this: Links, cx, conn, bytes) {
-    if (isBack()) onReceived.call(this, cx, conn, bytes);
-    else onReceived.call(this, cx, conn, bytes.subarray(0, 0));
+  const dropsVotes = around(Links, "onReceived", (onReceived, _, cx, conn, bytes) => {
+    onReceived(cx, conn, isBack() ? bytes : bytes.subarray(0, 0));
   });
-  expect(whatFails(given, { attach })).toMatch(/^only server3 is down, and there is no leader/);
+  expect(violationWith(dropsVotes, given, { attach })?.what).toMatch(/^only server3 is down, and there is no leader/);
 });

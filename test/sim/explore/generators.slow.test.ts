@@ -8,7 +8,7 @@ import { drawScenario, readScenario, runScenario, writeScenario } from "../../..
 import { CONFORMANCE_NAMES } from "../../../sim/scenario/probe-names.ts";
 import type { Mark } from "../../../sim/run/marks.ts";
 import { formatIneffective } from "../../../sim/timeline/ineffective.ts";
-import type { ClientHistory } from "../../../sim/workload/history.ts";
+import { runWithHistory } from "../../support/simulated.ts";
 
 const seeds = (length: number) => Array.from({ length }, (_, i) => i + 1);
 const SMALL = seeds(250).map((seed) => drawSmall(seed)!);
@@ -36,9 +36,7 @@ const SHOWS: Record<string, Mark> = {
 
 /** A session is local until its client owns an ephemeral node. */
 function upgrades(one: Scenario): boolean {
-  let history: ClientHistory | undefined;
-  runScenario(one, { attach: (_, clients) => (history = clients) });
-  const owns = history!.calls.some(
+  const owns = runWithHistory(one).history.calls.some(
     ({ request, err }) => err === 0 && "mode" in request && request.mode === "ephemeral",
   );
   return one.ensemble.localSessionsEnabled === true && owns;

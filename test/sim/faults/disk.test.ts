@@ -2,11 +2,11 @@
 import { expect, test } from "vitest";
 import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor.ts";
 import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
 import { bytes } from "../../support/pair.ts";
+import { settledEnsemble } from "../../support/simulated.ts";
 
 const LOG = "log/version-2/log.1" as FileName;
 const CONFIG = "conf/zoo.cfg" as FileName;
@@ -117,9 +117,7 @@ test("diskError: appends after a failed one are dropped until a slowed process h
 });
 
 test("loseDisk: a wiped server gets all data back from the other members", () => {
-  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
-  ensemble.start();
-  expect(ensemble.settle(5000)).toBe(true);
+  const ensemble = settledEnsemble({}, 5000);
   const [follower] = ensemble.voters.filter((name) => name !== ensemble.leader());
   ensemble.strike({ kind: "loseDisk", host: follower!, down: 2000 });
   expect([...ensemble.host(follower!).disk.files()]).toEqual([]);

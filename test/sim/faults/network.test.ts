@@ -4,19 +4,9 @@ import type { Actor, Address, ConnId } from "../../../core/actor.ts";
 import type { Fault } from "../../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { after, pair } from "../../support/pair.ts";
+import { after, during, pair, timesOf } from "../../support/pair.ts";
 
 const FIRST = 1 as ConnId;
-
-/** Lines of the first 100 ms in which `fault` strikes at 35 ms. */
-function during(fault: Fault, until = 100): string[] {
-  const { world, log } = pair([{ when: { at: 35 }, fault }]);
-  world.run({ until });
-  return log;
-}
-function timesOf(log: readonly string[], what: string): number[] {
-  return log.filter((line) => line.includes(what)).map((line) => Number(line.split(" ")[0]));
-}
 
 test("the slow-link fault's jitter delays most segments a little and a few a lot, without reordering", () => {
   const log = during({ kind: "slow", from: "client", to: "server", by: 2, tail: 200, lasts: Infinity }, 3000);

@@ -1,24 +1,15 @@
 /** What goes wrong with processes and their clocks. */
 import { expect, test } from "vitest";
 import type { Actor, FileName, Millis } from "../../../core/actor.ts";
-import { Peer } from "../../../core/server/peer.ts";
-import { Ensemble } from "../../../sim/ensemble/ensemble.ts";
 import type { Fault } from "../../../sim/index.ts";
-import { runScenario, scenario, Simulator } from "../../../sim/index.ts";
-import type { ClientHistory } from "../../../sim/workload/history.ts";
+import { scenario, Simulator } from "../../../sim/index.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { after, bytes, pair } from "../../support/pair.ts";
+import { after, bytes, pair, timesOf } from "../../support/pair.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
+import { runWithHistory, settledEnsemble } from "../../support/simulated.ts";
 
 const FILE = "data/version-2/a" as FileName;
-
-function started(seed = 1): Ensemble {
-  const ensemble = new Ensemble({ seed, servers: 3, boot: (config, bootSeed) => new Peer(config, bootSeed) });
-  ensemble.start();
-  expect(ensemble.settle(5000)).toBe(true);
-  return ensemble;
-}
 
 test("a crash fault with the option again crashes the host a second time after its restart, but no third", () => {
   const runs: number[] = [];
@@ -66,13 +57,12 @@ test("a client that is killed or stopped opens a new session and finishes its re
     [{ kind: "crash", host: "client1", seed: 1, down: Infinity }, 3000],
   ];
   for (const [fault, goesOnAt] of cases) {
-    let history!: ClientHistory;
     const steps: Step[] = [
       { at: 400, op: "create", path: "/a" },
       { at: 1500, op: "create", path: "/b" },
     ];
     const plan = scenario({ clients: [{ steps }], faults: [{ when: { at: 1000 }, fault }] });
-    const { violation } = runScenario(plan, { brief: true, attach: (_, clients) => (history = clients) });
+    const { history, violation } = runWithHistory(plan, { brief: true });
     expect(violation).toBeUndefined();
     const [a, b] = history.calls;
     expect(b!.session).not.toBe(a!.session);
@@ -114,7 +104,7 @@ test("slowProcess: no event stays queued after a pause or a crash during the fau
     crashAt(150, "server", { seed: 1, down: 10 }),
   ]);
   world.run({ until: 400 });
-  const got = log.filter((line) => line.includes("client got")).map((line) => Number(line.split(" ")[0]));
+  const got = timesOf(log, "client got");
   expect(got.filter((at) => at > 45 && at < 100)).toEqual([]);
   expect(after(log, 150)).toContain("server run 2");
   expect(got.filter((at) => at > 300).length).toBeGreaterThan(8);
@@ -141,7 +131,7 @@ test("clock drift makes timers fire early or late only while the fault lasts", (
 });
 
 test("a server restarted with another's id displaces no member, and later rejoins with its own id", () => {
-  const ensemble = started();
+  const ensemble = settledEnsemble({}, 5000);
   const leader = ensemble.leader()!;
   const [one, other] = ensemble.voters.filter((name) => name !== leader);
   const id = ensemble.voters.indexOf(one!) + 1;

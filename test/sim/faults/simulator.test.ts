@@ -3,14 +3,12 @@ import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { after, bytes, pair } from "../../support/pair.ts";
+import { after, bytes, during, pair, timesOf } from "../../support/pair.ts";
 
 const FILE = "log/version-2/a" as FileName;
 
 test("crash: a killed process closes its connections, and accepts new ones after its restart", () => {
-  const crash = { kind: "crash", host: "server", seed: 1, down: 15 } as const;
-  const { world, log } = pair([{ when: { at: 35 }, fault: crash }]);
-  world.run({ until: 80 });
+  const log = during({ kind: "crash", host: "server", seed: 1, down: 15 }, 80);
   expect(after(log, 34)).toEqual([
     "client closed 1 peer",
     "client closed 2 refused",
@@ -23,9 +21,7 @@ test("crash: a killed process closes its connections, and accepts new ones after
 });
 
 test("power loss: the peer is not notified until the restarted host resets the connection", () => {
-  const crash = { kind: "crash", host: "server", power: "nothing", seed: 1, down: 300 } as const;
-  const { world, log } = pair([{ when: { at: 35 }, fault: crash }]);
-  world.run({ until: 1500 });
+  const log = during({ kind: "crash", host: "server", power: "nothing", seed: 1, down: 300 }, 1500);
   const seen = after(log, 36);
   expect(seen.slice(0, 2)).toEqual(["server run 2", "client closed 1 reset"]);
   expect(seen).toContain("client connected 2");
@@ -33,20 +29,17 @@ test("power loss: the peer is not notified until the restarted host resets the c
 
 test("a blocked link delivers bytes only after the fault ends, and connection attempts fail meanwhile", () => {
   const block = { kind: "block", from: "server", to: "client", lasts: 40 } as const;
-  const { world, log } = pair([{ when: { at: 35 }, fault: block }]);
-  world.run({ until: 100 });
-  const seen = log.filter((line) => line.includes("got"));
-  expect(seen.some((line) => Number(line.split(" ")[0]) > 35 && Number(line.split(" ")[0]) < 75)).toBe(false);
-  expect(seen.find((line) => line.startsWith("75"))).toMatch(/got [345]/);
+  const log = during(block, 100);
+  expect(timesOf(log, "got").filter((at) => at > 35 && at < 75)).toEqual([]);
+  expect(log.find((line) => line.startsWith("75") && line.includes("got"))).toMatch(/got [345]/);
   const start = pair([{ when: { at: 0 }, fault: { ...block, lasts: 5 } }]);
   start.world.run({ until: 5000 });
   expect(start.log).toContainEqual(expect.stringMatching(/client closed 1 unreachable/));
 });
 
 test("a cut resets both sides of a connection; a half-open cut fails the second only when it sends", () => {
-  const reset = pair([{ when: { at: 35 }, fault: { kind: "cut", from: "client", to: "server", how: "reset" } }]);
-  reset.world.run({ until: 38 });
-  expect(after(reset.log, 35)).toEqual(["client closed 1 reset", "server closed 1 reset"]);
+  const reset = during({ kind: "cut", from: "client", to: "server", how: "reset" }, 38);
+  expect(after(reset, 35)).toEqual(["client closed 1 reset", "server closed 1 reset"]);
   const half = pair([{ when: { at: 35 }, fault: { kind: "cut", from: "server", to: "client", how: "half" } }]);
   half.world.run({ until: 39 });
   expect(after(half.log, 35)).toEqual(["server closed 1 reset"]);
@@ -56,11 +49,10 @@ test("a cut resets both sides of a connection; a half-open cut fails the second 
 
 test("a partition separates its groups, one way if so set, and a host in no group reaches all", () => {
   const apart = { kind: "partition", groups: [["client"], ["server"]], oneWay: false, lasts: 40 } as const;
-  const both = pair([{ when: { at: 35 }, fault: apart }]);
-  both.world.run({ until: 90 });
-  expect(after(both.log, 37).map((line) => line.split(" ")[1])).not.toContain("closed");
-  expect(both.log.filter((line) => /^(3[6-9]|[456]\d) /.test(line))).toEqual([]);
-  expect(both.log.at(-1)).toMatch(/^8\d client got/);
+  const both = during(apart, 90);
+  expect(after(both, 37).map((line) => line.split(" ")[1])).not.toContain("closed");
+  expect(both.filter((line) => /^(3[6-9]|[456]\d) /.test(line))).toEqual([]);
+  expect(both.at(-1)).toMatch(/^8\d client got/);
   const asked = { client: 0, server: 0 };
   const oneWay = pair([{ when: { at: 35 }, fault: { ...apart, groups: [["server"], ["client"]], oneWay: true } }]);
   oneWay.world.network.overhear((side) => void asked[side.host.name as "client" | "server"]++);
@@ -68,16 +60,15 @@ test("a partition separates its groups, one way if so set, and a host in no grou
   // What the client sends still arrives and is answered; the answers do not come through.
   expect(asked.server).toBe(asked.client);
   expect(oneWay.log.filter((line) => /^(3[6-9]|[456]\d) client got/.test(line))).toEqual([]);
-  const bridge = pair([{ when: { at: 35 }, fault: { ...apart, groups: [["client"], ["nobody"]] } }]);
-  bridge.world.run({ until: 75 });
-  expect(bridge.log.at(-1)).toMatch(/^7\d client got/);
+  const bridge = during({ ...apart, groups: [["client"], ["nobody"]] }, 75);
+  expect(bridge.at(-1)).toMatch(/^7\d client got/);
 });
 
 test("a slow link delays bytes without reordering them, and healing ends all faults", () => {
   const slow = { kind: "slow", from: "client", to: "server", by: 25, lasts: Infinity } as const;
   const { world, log } = pair([{ when: { at: 15 }, fault: slow }]);
   world.run({ until: 50 });
-  expect(log.filter((line) => line.includes("got")).map((line) => Number(line.split(" ")[0]))).toEqual([10, 45]);
+  expect(timesOf(log, "got")).toEqual([10, 45]);
   const block = { kind: "block", from: "server", to: "client", lasts: Infinity } as const;
   const healed = pair([
     { when: { at: 15 }, fault: slow },
@@ -89,10 +80,8 @@ test("a slow link delays bytes without reordering them, and healing ends all fau
 });
 
 test("pause: the process handles all its input and deadlines after it resumes", () => {
-  const { world, log } = pair([{ when: { at: 35 }, fault: { kind: "pause", host: "client", lasts: 100 } }]);
-  world.run({ until: 160 });
-  const between = log.filter((line) => Number(line.split(" ")[0]) > 35 && Number(line.split(" ")[0]) < 134);
-  expect(between).toEqual([]);
+  const log = during({ kind: "pause", host: "client", lasts: 100 }, 160);
+  expect(timesOf(log).filter((at) => at > 35 && at < 134)).toEqual([]);
   expect(after(log, 135).length).toBeGreaterThan(2);
 });
 

@@ -1,9 +1,9 @@
 /** Optional scenario features, probes, and waivers that follow what happened. */
 import { expect, test } from "vitest";
-import type { ScheduledFault } from "../../../sim/index.ts";
 import { readScenario, runScenario, scenario, writeScenario } from "../../../sim/index.ts";
 import { WaiverTracker } from "../../../sim/checkers/waivers/tracker.ts";
 import { PROBE_NAMES } from "../../../sim/scenario/probe-names.ts";
+import { crashAt, faultAt } from "../../../sim/faults/records.ts";
 
 const brief = true;
 const sizes = { bytes: 200, nodes: 1, txns: 2 };
@@ -30,15 +30,18 @@ test("a throttled write keeps its body when the reads before it wait for a slow 
 });
 
 const host = "server1";
-const at = (time: number, fault: ScheduledFault["fault"]): ScheduledFault => ({ when: { at: time }, fault });
-const powerLoss = at(500, { kind: "crash", host, power: "nothing", seed: 0, down: 10 });
-const rot = at(200, { kind: "rot", host, name: "/currentEpoch", offset: 0, mask: 64 });
+const powerLoss = faultAt(500, { kind: "crash", host, power: "nothing", seed: 0, down: 10 });
+const rot = faultAt(200, { kind: "rot", host, name: "/currentEpoch", offset: 0, mask: 64 });
 
 test.each([
   ["a corrupt epoch file that is never read", [rot], false],
   ["a corrupt epoch file at a restart", [rot, powerLoss], true],
-  ["ignored syncs that end before a power loss", [at(0, { kind: "lyingSync", host, lasts: 100 }), powerLoss], false],
-  ["ignored syncs at a power loss", [at(0, { kind: "lyingSync", host, lasts: 900 }), powerLoss], true],
+  [
+    "ignored syncs that end before a power loss",
+    [faultAt(0, { kind: "lyingSync", host, lasts: 100 }), powerLoss],
+    false,
+  ],
+  ["ignored syncs at a power loss", [faultAt(0, { kind: "lyingSync", host, lasts: 900 }), powerLoss], true],
 ])("invariants are relaxed only if the fault really loses data: %s", (_, faults, isWaived) => {
   const { waived, violation } = runScenario(scenario({ faults, calmAt: 1000 }), { brief });
   expect(violation).toBeUndefined();
@@ -46,7 +49,7 @@ test.each([
 });
 
 test("an observer's lost disk relaxes the invariants for that observer only", () => {
-  const loss = at(0, { kind: "loseDisk", host: "server4", down: 1 });
+  const loss = faultAt(0, { kind: "loseDisk", host: "server4", down: 1 });
   const waivers = new WaiverTracker(scenario({ observers: 1, faults: [loss] }), () => expect.unreachable(), undefined);
   expect(waivers.excuses("D4", "server4 recovered less")).toBe(false);
   waivers.struck(loss.fault);
@@ -57,25 +60,19 @@ test("an observer's lost disk relaxes the invariants for that observer only", ()
 
 test.each([
   ["rejoins under the same leader", [], false],
-  ["elects a server that has every commit", [at(500, { kind: "crash", host: "server3", seed: 0, down: 400 })], false],
+  ["elects a server that has every commit", [crashAt(500, "server3", { down: 400 })], false],
   [
     "returns beside a server that lacks a commit",
-    [
-      at(100, { kind: "crash", host: "server2", seed: 0, down: 410 }),
-      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
-    ],
+    [crashAt(100, "server2", { down: 410 }), crashAt(500, "server3", { down: 400 })],
     false,
   ],
   [
     "elects a server that never learned that it had joined",
-    [
-      at(0, { kind: "crash", host: "server2", seed: 0, down: 510 }),
-      at(500, { kind: "crash", host: "server3", seed: 0, down: 400 }),
-    ],
+    [crashAt(0, "server2", { down: 510 }), crashAt(500, "server3", { down: 400 })],
     true,
   ],
 ])("durability is waived only if a commit can be lost: a voter loses its disk and %s", (_, others, isWaived) => {
-  const faults = [...others, at(500, { kind: "loseDisk", host, down: 10 })];
+  const faults = [...others, faultAt(500, { kind: "loseDisk", host, down: 10 })];
   const clients = [{ steps: [{ at: 300, op: "create" as const, path: "/a" }] }];
   const { waived, violation } = runScenario(scenario({ faults, clients, calmAt: 1000 }), { brief });
   expect(violation).toBeUndefined();

@@ -16,8 +16,7 @@ import { readScenario, writeScenario } from "../../../sim/scenario/file.ts";
 import { timelineOf } from "../../../sim/replay/timeline-of.ts";
 import type { Act } from "../../../sim/workload/steps.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
-
-afterEach(() => vi.restoreAllMocks());
+import { around, returning, violationWith } from "../../support/planted-bugs.ts";
 
 const at = (time: number, ...acts: readonly Act[]): Step[] => acts.map((act) => ({ ...act, at: time }));
 const path = "/a";
@@ -43,8 +42,6 @@ const missesChange = (watch: Act, more: Partial<Scenario> = {}): Scenario =>
 const watchedRead = { op: "getData", path, watch: true } as const;
 const deposed = READS.find(({ scenario: { name } }) => name === "deposed-leader-refuses-newer-client")!.scenario;
 const interrupted = plan(at(300, { op: "create", path }, { op: "reconnect" }));
-const returning = (owner, method: string, value?: unknown) => () =>
-  vi.spyOn(owner.prototype, method).mockReturnValue(value);
 const forgetsWatches = returning(Watching, "batches", []);
 
 test.each<[string, string, Scenario, () => unknown]>([
@@ -61,12 +58,7 @@ test.each<[string, string, Scenario, () => unknown]>([
     "does not send its last zxid",
     "C3",
     { ...deposed, phases: [], clients: deposed.clients.map((client) => ({ ...client, library: true })) },
-    () => {
-      const connect = Reflect.get(PacketWriter.prototype, "connect");
-      vi.spyOn(PacketWriter.prototype, "connect").mockImplementation(function (this: PacketWriter, _zxid, ...rest) {
-        return connect.call(this, 0, ...rest);
-      });
-    },
+    around(PacketWriter, "connect", (connect, _, _zxid, ...rest) => connect(0, ...rest)),
   ],
   [
     "does not authenticate again",
@@ -86,9 +78,7 @@ test.each<[string, string, Scenario, () => unknown]>([
     () => vi.spyOn(SessionTimes.prototype, "expireAt", "get").mockReturnValue(0),
   ],
 ])("a client library that %s is caught by invariant %s", (_, invariant, given, plant) => {
-  expect(runScenario(given).violation).toBeUndefined();
-  plant();
-  expect(runScenario(given).violation).toMatchObject({ invariant });
+  expect(violationWith(plant, given)).toMatchObject({ invariant });
 });
 
 describe("one-shot and persistent watches on one path", () => {

@@ -7,7 +7,6 @@ import { findScenario } from "../../../../scenarios/catalogue.ts";
 import { SetAside } from "../../../../sim/checkers/set-aside.ts";
 import type { Scenario } from "../../../../sim/index.ts";
 import {
-  Ensemble,
   formatTimeline,
   readScenario,
   runScenario,
@@ -18,6 +17,7 @@ import {
 } from "../../../../sim/index.ts";
 import { checkClones } from "../../../../sim/run/procedures/clones.ts";
 import type { ProcedureStep } from "../../../../sim/scenario/procedure.ts";
+import { settledEnsemble } from "../../../support/simulated.ts";
 
 const ALL = ["server1", "server2", "server3"];
 const SERVING: readonly ProcedureStep[] = [
@@ -45,9 +45,7 @@ test.each<[string, MutantName, string]>([
 });
 
 test("the checkers report an ensemble that loses its leader, without a fault, while its clone runs (H3)", () => {
-  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed) });
-  ensemble.start();
-  ensemble.settle(1000);
+  const ensemble = settledEnsemble({}, 1000);
   ensemble.world
     .addHost({ name: "clone", boot: (seed) => new Peer((ensemble.host("server1").actor as Peer).config, seed) })
     .start();

@@ -47,6 +47,16 @@ class Bench {
   append(name: string, text: string): this {
     return this.ask("append", name, { text });
   }
+  /** Syncs a file and its directory. */
+  persist(name: string): this {
+    return this.ask("sync", name).ask("syncDirectory", DIRECTORY);
+  }
+
+  /** Each outcome's kind, or its error. */
+  get results(): string[] {
+    return this.outcomes.map((one) => (one.kind === "failed" ? one.error : one.kind));
+  }
+
   settle(): this {
     while (this.agenda.step());
     return this;
@@ -63,7 +73,7 @@ class Bench {
 
 test("power loss: a file survives if both it and its directory were synced", () => {
   for (const survival of SURVIVALS) {
-    const bench = new Bench().append(A, "kept").ask("sync", A).ask("syncDirectory", DIRECTORY).settle();
+    const bench = new Bench().append(A, "kept").persist(A).settle();
     expect(bench.losePower(survival)).toEqual({ [A]: "kept" });
   }
 });
@@ -89,14 +99,14 @@ test("power loss: before the directory is synced, a renamed file has its old or 
 });
 
 test("power loss: a removed file may reappear until its directory is synced", () => {
-  const bench = new Bench().append(A, "x").ask("sync", A).ask("syncDirectory", DIRECTORY);
+  const bench = new Bench().append(A, "x").persist(A);
   bench.settle().ask("remove", A).settle();
   expect(bench.content()).toEqual({});
   expect(bench.losePower("nothing")).toEqual({ [A]: "x" });
 });
 
 test("power loss: a truncation may be undone until the file is synced", () => {
-  const bench = new Bench().append(A, "abcdef").ask("sync", A).ask("syncDirectory", DIRECTORY);
+  const bench = new Bench().append(A, "abcdef").persist(A);
   bench.ask("truncate", A, { length: 2 }).settle();
   expect(bench.content()).toEqual({ [A]: "ab" });
   expect(bench.losePower("nothing")).toEqual({ [A]: "abcdef" });
@@ -163,8 +173,7 @@ test("power loss: synced bytes survive in every mode", () => {
   const losses = fc.constantFrom(...SURVIVALS);
   fc.assert(
     fc.property(text, fc.array(text, { maxLength: 4 }), losses, fc.nat(1000), (synced, after, survival, seed) => {
-      const bench = new Bench().append(A, synced).ask("reserve", A, { length: 4096 }).ask("sync", A);
-      bench.ask("syncDirectory", DIRECTORY);
+      const bench = new Bench().append(A, synced).ask("reserve", A, { length: 4096 }).persist(A);
       for (const piece of after) bench.append(A, piece);
       const found = bench.settle().losePower(survival, seed)[A]!;
       expect(found.slice(0, synced.length)).toBe(synced);
@@ -187,7 +196,7 @@ test("a full disk writes what fits, fails the next sync, and drops appends until
     .append(A, "!")
     .ask("sync", A)
     .settle();
-  expect(bench.outcomes.map((one) => (one.kind === "failed" ? one.error : one.kind))).toEqual(["synced", "full"]);
+  expect(bench.results).toEqual(["synced", "full"]);
   expect(bench.content()).toEqual({ [A]: "123456789a" });
   bench.ask("truncate", A, { length: 8 }).append(A, "xy").ask("sync", A).settle();
   expect(bench.outcomes.at(-1)!.kind).toBe("synced");
@@ -198,7 +207,7 @@ test("appends requested before the process learns of a disk failure are dropped,
   const bench = new Bench();
   bench.disk.fail({ verb: "append", name: "", error: "io", times: 1 });
   bench.append(A, "first").ask("sync", A).append(A, "second").ask("sync", A).settle();
-  expect(bench.outcomes.map((one) => (one.kind === "failed" ? one.error : one.kind))).toEqual(["io", "io"]);
+  expect(bench.results).toEqual(["io", "io"]);
   expect(bench.content()).toEqual({ [A]: "" });
   bench.append(A, "third").ask("sync", A).settle();
   expect(bench.outcomes.at(-1)!.kind).toBe("synced");
@@ -247,9 +256,8 @@ test("a fault can fail any disk operation, selected by its kind and file name", 
       .ask(verb, name, { otherName: verb === "rename" ? `${A}2` : "", length: 1, text: "y" })
       .ask("sync", A)
       .settle();
-    const kinds = bench.outcomes.map((one) => (one.kind === "failed" ? one.error : one.kind));
-    expect(kinds[0], verb).toBe("read");
-    expect(kinds.filter((kind) => kind === "io").length, verb).toBe(1);
+    expect(bench.results[0], verb).toBe("read");
+    expect(bench.results.filter((kind) => kind === "io").length, verb).toBe(1);
   }
 });
 
@@ -270,7 +278,7 @@ test("a crash can be injected between any two disk operations", () => {
 });
 
 test("the bit rot fault changes a byte that is already durable", () => {
-  const bench = new Bench().append(A, "abc").ask("sync", A).ask("syncDirectory", DIRECTORY).settle();
+  const bench = new Bench().append(A, "abc").persist(A).settle();
   expect(bench.disk.file(A)!.rot(1, 0x20)).toBe(true);
   expect(bench.content()).toEqual({ [A]: "aBc" });
   expect(bench.losePower("nothing")).toEqual({ [A]: "aBc" });
