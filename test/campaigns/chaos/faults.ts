@@ -52,7 +52,7 @@ async function followerOf(world: World): Promise<Member> {
 
 const hold = ({ prng }: World): Promise<void> => delay(HOLD_MIN + prng.below(HOLD_MAX - HOLD_MIN));
 
-const progress = async (world: World): Promise<void> => void (await world.load.awaitProgress(world.progress));
+const progress = (world: World): Promise<void> => world.load.awaitProgress(world.progress);
 
 const lasts = Infinity;
 

@@ -10,12 +10,12 @@ import { HOME, Worker } from "./worker.ts";
 
 export interface LoadOptions {
   readonly seed: number;
-  readonly sessions?: number;
   readonly window?: number;
   readonly pace?: number;
-  readonly sessionTimeout?: number;
 }
 
+const SESSIONS = 6;
+const SESSION_TIMEOUT = 20_000;
 const IMPATIENT_REQUEST_TIMEOUT = 2000;
 const CONNECT_TIMEOUT = 10_000;
 const NODE_LINES_SHOWN = 5;
@@ -35,16 +35,16 @@ export class Load {
   static async start(ensemble: Ensemble, options: LoadOptions): Promise<Load> {
     const load = new Load(ensemble);
     const prng = new Prng(options.seed);
-    const { sessions = 6, window = 4, pace = 4, sessionTimeout = 20_000 } = options;
-    for (let i = 0; i < sessions; i++) {
+    const { window = 4, pace = 4 } = options;
+    for (let i = 0; i < SESSIONS; i++) {
       // Half of the sessions leave a stalled server, and the others wait for it.
       const timeouts = i % 2 === 0 ? { requestTimeout: IMPATIENT_REQUEST_TIMEOUT } : {};
-      const own = { sessionTimeout, window, pace, ...timeouts };
+      const own = { sessionTimeout: SESSION_TIMEOUT, window, pace, ...timeouts };
       const name = `w${i}`;
       load.#workers.push(await Worker.start(name, ensemble.connectString, load.ledger, prng.fork(name), own));
     }
     const ports = ensemble.members.map(({ publicPort }) => publicPort);
-    load.#roaming = new RoamingSession("wanderer", ports, load.ledger, sessionTimeout);
+    load.#roaming = new RoamingSession("wanderer", ports, load.ledger, SESSION_TIMEOUT);
     return load;
   }
 
@@ -54,8 +54,8 @@ export class Load {
     if (problems.length > 0) throw new Error(problems.join("\n"));
   }
 
-  /** Waits until a write that begins after now has been acknowledged; returns how long that took, ms. */
-  async awaitProgress(timeout: number): Promise<number> {
+  /** Waits until a write that begins after now has been acknowledged. */
+  async awaitProgress(timeout: number): Promise<void> {
     const since = performance.now();
     try {
       await until("", () => this.ledger.latestBegin > since, timeout);
@@ -63,7 +63,6 @@ export class Load {
       throw new Error(`no write succeeded within ${timeout} ms\n${this.#ensemble.tails()}`);
     }
     this.check();
-    return performance.now() - since;
   }
 
   async pause(): Promise<void> {
@@ -153,7 +152,7 @@ export class Load {
   }
 
   /** Pauses the load, and checks that all members have the same tree, including times and session ids. */
-  async compareTrees(members: readonly Member[]): Promise<number> {
+  async compareTrees(members: readonly Member[]): Promise<void> {
     await this.pause();
     try {
       const trees: Map<string, string>[] = [];
@@ -164,24 +163,15 @@ export class Load {
       });
       for (const difference of differences) this.ledger.problem(difference);
       this.check();
-      return trees[0]!.size;
     } finally {
       this.resume();
     }
   }
 }
 
-async function connectDirectly(member: Member): Promise<RawClient> {
-  let client: RawClient | undefined;
-  await until(
-    `member ${member.id} (${member.kind}) takes a session`,
-    async () => {
-      client = await RawClient.connect(member.clientPort).catch(() => undefined);
-      return client !== undefined;
-    },
-    CONNECT_TIMEOUT,
-  );
-  return client!;
+function connectDirectly(member: Member): Promise<RawClient> {
+  const connect = () => RawClient.connect(member.clientPort).catch(() => undefined);
+  return until(`member ${member.id} (${member.kind}) takes a session`, connect, CONNECT_TIMEOUT);
 }
 
 /** Everything but /zookeeper, where each server's own view of the configuration is. */

@@ -26,8 +26,6 @@ export class RoamingSession {
   #paused = false;
   #idle = false;
   #loop: Promise<void> = Promise.resolve();
-  /** How many connections it has made. */
-  visits = 0;
 
   constructor(name: string, ports: readonly number[], all: Ledger, timeout: number) {
     this.#name = name;
@@ -53,8 +51,7 @@ export class RoamingSession {
   }
 
   async stop(): Promise<void> {
-    this.#running = false;
-    this.#paused = false;
+    this.abort();
     await this.#loop;
     for (let i = 0; i < CLOSE_TRIES; i++) {
       const client = await this.#connect(this.#ports[i % this.#ports.length]!);
@@ -73,7 +70,6 @@ export class RoamingSession {
         await delay(RETRY_DELAY);
         continue;
       }
-      this.visits += 1;
       await this.#visit(client);
       client.drop();
     }

@@ -137,8 +137,8 @@ export class Worker {
 
   #one(): Promise<void> {
     const choice = this.#prng.below(20);
-    if (choice < 4) return this.#count();
-    if (choice < 6) return this.#countTwins();
+    if (choice < 4) return this.#count({ withTwin: false });
+    if (choice < 6) return this.#count({ withTwin: true });
     if (choice < 8) return this.#churn();
     if (choice < 11) return this.#append();
     if (choice < 13) return this.#compareAndSet();
@@ -147,22 +147,13 @@ export class Worker {
     return this.#readOwn();
   }
 
-  async #count(): Promise<void> {
+  /** `withTwin`: sets the counter and its twin in one transaction. */
+  async #count({ withTwin }: { withTwin: boolean }): Promise<void> {
     const n = ++this.ledger.sent;
     const began = performance.now();
-    await this.#zk.setData(`${this.#home}/counter`, String(n));
-    this.ledger.acked = Math.max(this.ledger.acked, n);
-    this.#all.wrote(began);
-  }
-
-  /** Counter and twin in one transaction. */
-  async #countTwins(): Promise<void> {
-    const n = ++this.ledger.sent;
-    const began = performance.now();
-    await this.#zk.multi([
-      { type: "setData", path: `${this.#home}/counter`, data: String(n) },
-      { type: "setData", path: `${this.#home}/twin`, data: String(n) },
-    ]);
+    const set = (name: string) => ({ type: "setData", path: `${this.#home}/${name}`, data: String(n) }) as const;
+    if (withTwin) await this.#zk.multi([set("counter"), set("twin")]);
+    else await this.#zk.setData(`${this.#home}/counter`, String(n));
     this.ledger.acked = Math.max(this.ledger.acked, n);
     this.#all.wrote(began);
   }
@@ -260,9 +251,7 @@ export class Worker {
   }
 
   #noteRegister(version: number): void {
-    const seen = this.ledger.seen.get(REGISTER) ?? 0;
-    if (version < seen) this.#all.problem(`${this.ledger.name}: the register went from ${seen} back to ${version}`);
-    this.ledger.seen.set(REGISTER, Math.max(seen, version));
+    this.#noteSeen("the register", version);
     if (this.#watched !== undefined && version > this.#watched) {
       this.#all.problem(
         `${this.ledger.name}: saw register ${version} before the event of its watch at ${this.#watched}`,
@@ -288,8 +277,7 @@ export class Worker {
   async #readOther(): Promise<void> {
     const { workers } = this.#all;
     const other = workers[this.#prng.below(workers.length)]!;
-    const { data } = await this.#zk.getData(`${HOME}/${other.name}/counter`);
-    const n = Number(Buffer.from(data!).toString());
+    const n = numberOf(await this.#zk.getData(`${HOME}/${other.name}/counter`));
     if (n > other.sent) this.#all.problem(`${this.ledger.name}: ${other.name} is ${n} before it was sent`);
     this.#noteSeen(other.name, n);
   }

@@ -15,11 +15,11 @@ import {
   NAMES,
   ODD_PATHS,
   OPEN,
-  pick,
   UNKNOWN_OPCODES,
   VALID_ACLS,
   weighted,
 } from "./pools.ts";
+import { pick } from "../../../sim/base/random.ts";
 import type { Step } from "./side.ts";
 
 /** The mix of operations and the settings of an episode. */

@@ -6,10 +6,6 @@ import type { Prng } from "../../../core/base/prng.ts";
 import { Perms } from "../../../core/protocol/data.ts";
 import type { AclList, Data } from "./ops.ts";
 
-export function pick<T>(prng: Prng, from: readonly T[]): T {
-  return from[prng.below(from.length)]!;
-}
-
 /** Picks by weight. */
 export function weighted<T>(prng: Prng, from: readonly (readonly [number, T])[]): T {
   let draw = prng.below(from.reduce((sum, [weight]) => sum + weight, 0));

@@ -20,9 +20,9 @@ export class Wire {
     socket.on("end", () => this.#end());
   }
 
-  static connect(port: number, host = "127.0.0.1"): Promise<Wire> {
+  static connect(port: number): Promise<Wire> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ port, host });
+      const socket = connect({ port, host: "127.0.0.1" });
       socket.once("error", reject);
       socket.once("connect", () => {
         socket.off("error", reject);

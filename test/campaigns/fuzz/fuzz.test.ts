@@ -23,10 +23,13 @@ test("the fuzzer is deterministic for a seed", () => {
   expect(fuzz({ seed: 7, frames: 2000 })).toEqual(once);
 });
 
+/** Handlers that replace those of `server`. */
+type Bug = (server: StandaloneServer) => Partial<Actor>;
+
 /** The fuzzer's finding for a server with this planted bug. */
-function finding(wrap: (server: StandaloneServer) => Actor): string {
+function finding(bug: Bug): string {
   try {
-    fuzz({ ...SMALL, wrap });
+    fuzz({ ...SMALL, wrap: (server) => broken(server, bug(server)) });
   } catch (error) {
     if (error instanceof Finding) return error.message;
     throw error;
@@ -64,65 +67,60 @@ function instead(cx: Context, verb: "send" | "close", call: (...args: never[]) =
 
 test("the fuzzer finds a handler that throws on a list whose length is -1", () => {
   const endsSo = (bytes: Uint8Array): boolean => bytes.length > 8 && bytes.subarray(-4).every((byte) => byte === 255);
-  const wrap = (server: StandaloneServer): Actor =>
-    broken(server, {
-      onReceived(cx, conn, bytes) {
-        if (endsSo(bytes) && bytes[7] === OpCode.getACL) throw new RangeError("a count of -1");
-        server.onReceived(cx, conn, bytes);
-      },
-    });
-  expect(finding(wrap)).toMatch(/--seed 1 --episode \d+, after \d+ frames: RangeError: a count of -1/);
+  const bug: Bug = (server) => ({
+    onReceived(cx, conn, bytes) {
+      if (endsSo(bytes) && bytes[7] === OpCode.getACL) throw new RangeError("a count of -1");
+      server.onReceived(cx, conn, bytes);
+    },
+  });
+  expect(finding(bug)).toMatch(/--seed 1 --episode \d+, after \d+ frames: RangeError: a count of -1/);
 });
 
 test("the fuzzer finds a server that sometimes fails to close a connection", () => {
   let closures = 0;
-  const wrap = (server: StandaloneServer): Actor =>
-    broken(server, {
-      onReceived(cx, conn, bytes) {
-        const close = (which: typeof conn): void => void (++closures % 50 === 0 || cx.close(which));
-        server.onReceived(instead(cx, "close", close as never), conn, bytes);
-      },
-    });
-  expect(finding(wrap)).toMatch(/did not close its connection/);
+  const bug: Bug = (server) => ({
+    onReceived(cx, conn, bytes) {
+      const close = (which: typeof conn): void => void (++closures % 50 === 0 || cx.close(which));
+      server.onReceived(instead(cx, "close", close as never), conn, bytes);
+    },
+  });
+  expect(finding(bug)).toMatch(/did not close its connection/);
 });
 
 test("the fuzzer finds a server that loses one reply in five hundred", () => {
   let sends = 0;
-  const wrap = (server: StandaloneServer): Actor =>
-    broken(server, {
-      onReceived(cx, conn, bytes) {
-        const send = (...args: Parameters<Context["send"]>): void => void (++sends % 500 === 0 || cx.send(...args));
-        server.onReceived(instead(cx, "send", send as never), conn, bytes);
-      },
-    });
-  expect(finding(wrap)).toMatch(/no answer to|where .* was next|a reply to nothing|does not decode|noticed/);
+  const bug: Bug = (server) => ({
+    onReceived(cx, conn, bytes) {
+      const send = (...args: Parameters<Context["send"]>): void => void (++sends % 500 === 0 || cx.send(...args));
+      server.onReceived(instead(cx, "send", send as never), conn, bytes);
+    },
+  });
+  expect(finding(bug)).toMatch(/no answer to|where .* was next|a reply to nothing|does not decode|noticed/);
 });
 
 test("the fuzzer finds a server that loops forever", () => {
   let frames = 0;
-  const wrap = (server: StandaloneServer): Actor =>
-    broken(server, {
-      onReceived(cx, conn, bytes) {
-        frames++;
-        server.onReceived(cx, conn, bytes);
-      },
-      deadline: () => (frames > 500 ? 0 : server.deadline()),
-    });
-  expect(finding(wrap)).toMatch(/does not become quiet/);
+  const bug: Bug = (server) => ({
+    onReceived(cx, conn, bytes) {
+      frames++;
+      server.onReceived(cx, conn, bytes);
+    },
+    deadline: () => (frames > 500 ? 0 : server.deadline()),
+  });
+  expect(finding(bug)).toMatch(/does not become quiet/);
 });
 
 test("the fuzzer finds a change to the tree that was never logged", () => {
   let frames = 0;
-  const wrap = (server: StandaloneServer): Actor =>
-    broken(server, {
-      onReceived(cx, conn, bytes) {
-        server.onReceived(cx, conn, bytes);
-        const tree = server.state?.tree;
-        if (tree === undefined || ++frames !== 1500) return;
-        const txn = { type: OpCode.setData, path: "/zookeeper", data: new Uint8Array(3), version: 1 } as const;
-        const header = { clientId: 0n as SessionId, cxid: 0, zxid: tree.lastProcessedZxid as Zxid, time: 0 };
-        tree.apply({ ...header, type: OpCode.setData }, txn, NO_LISTENER);
-      },
-    });
-  expect(finding(wrap)).toMatch(/a digest was not as predicted|was .* and is|noticed/);
+  const bug: Bug = (server) => ({
+    onReceived(cx, conn, bytes) {
+      server.onReceived(cx, conn, bytes);
+      const tree = server.state?.tree;
+      if (tree === undefined || ++frames !== 1500) return;
+      const txn = { type: OpCode.setData, path: "/zookeeper", data: new Uint8Array(3), version: 1 } as const;
+      const header = { clientId: 0n as SessionId, cxid: 0, zxid: tree.lastProcessedZxid as Zxid, time: 0 };
+      tree.apply({ ...header, type: OpCode.setData }, txn, NO_LISTENER);
+    },
+  });
+  expect(finding(bug)).toMatch(/a digest was not as predicted|was .* and is|noticed/);
 });

@@ -17,7 +17,8 @@ import { ServerBench } from "../../support/server-bench.ts";
 import { auditTree, compareTrees } from "../../support/tree-audit.ts";
 import { WellBehavedClient } from "./well-behaved-client.ts";
 import { Grammar } from "./grammar.ts";
-import { framed, joined, mutate } from "./mutate.ts";
+import { framed, mutate } from "./mutate.ts";
+import { joined } from "../../support/client-bench.ts";
 import { Oracle } from "./oracle.ts";
 
 export interface FuzzOptions {

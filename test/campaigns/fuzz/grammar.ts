@@ -27,6 +27,8 @@ import {
   writeWatchTypeRequest,
 } from "../../../core/protocol/requests.ts";
 import { bytesOf } from "../../support/raw-client.ts";
+import type { CreateRequest } from "../../../core/protocol/requests.ts";
+import { pick } from "../../../sim/base/random.ts";
 
 const NAMES = ["a", "b", "c", "d", "e", "s-"];
 // prettier-ignore
@@ -113,7 +115,7 @@ export class Grammar {
     let left = this.#prng.below(WEIGHT_SUM);
     for (const [type, weight] of WEIGHTS) {
       left -= weight;
-      if (left < 0) return type === RARE ? this.#pick(INTERNAL_TYPES) : type;
+      if (left < 0) return type === RARE ? pick(this.#prng, INTERNAL_TYPES) : type;
     }
     return OpCode.ping;
   }
@@ -126,7 +128,7 @@ export class Grammar {
       case OpCode.createContainer:
         return writeCreateRequest(w, this.#create(type));
       case OpCode.createTTL: {
-        const ttl = this.#pick([-1, 0, 1, 1000, 2 ** 40 - 1, 2 ** 40]);
+        const ttl = pick(this.#prng, [-1, 0, 1, 1000, 2 ** 40 - 1, 2 ** 40]);
         return writeCreateTtlRequest(w, { ...this.#create(type), ttl });
       }
       case OpCode.delete:
@@ -149,10 +151,10 @@ export class Grammar {
       case OpCode.multiRead:
         return writeMultiReadRequest(
           w,
-          this.#many(6, () => ({ type: this.#pick([4, 8] as const), request: { path: this.#path(), watch } })),
+          this.#many(6, () => ({ type: pick(this.#prng, [4, 8] as const), request: { path: this.#path(), watch } })),
         );
       case OpCode.reconfig: {
-        const servers = this.#pick([null, "", "server.1=a:1:2;3"]);
+        const servers = pick(this.#prng, [null, "", "server.1=a:1:2;3"]);
         const curConfigId = -1 as Zxid;
         return writeReconfigRequest(w, {
           joiningServers: servers,
@@ -188,12 +190,7 @@ export class Grammar {
     }
   }
 
-  #create(type: number): {
-    path: string | null;
-    data: Uint8Array | null;
-    acl: readonly RawAcl[] | null;
-    flags: number;
-  } {
+  #create(type: number): CreateRequest {
     const prng = this.#prng;
     const usual = type === OpCode.createContainer ? 4 : type === OpCode.createTTL ? 5 + prng.below(2) : prng.below(4);
     const flags = prng.chance(1, 12) ? prng.below(9) - 1 : usual;
@@ -201,7 +198,7 @@ export class Grammar {
   }
 
   #multiOp(): MultiOp {
-    const type = this.#pick([1, 1, 15, 19, 21, 2, 2, 5, 13] as const);
+    const type = pick(this.#prng, [1, 1, 15, 19, 21, 2, 2, 5, 13] as const);
     switch (type) {
       case OpCode.createTTL:
         return { type, request: { ...this.#create(type), ttl: 5000 } };
@@ -217,16 +214,16 @@ export class Grammar {
 
   #auth(w: Writer): void {
     const scheme = this.#prng.chance(1, 6)
-      ? this.#pick([null, "", "world", "sasl", "x509"])
-      : this.#pick(["digest", "ip"]);
-    const auth = this.#prng.chance(1, 10) ? null : bytesOf(this.#pick(["u:p", "v", ":", "", "u:p:q"]));
+      ? pick(this.#prng, [null, "", "world", "sasl", "x509"])
+      : pick(this.#prng, ["digest", "ip"]);
+    const auth = this.#prng.chance(1, 10) ? null : bytesOf(pick(this.#prng, ["u:p", "v", ":", "", "u:p:q"]));
     writeAuthPacket(w, { type: 0, scheme, auth });
   }
 
   #watchLists() {
     const list = () => (this.#prng.chance(1, 20) ? null : this.#many(4, () => this.#path()));
     return {
-      relativeZxid: this.#pick([0, 1, 100, 2 ** 40]) as Zxid,
+      relativeZxid: pick(this.#prng, [0, 1, 100, 2 ** 40]) as Zxid,
       dataWatches: list(),
       existWatches: list(),
       childWatches: list(),
@@ -237,22 +234,22 @@ export class Grammar {
 
   #path(): string | null {
     const prng = this.#prng;
-    if (prng.chance(1, 12)) return this.#pick(ODD_PATHS);
+    if (prng.chance(1, 12)) return pick(this.#prng, ODD_PATHS);
     let path = "";
-    for (let depth = 1 + prng.below(3); depth > 0; depth--) path += `/${this.#pick(NAMES)}`;
+    for (let depth = 1 + prng.below(3); depth > 0; depth--) path += `/${pick(this.#prng, NAMES)}`;
     return path;
   }
 
   #data(): Uint8Array | null {
     const prng = this.#prng;
     if (prng.chance(1, 10)) return null;
-    if (prng.chance(1, 10)) return bytesOf(this.#pick(QUOTAS));
+    if (prng.chance(1, 10)) return bytesOf(pick(this.#prng, QUOTAS));
     if (prng.chance(1, 300)) return new Uint8Array(prng.below(this.#dataMax));
     return prng.bytes(prng.below(40));
   }
 
   #acl(): readonly RawAcl[] | null {
-    return this.#prng.chance(9, 10) ? OPEN_ACL_UNSAFE : this.#pick(ACLS);
+    return this.#prng.chance(9, 10) ? OPEN_ACL_UNSAFE : pick(this.#prng, ACLS);
   }
 
   #version(): number {
@@ -261,9 +258,5 @@ export class Grammar {
 
   #many<T>(max: number, make: () => T): T[] {
     return Array.from({ length: this.#prng.below(max) }, make);
-  }
-
-  #pick<T>(from: readonly T[]): T {
-    return from[this.#prng.below(from.length)]!;
   }
 }

@@ -3,6 +3,7 @@
  * of other requests.
  */
 import type { Prng } from "../../../core/base/prng.ts";
+import { joined } from "../../support/client-bench.ts";
 
 const INTERESTING = [-1, 0, 1, -2, 4, 255, 256, 65_535, 1_048_575, 1_048_576, 0x7fff_ffff, -0x8000_0000, 0x0100_0000];
 
@@ -38,16 +39,6 @@ export function mutate(prng: Prng, bytes: Uint8Array, other: Uint8Array): Uint8A
     default:
       return joined(bytes.subarray(0, at), other.subarray(prng.below(other.length + 1)));
   }
-}
-
-export function joined(...parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }
 
 /** `payload` with its length prefix, or with a wrong one if `lying`. */

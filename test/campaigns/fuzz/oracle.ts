@@ -14,6 +14,7 @@ import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import { readWhoAmIResponse } from "../../../core/protocol/responses.ts";
 import { wordOf } from "../../../core/protocol/words.ts";
+import { joined } from "../../support/client-bench.ts";
 
 /** An expected reply. */
 interface Expected {
@@ -50,8 +51,6 @@ export class Oracle {
   asked = 0n;
   /** Why the server must close it; undefined while it must not. */
   closeDue: string | undefined;
-  /** Whether the server may ignore the connect request. */
-  mayBeIgnored = false;
   /** It sent the xid of notifications, so its replies cannot be matched to requests. */
   isAmbiguous = false;
   /** Frames of any kind that the server accepted as such. */
@@ -74,15 +73,13 @@ export class Oracle {
   /** `bytes` are about to be delivered. `zxid` is the server's last. */
   sending(bytes: Uint8Array, zxid: number): void {
     if (this.#isOver) return;
-    const all = new Uint8Array(this.#sent.length + bytes.length);
-    all.set(this.#sent);
-    all.set(bytes, this.#sent.length);
+    const all = joined(this.#sent, bytes);
     let at = 0;
     while (!this.#isOver && all.length - at >= 4) {
       const length = new DataView(all.buffer).getInt32(at);
       if (this.#phase === "greeting" && wordOf(length) !== undefined) {
         // stmk waits for its mask; every other word is answered and closed.
-        if (opCodeOfStmk(length) && all.length - at < 12) break;
+        if (wordOf(length) === "stmk" && all.length - at < 12) break;
         this.#over("a four-letter word");
       } else if (length < 0 || length > this.#frameMax) this.#over(`a frame of length ${length}`);
       else if (all.length - at - 4 < length) break;
@@ -161,10 +158,6 @@ export class Oracle {
     if (timeOut === 0) this.#over("an expired or unknown session");
     return undefined;
   }
-}
-
-function opCodeOfStmk(word: number): boolean {
-  return wordOf(word) === "stmk";
 }
 
 function checkEvent(r: Reader, err: number): string | undefined {

@@ -16,7 +16,7 @@ function creates(from: number, count: number, every = 20): Step[] {
   return Array.from({ length: count }, (_, i) => ({ at: from + i * every, op: "create", path: `/n${from + i}` }));
 }
 function crash(host: string, when: number | When, down: number): ScheduledFault {
-  return crashAt(typeof when === "number" ? { at: when } : when, host, { seed: 1, down });
+  return crashAt(when, host, { seed: 1, down });
 }
 function isolate(host: string, at: number, lasts: number): ScheduledFault {
   const others = ["server1", "server2", "server3"].filter((other) => other !== host);

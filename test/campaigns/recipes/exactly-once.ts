@@ -8,20 +8,16 @@ const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 
 /** Counts the calls with an unknown outcome, because their process or session ended before the reply. */
 class Ledger {
-  #open = 0;
-
-  get unknown(): number {
-    return this.#open;
-  }
+  unknown = 0;
 
   async call<T>(call: () => Promise<T>): Promise<T> {
-    this.#open++;
+    this.unknown++;
     try {
       const result = await call();
-      this.#open--;
+      this.unknown--;
       return result;
     } catch (error) {
-      if (!isZooKeeperError(error) || !error.outcomeUnknown) this.#open--;
+      if (!isZooKeeperError(error) || !error.outcomeUnknown) this.unknown--;
       throw error;
     }
   }
