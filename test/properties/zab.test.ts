@@ -4,6 +4,7 @@ import * as zk from "../../core/client/operations.ts";
 import { packZxid } from "../../core/base/zxid.ts";
 import { nameOf } from "../../sim/base/names.ts";
 import { TestCluster } from "./test-cluster.ts";
+import { ascii } from "../support/bytes.ts";
 
 test("a partitioned leader commits nothing and steps down (Q1, ZOOKEEPER-1675)", () => {
   const cluster = TestCluster.started();
@@ -66,7 +67,7 @@ test("a voter whose acceptedEpoch is above the leader's rejoins in a later epoch
   const host = cluster.ensemble.host(away!);
   const file = host.disk.file("data/version-2/acceptedEpoch")!;
   file.truncate(0);
-  file.append(Uint8Array.from("9", (digit) => digit.charCodeAt(0)));
+  file.append(ascii("9"));
   file.sync();
   cluster.ensemble.start(away!);
   cluster.settle();

@@ -14,7 +14,7 @@ import type { ZooKeeperError } from "../../core/client/errors.ts";
 import type { ClientState, WatcherType, WatchEvent, WatchListener } from "../../core/client/events.ts";
 import type { Operation } from "../../core/client/operations.ts";
 import { Reader } from "../../core/jute/reader.ts";
-import { Writer } from "../../core/jute/writer.ts";
+import type { Writer } from "../../core/jute/writer.ts";
 import { Outbox } from "../../core/outbox.ts";
 import type { EffectSink } from "../../core/outbox.ts";
 import {
@@ -28,6 +28,7 @@ import {
 import type { ConnectRequest } from "../../core/protocol/headers.ts";
 import { opName } from "../../core/protocol/op-codes.ts";
 import { frame } from "./raw-client.ts";
+import { ascii, joined } from "./bytes.ts";
 
 /** The server's end of a connection that the client opened. */
 export interface Peer {
@@ -224,10 +225,6 @@ export class ClientBench {
   }
 }
 
-export function ascii(text: string): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
-}
-
 export function connectResponse(answer: { timeOut?: number; readOnly?: boolean; sessionId?: SessionId }): Uint8Array {
   const { timeOut = 9000, readOnly = false, sessionId = SESSION } = answer;
   return frame((w) =>
@@ -244,16 +241,6 @@ export function reply(xid: number, zxid: number, err = 0, body: (w: Writer) => v
 
 export function notification(type: keyof typeof EventType, path: string, zxid = -1): Uint8Array {
   return reply(Xids.notification, zxid, 0, (w) => writeWatcherEvent(w, { type: EventType[type], state: 3, path }));
-}
-
-export function joined(...parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }
 
 function takeFrame(peer: Peer): Uint8Array | undefined {

@@ -11,6 +11,7 @@ import type { DiskRequest, DiskVerb } from "../../sim/world/disk/disk.ts";
 import type { FactName } from "../../sim/world/host/facts.ts";
 import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import { DefaultMap } from "../../sim/base/default-map.ts";
+import { ascii, joined } from "./bytes.ts";
 
 export const SERVERS = ["a", "b", "c"] as const;
 export type Name = (typeof SERVERS)[number];
@@ -54,9 +55,9 @@ export class EventScript {
     this.fact(host, "logged", zxid);
     const header = this.#opened.has(host) ? new Uint8Array(0) : logHeader();
     this.#opened.add(host);
-    const bytes = Buffer.concat([header, entryOf(zxid, content)]);
+    const bytes = joined(header, entryOf(zxid, content));
     const disk = this.#disks.of(host);
-    disk.set(LOG, Buffer.concat([disk.get(LOG) ?? new Uint8Array(0), bytes]));
+    disk.set(LOG, joined(disk.get(LOG) ?? new Uint8Array(0), bytes));
     return this.did(host, "append", LOG, { bytes });
   }
   sync(host: Name): this {
@@ -72,7 +73,7 @@ export class EventScript {
 
   epochFile(host: Name, file: "acceptedEpoch" | "currentEpoch", epoch: number): this {
     const name = `data/version-2/${file}`;
-    const bytes = Uint8Array.from(String(epoch), (digit) => digit.charCodeAt(0));
+    const bytes = ascii(String(epoch));
     return this.did(host, "append", `${name}.tmp`, { bytes })
       .did(host, "sync", `${name}.tmp`)
       .did(host, "rename", `${name}.tmp`, { otherName: name })

@@ -4,13 +4,10 @@ import type { Fault, ScheduledFault } from "../../sim/index.ts";
 import { FAST_NETWORK, Simulator } from "../../sim/index.ts";
 import { idle } from "../../sim/world/idle-actor.ts";
 import { faultAt } from "../../sim/faults/records.ts";
+import { ascii } from "./bytes.ts";
 
 const ADDRESS = "server:2181" as Address;
 const LISTENS = [{ address: ADDRESS, port: "client" }] as const;
-
-export function bytes(text: string): Uint8Array {
-  return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
-}
 
 /** A client that sends `x` every 10 ms and a server that echoes; `log` has what both saw. */
 export function pair(faults: readonly ScheduledFault[]): { world: Simulator; log: string[] } {
@@ -38,7 +35,7 @@ export function pair(faults: readonly ScheduledFault[]): { world: Simulator; log
       onDeadline(cx) {
         wakeAt = cx.now + 10;
         if (conn === undefined) conn = cx.connect(ADDRESS);
-        else cx.send(conn, bytes("x"));
+        else cx.send(conn, ascii("x"));
       },
       deadline: () => wakeAt,
     };

@@ -18,7 +18,7 @@ import { auditTree, compareTrees } from "../../support/tree-audit.ts";
 import { WellBehavedClient } from "./well-behaved-client.ts";
 import { Grammar } from "./grammar.ts";
 import { framed, mutate } from "./mutate.ts";
-import { joined } from "../../support/client-bench.ts";
+import { joined } from "../../support/bytes.ts";
 import { Oracle } from "./oracle.ts";
 
 export interface FuzzOptions {

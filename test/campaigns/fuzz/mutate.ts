@@ -3,7 +3,7 @@
  * of other requests.
  */
 import type { Prng } from "../../../core/base/prng.ts";
-import { joined } from "../../support/client-bench.ts";
+import { joined } from "../../support/bytes.ts";
 
 const INTERESTING = [-1, 0, 1, -2, 4, 255, 256, 65_535, 1_048_575, 1_048_576, 0x7fff_ffff, -0x8000_0000, 0x0100_0000];
 

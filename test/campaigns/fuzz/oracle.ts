@@ -14,7 +14,7 @@ import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";
 import { readWhoAmIResponse } from "../../../core/protocol/responses.ts";
 import { wordOf } from "../../../core/protocol/words.ts";
-import { joined } from "../../support/client-bench.ts";
+import { joined } from "../../support/bytes.ts";
 
 /** An expected reply. */
 interface Expected {

@@ -9,16 +9,8 @@ import { writeStat } from "../../../core/protocol/data.ts";
 import type { Stat } from "../../../core/protocol/data.ts";
 import { Xids } from "../../../core/protocol/headers.ts";
 import type { Writer } from "../../../core/jute/writer.ts";
-import {
-  ascii,
-  ClientBench,
-  connectResponse,
-  joined,
-  notification,
-  PASSWORD,
-  reply,
-  SESSION,
-} from "../../support/client-bench.ts";
+import { ascii, joined } from "../../support/bytes.ts";
+import { ClientBench, connectResponse, notification, PASSWORD, reply, SESSION } from "../../support/client-bench.ts";
 import { frame } from "../../support/raw-client.ts";
 
 const zxid = (value: number): Zxid => value as Zxid;

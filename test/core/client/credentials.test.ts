@@ -4,7 +4,8 @@ import type { SessionId } from "../../../core/base/ids.ts";
 import { create, getData } from "../../../core/client/operations.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { readAuthPacket, Xids } from "../../../core/protocol/headers.ts";
-import { ascii, ClientBench, connectResponse, joined, reply, SESSION } from "../../support/client-bench.ts";
+import { ascii, joined } from "../../support/bytes.ts";
+import { ClientBench, connectResponse, reply, SESSION } from "../../support/client-bench.ts";
 
 test("client: credentials are sent on every connection, in order, before watches and requests", () => {
   const bench = new ClientBench({ credentials: [{ scheme: "digest", auth: ascii("a:1") }] });

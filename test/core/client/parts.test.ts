@@ -20,7 +20,7 @@ import { Writer } from "../../../core/jute/writer.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { readMultiReadRequest, writeMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
-import { joined } from "../../support/client-bench.ts";
+import { joined } from "../../support/bytes.ts";
 
 test.each([
   ["a", ["a:2181"], "/"],

@@ -6,7 +6,8 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { writeStat } from "../../../core/protocol/data.ts";
 import { Xids } from "../../../core/protocol/headers.ts";
 import { readSetWatches2Request, readSetWatchesRequest } from "../../../core/protocol/requests.ts";
-import { ClientBench, joined, notification, reply } from "../../support/client-bench.ts";
+import { ClientBench, notification, reply } from "../../support/client-bench.ts";
+import { joined } from "../../support/bytes.ts";
 
 const zxid = (value: number): Zxid => value as Zxid;
 const stat = (w: Writer): void =>

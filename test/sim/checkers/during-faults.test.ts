@@ -1,5 +1,5 @@
 /** Bugs that show only while faults last, and leave no trace after the faults heal. Each replaces one method. */
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { SessionTracker } from "../../../core/session/tracker.ts";
 import { DataTree } from "../../../core/tree/data-tree.ts";
 import { Broadcast } from "../../../core/zab/leader/broadcast.ts";

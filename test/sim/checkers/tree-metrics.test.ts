@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DataTree } from "../../../core/tree/data-tree.ts";
 import { scenario } from "../../../sim/index.ts";
 import { violationWith } from "../../support/planted-bugs.ts";

@@ -1,11 +1,11 @@
 /** What goes wrong with disks, seen by a host that writes a letter every 10 ms and syncs it. */
 import { expect, test } from "vitest";
 import type { Actor, DirectoryName, FileName, Millis } from "../../../core/actor.ts";
-import { Peer } from "../../../core/server/peer.ts";
+import type { Peer } from "../../../core/server/peer.ts";
 import type { Fault, ScheduledFault } from "../../../sim/index.ts";
 import { FAST_DISK, Simulator } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { bytes } from "../../support/pair.ts";
+import { ascii } from "../../support/bytes.ts";
 import { settledEnsemble } from "../../support/simulated.ts";
 
 const LOG = "log/version-2/log.1" as FileName;
@@ -22,13 +22,13 @@ function writer(faults: readonly ScheduledFault[], until: Millis): { world: Simu
     return {
       ...idle,
       onStarted(cx) {
-        cx.append(CONFIG, bytes("x"));
+        cx.append(CONFIG, ascii("x"));
         cx.sync(CONFIG);
         cx.syncDirectory("conf" as DirectoryName);
       },
       onDeadline(cx) {
         wakeAt = cx.now + 10;
-        cx.append(LOG, bytes(LETTERS[written++]!));
+        cx.append(LOG, ascii(LETTERS[written++]!));
         cx.sync(LOG);
         cx.syncDirectory("log/version-2" as DirectoryName);
       },
@@ -89,7 +89,7 @@ test("diskFull: overlapping faults keep the disk full, and healing restores only
   host.start();
   const written = (at: Millis): number => {
     const name = `log/version-2/log.${at}` as FileName;
-    world.at(at, () => host.run((cx) => cx.append(name, bytes(LETTERS))));
+    world.at(at, () => host.run((cx) => cx.append(name, ascii(LETTERS))));
     world.run({ until: at + 5 });
     return textOf(world, name).length;
   };
@@ -109,7 +109,7 @@ test("diskError: appends after a failed one are dropped until a slowed process h
   world.strike({ kind: "slowProcess", host: "one", by: 5, lasts: Infinity });
   world.strike({ kind: "diskError", host: "one", verb: "append", name: "/log.", error: "io", times: 1 });
   for (const letter of LETTERS.slice(0, 8)) {
-    world.at(1, () => host.run((cx) => void (heard.length === 0 && (cx.append(LOG, bytes(letter)), cx.sync(LOG)))));
+    world.at(1, () => host.run((cx) => void (heard.length === 0 && (cx.append(LOG, ascii(letter)), cx.sync(LOG)))));
   }
   world.run({ until: 200 });
   expect(heard[0]).toBe("failed");

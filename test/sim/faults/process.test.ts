@@ -5,7 +5,8 @@ import type { Fault } from "../../../sim/index.ts";
 import { scenario, Simulator } from "../../../sim/index.ts";
 import type { Step } from "../../../sim/workload/steps.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { after, bytes, pair, timesOf } from "../../support/pair.ts";
+import { after, pair, timesOf } from "../../support/pair.ts";
+import { ascii } from "../../support/bytes.ts";
 import { crashAt } from "../../../sim/faults/records.ts";
 import { runWithHistory, settledEnsemble } from "../../support/simulated.ts";
 
@@ -20,7 +21,7 @@ test("a crash fault with the option again crashes the host a second time after i
     // A run's recovery: five operations of the disk, one after the other.
     onStarted(cx) {
       runs.push(run);
-      cx.append(FILE, bytes("1"));
+      cx.append(FILE, ascii("1"));
       cx.sync(FILE);
     },
     onDiskDone(cx) {

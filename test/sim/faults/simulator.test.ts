@@ -3,7 +3,8 @@ import type { Actor, FileName } from "../../../core/actor.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import { findDivergence, formatDivergence, formatFault, Simulator, STEADY_CLOCK } from "../../../sim/index.ts";
 import { idle } from "../../../sim/world/idle-actor.ts";
-import { after, bytes, during, pair, timesOf } from "../../support/pair.ts";
+import { after, during, pair, timesOf } from "../../support/pair.ts";
+import { ascii } from "../../support/bytes.ts";
 
 const FILE = "log/version-2/a" as FileName;
 
@@ -122,13 +123,13 @@ test("a crash that is triggered by a protocol step happens exactly at that step"
     const actor: Actor = {
       ...idle,
       onStarted(cx) {
-        cx.append(FILE, bytes("1"));
+        cx.append(FILE, ascii("1"));
         cx.sync(FILE);
-        cx.append(FILE, bytes("2"));
+        cx.append(FILE, ascii("2"));
       },
       onDiskDone(cx) {
         cx.facts.durable(7);
-        cx.append(FILE, bytes("3"));
+        cx.append(FILE, ascii("3"));
       },
     };
     world.addHost({ name: "one", boot: () => actor }).start();
@@ -153,7 +154,7 @@ test("a crash triggered by another host's event does not drop the output of that
     ...idle,
     onStarted(cx) {
       cx.facts.durable(7);
-      cx.append(FILE, bytes("1"));
+      cx.append(FILE, ascii("1"));
     },
   };
   world.addHost({ name: "two", boot: () => idle }).start();

@@ -1,5 +1,5 @@
 /** Scenario clients that use core/client, and the checks of what their caller sees. Each planted bug replaces one method. */
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { Prng } from "../../../core/base/prng.ts";
 import { Calls } from "../../../core/client/calls.ts";
 import { CredentialStore } from "../../../core/client/credentials.ts";

@@ -7,6 +7,7 @@ import { Disk, FAST_DISK } from "../../../../sim/world/disk/disk.ts";
 import type { Survival } from "../../../../sim/world/disk/file-image.ts";
 import type { Subject } from "../../../../sim/world/kernel/agenda.ts";
 import { Agenda } from "../../../../sim/world/kernel/agenda.ts";
+import { ascii } from "../../../support/bytes.ts";
 
 const DIRECTORY = "log/version-2";
 const A = `${DIRECTORY}/a`;
@@ -38,7 +39,7 @@ class Bench {
   }
   ask(verb: DiskVerb, name: string, more: { otherName?: string; length?: number; text?: string } = {}): this {
     const quiet = verb === "append" || verb === "reserve";
-    const bytes = more.text === undefined ? undefined : Uint8Array.from(more.text, (letter) => letter.charCodeAt(0));
+    const bytes = more.text === undefined ? undefined : ascii(more.text);
     const op = (quiet ? 0 : ++this.#op) as DiskOp;
     const { otherName = "", length = 0 } = more;
     this.disk.submit({ verb, op, name, otherName, offset: 0, length, bytes });
