@@ -14,7 +14,7 @@ const EVENTS: Readonly<Record<number, string>> = {
   4: "has other children",
 };
 
-/** Unordered: the history checkers check the order. */
+/** The result is a set without order, because the history checkers check the order. */
 export function formatResults({
   calls,
   connections,

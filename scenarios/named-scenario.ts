@@ -15,11 +15,11 @@ import { formatResults } from "./client-results.ts";
 export interface NamedScenario {
   /** The run, with its name and description. */
   readonly scenario: Scenario;
-  /** Marks (protocol branches) that the run must reach. */
+  /** The rare protocol branches, called marks, that the run must reach. */
   readonly shows: readonly Mark[];
   /** Marks that it must not reach. */
   readonly never?: readonly Mark[];
-  /** Results that clients must get, as lines of scenarios/client-results.ts. */
+  /** Results that clients must get, such as "client1 create /a: OK". */
   readonly told?: readonly string[];
   /** The Apache issue that it reproduces, such as "ZOOKEEPER-4643". */
   readonly historic?: string;
@@ -33,15 +33,15 @@ export interface NamedScenarioReport extends Report {
   readonly missing: string | undefined;
 }
 
-/** As `runScenario`, and also checks the entry's marks and client results. */
+/** Runs the scenario, and also checks the protocol branches and client results that the entry expects. */
 export function runNamedScenario(entry: NamedScenario, options: RunOptions = {}): NamedScenarioReport {
   let history: ClientHistory | undefined;
   const struck = new Set<Fault>();
   const counter: FactListener = { fact() {}, struck: (fault) => void struck.add(fault) };
   const { faults, voters } = entry.scenario;
-  // A catalogue entry must survive its faults, so waive only what concerns a single server.
-  const atWorst = waiversOf(faults, serversOf({ voters, observers: 0 })).givesUp;
-  const givesUp = atWorst.filter(({ what }) => what === "uptime" || what === "memory");
+  // An entry must survive its faults, so only one server's exit (`uptime`) or data loss (`memory`) is waived.
+  const allWaivers = waiversOf(faults, serversOf({ voters, observers: 0 })).givesUp;
+  const givesUp = allWaivers.filter(({ what }) => what === "uptime" || what === "memory");
   const report = runScenario(entry.scenario, {
     budget: { givesUp },
     ...options,
@@ -69,14 +69,14 @@ export function missingResultOf(
     : `expected the client result "${missingLine}", got: ${[...lines].join("; ")}`;
 }
 
-/** Why the run missed the intended situation; undefined if it reached it. */
+/** Why the run missed the intended situation; undefined if it reached it. `struck`: the injected faults. */
 export function missingOf(
   { scenario, shows, never = [] }: NamedScenario,
   { marks }: Pick<Report, "marks">,
   struck: ReadonlySet<Fault>,
 ): string | undefined {
-  const idle = scenario.faults.find(({ fault }) => !struck.has(fault));
-  if (idle !== undefined) return `this fault did not trigger: ${formatFault(idle)}`;
+  const untriggered = scenario.faults.find(({ fault }) => !struck.has(fault));
+  if (untriggered !== undefined) return `this fault did not trigger: ${formatFault(untriggered)}`;
   const mark = shows.find((name) => !marks.has(name));
   if (mark !== undefined) return `there was no "${mark}"`;
   const other = never.find((name) => marks.has(name));

@@ -16,5 +16,5 @@ export function formatZxid(zxid: number): string {
   return `${Math.floor(zxid / 0x1_0000_0000).toString(16)}:${(zxid % 0x1_0000_0000).toString(16)}`;
 }
 
-/** The name under which a procedure logs its steps. */
+/** The host name under which the simulated operator's steps are logged. */
 export const OPERATOR = "operator";

@@ -36,7 +36,7 @@ export function sentence(clause: string, names: readonly string[] = []): string 
   return `${isName ? clause : clause.charAt(0).toUpperCase() + clause.slice(1)}${end}`;
 }
 
-/** Broken between words into lines of `width` characters at most, where words allow it. */
+/** Breaks text between words into lines of at most `width` characters, where the words allow it. */
 export function wrap(text: string, width: number): string[] {
   const lines: string[] = [];
   let line = "";

@@ -1,6 +1,6 @@
 /**
- * Reads the membership from a simulated disk at a server's start, as net/ does: the dynamic file that zoo.cfg names,
- * and the last proposed configuration. Only a reconfig changes these files.
+ * Reads the membership from a simulated disk at a server's start, as a real server does: the dynamic file that zoo.cfg
+ * names, and the last proposed configuration. Only a reconfig changes these files.
  */
 import type { EnsembleConfig } from "../../core/config.ts";
 import { decodeUtf8, encodeUtf8 } from "../../core/jute/utf8.ts";

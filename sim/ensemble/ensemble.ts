@@ -34,7 +34,7 @@ export interface EnsembleOptions extends SimulatorOptions {
   readonly disk?: DiskProfile;
   /** Each server's clock. Default: {@link STEADY_CLOCK}. */
   readonly clockOf?: (id: number) => ClockProfile;
-  /** dataLogDir is not set. */
+  /** Logs and snapshots share one directory, as when dataLogDir is not set. */
   readonly oneVolume?: boolean;
 }
 
@@ -71,7 +71,6 @@ export class Ensemble {
   readonly roles: Roles = new Roles();
   /** The initial configuration. */
   readonly members: string;
-  /** The settings that all servers share. */
   #config!: ServerConfig;
   #ensemble!: EnsembleConfig;
   /** Servers that lost power and have not recovered since, which a real host learns from its boot id. */
@@ -122,7 +121,7 @@ export class Ensemble {
       if (!this.host(name).running) this.host(name).start();
     }
   }
-  /** SIGTERM. */
+  /** Asks a server to shut down gracefully, as SIGTERM does. */
   stop(name: string): void {
     this.strike({ kind: "stop", host: name });
   }
@@ -181,21 +180,21 @@ export class Ensemble {
     const now = Math.ceil(this.world.now / 1000);
     return this.world.run({ until: now + within, when: condition }) === "when";
   }
-  /** Runs until {@link united}; false if that takes longer than `within` milliseconds. */
+  /** Runs until there is a leader and `names` serve in its epoch; false if that takes over `within` ms. */
   settle(within: Millis, names: readonly string[] = this.names): boolean {
     return this.until(() => this.united(names), within);
   }
 
   #addServer(options: EnsembleOptions, id: number, votes: boolean): void {
     const name = nameOf(id);
-    const configFor = (alias: number): EnsembleConfig => {
+    const configFor = (myid: number): EnsembleConfig => {
       const ensemble: EnsembleConfig = { ...this.#ensemble, peerType: votes ? "participant" : "observer" };
-      return this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, alias, ensemble) : ensemble;
+      return this.#config.reconfigEnabled ? configOnDisk(this.host(name).disk, myid, ensemble) : ensemble;
     };
     const lostPower = (): boolean => this.#lostPower.has(name);
     this.world.addHost({
       name,
-      boot: (seed, run, alias = id) =>
+      boot: (seed, run, myid = id) =>
         options.boot(
           {
             ...this.#config,
@@ -204,8 +203,8 @@ export class Ensemble {
               hasTwoDirectories: () => options.oneVolume !== true,
               ...this.#config.description,
             },
-            serverId: alias,
-            ensemble: configFor(alias),
+            serverId: myid,
+            ensemble: configFor(myid),
           },
           seed,
           run,
@@ -232,7 +231,7 @@ export interface RoleSeen {
 
 const LOOKING: RoleSeen = { code: ROLE_CODES.looking, epoch: 0 };
 
-/** The role that each server reported last. */
+/** Tracks the role that each server reported last. A fact is a protocol event that a server reports. */
 export class Roles implements FactListener {
   readonly hears: readonly FactName[] = ["role"];
   readonly #roles: Map<string, RoleSeen> = new Map();
@@ -241,7 +240,7 @@ export class Roles implements FactListener {
     return this.#roles.get(host) ?? LOOKING;
   }
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
-    // The epoch is 0 until the server serves clients, and until then it counts as looking.
+    // `a` is the role and `b` the epoch, which is 0 until the server serves clients. Until then it counts as looking.
     if (name === "role") this.#roles.set(host, b > 0 ? { code: Number(a), epoch: b } : LOOKING);
   }
   ended(host: string): void {

@@ -1,6 +1,6 @@
 /**
- * Builds a scenario from a parent scenario and the faults that the planner placed at a point of the parent's run. Both
- * runs are identical up to that point.
+ * Builds a new scenario by adding faults at one point (a protocol step, disk operation or message) of a parent
+ * scenario's run. Both runs are identical up to that point. All faults heal at `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";

@@ -10,7 +10,7 @@ import { crashAt, faultAt } from "../faults/records.ts";
 
 const [LEARNER, OTHER, LEADER] = ["server1", "server2", "server3"];
 const LEAVES_AT: Millis = 60;
-/** When the learner returns. The planner places faults from here on. */
+/** When the learner returns. The fault search adds its faults from this time on. */
 export const BUSY_FROM: Millis = 150;
 
 export function drawBusy(seed: number): Scenario {

@@ -1,16 +1,16 @@
-/** Assigns seeds to the conformance probes. They are fixed tests, so one run of each in every 5,000 seeds is enough. */
+/** Assigns seeds to the conformance probes: scripted protocol tests, which need only one run in 5,000 seeds. */
 import { CONFORMANCE_NAMES } from "../scenario/probe-names.ts";
 import { conformanceFits } from "../probes/conformance/table.ts";
 import { allowsProbes, scenario } from "../scenario/scenario.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 
-/** The length of a default campaign. */
+/** The number of seeds in a default campaign (one run of `vivarium explore`). */
 const PERIOD = 5000;
 /** The probes have consecutive seeds from here, so that a short campaign has them too. */
 const FIRST = 21;
 
-/** Undefined unless a probe has this seed and fits the options. */
+/** The scenario of the probe that has this seed; undefined if there is none, or the options rule it out. */
 export function drawConformance(seed: number, options: DrawOptions, standalone: boolean): Scenario | undefined {
   const name = CONFORMANCE_NAMES[(seed % PERIOD) - FIRST];
   if (name === undefined) return undefined;

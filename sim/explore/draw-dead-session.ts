@@ -1,6 +1,6 @@
 /**
- * Generates a scenario in which a session expires while its server still has data to send to the client. The client
- * must learn of the expiry in time (invariant S1).
+ * Generates a random scenario in which a session expires while its server still has data to send to the client. The
+ * client must learn of the expiry in time. All faults heal at `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -62,9 +62,7 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
-/**
- * The other servers' connections are reset, so they notice at once. With `half` the client's server does not notice.
- */
+/** Partitions the client's server. The others see a reset at once. With `half`, the server itself sees none. */
 function isolate({ server, others, lasts }: Hosts, how: "reset" | "half"): Fault[] {
   const cuts = others.map((from): Fault => ({ kind: "cut", from, to: server, how }));
   return [{ kind: "partition", groups: [[server], others], oneWay: false, lasts }, ...cuts];
@@ -104,7 +102,7 @@ export function drawDeadSession(seed: number, nth: number, options: DrawOptions)
   return drawn && withPhases(prng.chance(1, 3) ? withLibraryClients(drawn, prng) : drawn, prng, "few");
 }
 
-/** Adds such a client to one in eight scenarios of a standalone server. */
+/** Adds a client whose session expires to one in eight scenarios of a standalone server. */
 export function withDeadSession(base: Scenario, options: DrawOptions): Scenario {
   const prng = new Prng(base.seed).fork("dead session");
   if (!prng.chance(1, STANDALONE_ONE_IN)) return base;

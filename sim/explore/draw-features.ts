@@ -35,7 +35,7 @@ export function withFeatures(base: Scenario): Scenario {
     !standalone &&
     config.reconfigEnabled !== true &&
     !faults.some((one) => one.fault.kind === "twin" || losesDurableData(one, faults));
-  const drawn: Scenario = {
+  const featured: Scenario = {
     ...base,
     config,
     ...(!rarely(3) &&
@@ -45,14 +45,14 @@ export function withFeatures(base: Scenario): Scenario {
     ...(rarely(16) && { connectionTokens: 1 + prng.below(3) }),
     ...(rarely(6) && { clients: base.clients.map((client) => withOddPaths(prng, client)) }),
   };
-  const restored = withRestores(withPhases(drawn, prng, "many"), new Prng(base.seed).fork("restores"));
-  const own = new Prng(base.seed).fork("own client");
-  return own.chance(1, 4) ? withLibraryClients(restored, own) : restored;
+  const restored = withRestores(withPhases(featured, prng, "many"), new Prng(base.seed).fork("restores"));
+  const libraryPrng = new Prng(base.seed).fork("own client");
+  return libraryPrng.chance(1, 4) ? withLibraryClients(restored, libraryPrng) : restored;
 }
 
 /**
- * Adds a backup and one or two restores, often just before a fault. Not with recipes, whose guarantees a restore
- * breaks.
+ * Adds a backup and one or two restores, often just before a fault. Scenarios whose clients run a recipe such as a lock
+ * (`plays`) get none, because a restore breaks the recipe's guarantees.
  */
 function withRestores(base: Scenario, prng: Prng): Scenario {
   if (!prng.chance(1, RESTORES_ONE_IN) || base.clients.some(({ plays }) => plays !== undefined)) return base;

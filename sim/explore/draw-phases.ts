@@ -1,6 +1,6 @@
 /**
- * Draws the optional checks that run after the faults heal. Most runs have only `quorum`, which is free unless a server
- * is down.
+ * Randomly chooses the optional checks (phases) that run after the faults heal. Most runs have only `quorum`, which
+ * costs nothing unless a server is down.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
@@ -13,7 +13,7 @@ import { TROUBLE_NAMES } from "../scenario/troubles.ts";
 /** One run in this many has optional phases. They would be most of the cost of a short run. */
 const ONE_IN = { few: 12, many: 2 };
 
-/** Replaces the scenario's `phases`, `trouble` and `probes`. */
+/** Replaces `phases`, `trouble` (a permanent fault of the leader) and `probes` (scripted test clients). */
 export function withPhases(base: Scenario, prng: Prng, share: keyof typeof ONE_IN): Scenario {
   const { phases: _phases, trouble: _trouble, probes: _probes, ...scenario } = base;
   const rarely = (of: number): boolean => prng.chance(1, of);

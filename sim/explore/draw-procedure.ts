@@ -1,4 +1,4 @@
-/** Generates an operator's procedure, with its start order and settings. The planner adds the faults. */
+/** Generates a random operator's procedure, such as a restore or a resize. Faults are added to it later. */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
@@ -9,7 +9,7 @@ import { drawDisk } from "./draw-scenario.ts";
 import { ProcedureDraft } from "./procedure-draft.ts";
 import { PROCEDURES } from "./procedures.ts";
 
-/** Faults heal when a step has waited too long, so a procedure without faults needs no earlier time. */
+/** The latest time at which faults heal. They heal sooner if a step has waited too long. */
 const CALM_AT: Millis = 60_000;
 
 export function drawProcedure(seed: number): Scenario {

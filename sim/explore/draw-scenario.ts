@@ -1,7 +1,7 @@
 /**
  * Generates a whole scenario from a seed, by swarm testing: most kinds of fault are off and most settings have their
  * defaults, so a failure has few possible causes. Requests and faults cluster around a few times, since idle virtual
- * time is cheap.
+ * time is cheap. To draw is to choose at random. All faults heal at `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -56,8 +56,8 @@ export function drawScenario(seed: number, options: DrawOptions = {}): Scenario 
   const faults = drawFaults(prng.fork("faults"), stage, options.only).filter(
     (one, _, drawn) =>
       (!("at" in one.when) || one.when.at < calmAt) &&
-      // With reconfig, the checkers, which identify voters by host, cannot attribute a twin's vote. And a server that
-      // loses data may be all that is left of a quorum after the others were removed.
+      // With reconfig, the checkers, which identify voters by host, cannot attribute the vote of a server with a
+      // duplicate myid (`twin`). And a server that loses data may be all that is left of a quorum.
       (config.reconfigEnabled !== true || (one.fault.kind !== "twin" && !losesDurableData(one, drawn))),
   );
   // A separate random stream, so that these clients do not change the rest of the scenario.
@@ -112,7 +112,7 @@ function drawClients(
   const { tickTime: tick = 0, extendedTypesEnabled = false, reconfigEnabled = false } = settings;
   const count = 1 + prng.below(4);
   const timeout = (): Millis => 3 * tick + prng.below(17 * tick);
-  // Every recipe needs ephemeral nodes.
+  // These clients run a recipe such as a lock (`plays`), and every recipe needs ephemeral nodes.
   if (prng.chance(1, 10) && canOwnEphemerals(settings)) {
     const recipe = pick(prng, RECIPE_NAMES);
     return Array.from({ length: count }, () => ({
@@ -135,10 +135,7 @@ function drawClients(
   });
 }
 
-/**
- * One client writes all the time and two read, one of them from a server that is then partitioned. Its stale reads must
- * end soon.
- */
+/** One client writes and two read, one of them at a server that is then partitioned. Its stale reads must end soon. */
 function drawStaleReaders(
   prng: Prng,
   tick: Millis,
@@ -151,8 +148,8 @@ function drawStaleReaders(
     const steps: Step[] = [{ at: 0, op: "create", path }];
     for (let at = 200; at < calmAt; at += 50 + prng.below(100)) steps.push({ at, op, path });
     // A client that has moved to another server returns before the partition.
-    const goes = steps.findIndex(({ at }) => at >= leftAt - 400);
-    steps.splice(goes, 0, { at: steps[goes]!.at, op: "reconnect", to });
+    const reconnectIndex = steps.findIndex(({ at }) => at >= leftAt - 400);
+    steps.splice(reconnectIndex, 0, { at: steps[reconnectIndex]!.at, op: "reconnect", to });
     return { sessionTimeout: 20 * tick, pipeline: 2, steps };
   };
   return [plan("setData", pick(prng, others)), plan("getData", late), plan("getData", pick(prng, others))];

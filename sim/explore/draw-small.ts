@@ -21,7 +21,7 @@ import { drawOperations, OPERATIONS } from "./operations.ts";
 
 /** The first leader serves by this time. */
 const WARM_UP: Millis = 120;
-/** The planner places faults from here on. */
+/** The fault search adds its faults from this time on. */
 export const OPERATION_FROM: Millis = 180;
 const SYNC_LIMIT = 2;
 const DISKS: readonly DiskProfile[] = [
@@ -30,7 +30,7 @@ const DISKS: readonly DiskProfile[] = [
   { ...FAST_DISK, append: [1, 400], sync: [100, 4000], names: [5, 1500], notify: [1, 300] },
 ];
 
-/** Undefined if the options rule out the operation that the seed draws. */
+/** Undefined if the options rule out the operation that this seed selects. */
 export function drawSmall(seed: number, options: DrawOptions = {}): Scenario | undefined {
   const prng = new Prng(seed).fork("small");
   const rarely = (of: number): boolean => prng.chance(1, of);

@@ -1,6 +1,4 @@
-/**
- * Generates the steps of a client: every request type, every kind of watch, and sessions that move, close or expire.
- */
+/** Generates a client's random steps: all request types and watches, and sessions that move, close or expire. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { memberLine } from "../ensemble/ensemble.ts";
@@ -134,7 +132,7 @@ const KINDS: Readonly<Record<Kind, (prng: Prng, mix: RequestMix, servers: readon
       const op = prng.chance(3, 4) ? "removeWatches" : "checkWatches";
       return { op, path: somePath(prng, mix), type: pick(prng, WATCHER_TYPES) };
     },
-    reconnect: (prng, _taste, servers) => ({ op: "reconnect", ...(prng.chance(1, 2) && { to: pick(prng, servers) }) }),
+    reconnect: (prng, _mix, servers) => ({ op: "reconnect", ...(prng.chance(1, 2) && { to: pick(prng, servers) }) }),
     /** The client moves to another server while its last writes are in flight, and goes on writing. */
     moveOn: (prng, mix, servers) => [
       ...drawWrites(prng, mix),
@@ -150,7 +148,7 @@ const KINDS: Readonly<Record<Kind, (prng: Prng, mix: RequestMix, servers: readon
         { op: "delete", path: `${path}/x` },
       ]),
     /** Servers join as voters or observers, change their role, or leave. */
-    reconfig: (prng, _taste, servers) => {
+    reconfig: (prng, _mix, servers) => {
       const ids = servers.map((_, i) => i + 1);
       const joining = ids.flatMap((id) => (prng.chance(1, 3) ? [memberLine(id, prng.chance(1, 2))] : []));
       const leaving = prng.chance(1, 2) ? ids.filter(() => prng.chance(1, 4)) : [];

@@ -1,6 +1,7 @@
 /**
- * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every machine
- * and in every thread; the last run of every hundredth seed is repeated to verify that.
+ * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every
+ * machine and in every thread; the last run of every hundredth seed is repeated to verify that. The planner derives
+ * more runs from a seed's first scenario by adding faults.
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
@@ -22,7 +23,7 @@ import { PROCEDURE_FROM } from "./procedure-draft.ts";
 import type { SearchOptions, Triggered } from "./search-seed.ts";
 import { SeedSearch } from "./search-seed.ts";
 
-/** The options of a campaign, which apply to all its scenarios. */
+/** The options of a campaign (a run of many seeds), which apply to all its scenarios. */
 export interface Choices extends Omit<DrawOptions, "servers"> {
   /** The range of the number of voters. Absent: the seed decides. */
   readonly servers?: readonly [least: number, most: number];
@@ -38,16 +39,16 @@ export interface Choices extends Omit<DrawOptions, "servers"> {
 export interface Outcome {
   readonly seed: number;
   readonly runs: readonly Omit<Report, "violation" | "conformance">[];
-  /** Of the last run, which is the one that failed if any did. */
+  /** The trace hash of the last run, which is the one that failed if any did. */
   readonly hash: number;
   readonly violation: Violation | undefined;
-  /** Of the run that failed. */
+  /** The scenario of the run that failed. */
   readonly scenario?: Scenario;
   readonly coverage: Coverage;
   readonly triggered: Triggered;
 }
 
-const TWICE_EVERY = 100;
+const REPEAT_EVERY = 100;
 /** A prime, so that shards and the determinism check get their share. */
 const STANDALONE_EVERY = 13;
 /** The seeds with this remainder, modulo `STANDALONE_EVERY`, have a dead-session scenario. */
@@ -57,7 +58,7 @@ const PROCEDURE_EVERY = 7;
 const BUSY_EVERY = 19;
 /** One in this many of the remaining seeds has a random schedule. The others have small scenarios. */
 const RANDOM_ONE_IN = 2;
-/** About four runs of a small scenario. */
+/** The planner's budget of simulator events: about four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
 
 /** The seed's first scenario, from which the planner derives the others. */
@@ -81,10 +82,10 @@ function generate(
   const nth = Math.floor(seed / STANDALONE_EVERY);
   const dead = seed % STANDALONE_EVERY === DEAD_SESSION_AT ? drawDeadSession(seed, nth, options) : undefined;
   if (dead !== undefined) return { scenario: dead, from: OPERATION_FROM, events };
-  const isFree = isDefault && planner && choices.standalone === undefined;
-  if (isFree && seed % PROCEDURE_EVERY === 0)
+  const isUnconstrained = isDefault && planner && choices.standalone === undefined;
+  if (isUnconstrained && seed % PROCEDURE_EVERY === 0)
     return { scenario: drawProcedure(seed), from: PROCEDURE_FROM, events, only: PROCEDURE_FAULTS };
-  if (isFree && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed), from: BUSY_FROM, events };
+  if (isUnconstrained && seed % BUSY_EVERY === 0) return { scenario: drawBusy(seed), from: BUSY_FROM, events };
   const small = planner && !prng.chance(1, RANDOM_ONE_IN) ? drawSmall(seed, options) : undefined;
   if (small !== undefined) return { scenario: small, from: OPERATION_FROM, events };
   // A random schedule is long, so a derived run spends most of its time before its fault.
@@ -113,7 +114,7 @@ export function exploreSeed(
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =
-      (seed % TWICE_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
+      (seed % REPEAT_EVERY === 0 ? findNondeterminism(scenario, runScenario(scenario, options), options) : undefined) ??
       last.violation;
     const runs = reports.map(({ hash, events, lasted, premises, marks, waived }) => ({
       hash,

@@ -20,7 +20,7 @@ export interface RecordedFailure {
   readonly violation: Violation;
   /** The trace hash. */
   readonly hash: string;
-  /** Tells an edited scenario from a changed build. */
+  /** Distinguishes an edited scenario from a changed build. */
   readonly scenarioHash: string;
 }
 
@@ -92,7 +92,7 @@ export function compareWithRecord(
   ];
 }
 
-/** Runs a schedule with its own seed and `count` others, which changes only latencies and other random choices. Returns the first that fails. */
+/** Runs a scenario with its own seed and `count` others, which vary the latencies. Returns the first that fails. */
 export function findFailingSeed(scenario: Scenario, mutants: Mutants, count: number): Scenario | undefined {
   for (let i = 0; i <= count; i++) {
     const other = { ...scenario, seed: scenario.seed + i };

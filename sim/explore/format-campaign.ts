@@ -1,4 +1,8 @@
-/** Formats a campaign's report and failures, as text and as JUnit XML. */
+/**
+ * Formats the report of a campaign (a run of many seeds) as text and as JUnit XML. `marks` counts the protocol branches
+ * reached, `premises` the cases that each checker checked, and `struck` the injected faults. A waiver suspends the
+ * invariants that a fault beyond Zab's fault model, such as a lost disk, may break.
+ */
 import { formatFault } from "../faults/table.ts";
 import { invariantOf, labelOf } from "../checkers/invariants.ts";
 import { PROCEDURE_PREMISE } from "../scenario/procedure.ts";

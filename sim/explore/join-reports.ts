@@ -1,4 +1,4 @@
-/** Merges the reports of a campaign's shards. */
+/** Merges the reports of a sharded run of many seeds. `marks` and `premises` are coverage counters. */
 import type { CampaignReport, Failure, Seeds } from "./report.ts";
 import { ReportError } from "./report.ts";
 import { addHash, addSearch, causeOf, formatHash, mergeFailures } from "./tally.ts";
@@ -9,7 +9,7 @@ export interface NamedReport {
   readonly report: CampaignReport;
 }
 
-/** Needs at least one. Throws a {@link ReportError} if two are not parts of one campaign. */
+/** Needs at least one report. Throws a {@link ReportError} if two are not parts of one campaign. */
 export function joinReports(parts: readonly NamedReport[]): CampaignReport {
   parts.forEach((part, i) => {
     for (const before of parts.slice(0, i)) requireOneCampaign(before, part);

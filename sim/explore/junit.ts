@@ -1,4 +1,4 @@
-/** JUnit's XML, which CI servers read. */
+/** Writes JUnit XML, which CI servers read. */
 
 export interface TestCase {
   readonly name: string;

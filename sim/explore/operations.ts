@@ -1,4 +1,4 @@
-/** The rare operations that small scenarios are built around, each with the settings, faults and requests that it needs. */
+/** The rare operations (SNAP, failover, reconfig and so on) that small generated scenarios are built around. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
@@ -27,7 +27,10 @@ export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" 
   readonly sizes?: Partial<NonNullable<Scenario["sizes"]>>;
   /** Requests are in flight at each of these times. */
   readonly moments: readonly Millis[];
-  /** Kinds of request that the clients add to their mix. */
+  /**
+   * Kinds of request that the clients add to their mix. `visit` creates an ephemeral node and closes the session,
+   * `moveOn` changes server between writes, and `emptied` leaves empty containers.
+   */
   readonly acts?: RequestMix["acts"];
   readonly modes?: RequestMix["modes"];
   /** Steps for the first client. */
@@ -208,7 +211,7 @@ function isolateLeader({ prng, servers, leader, at, timeout }: Setup): Operation
   };
 }
 
-/** With `prng`, it may be a power loss. */
+/** If `prng` is given, the crash may be a power loss. */
 function crash(host: string, at: Millis, down: Millis, prng?: Prng): ScheduledFault {
   const power = prng?.chance(1, 2) === true && { power: pick(prng, ["nothing", "mixed"] as const) };
   return { when: { at }, fault: { kind: "crash", host, seed: prng?.next() ?? 0, down, ...power } };

@@ -1,4 +1,4 @@
-/** Collects the steps of a generated procedure. Its methods are the sequences that several procedures share. */
+/** Builds the steps of a generated operator's procedure. Its methods are sequences that procedures share. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig } from "../../core/config.ts";
@@ -8,10 +8,7 @@ import type { ProcedureStep } from "../scenario/procedure.ts";
 type Servers = readonly string[];
 export type Outcome = Pick<ProcedureStep & { op: "awaitLeader" }, "keeps" | "acceptLoss">;
 
-/**
- * The setup steps, which give the servers their first history, end by this time. The planner places faults from here
- * on.
- */
+/** The setup steps, which give the servers their first history, end by this time. Faults come after it. */
 export const PROCEDURE_FROM: Millis = 400;
 /** Delays between two starts: from none to more than an election takes. */
 const START_GAPS: readonly Millis[] = [0, 0, 0, 3, 30, 150, 700];
@@ -120,7 +117,7 @@ export class ProcedureDraft {
     this.reconfig([...members, ...added]);
   }
 
-  /** The result must take writes, and half of the time survive a restart of all servers. */
+  /** The resulting ensemble must accept writes, and half of the time survive a restart of all servers. */
   finish(servers: Servers): void {
     this.write(servers, 2);
     if (this.rarely(2)) return;

@@ -1,6 +1,6 @@
 /**
- * The operator's procedures that `explore` draws. Each gives its servers a history, calls `begin`, and adds the
- * operator's steps.
+ * Generators of random operator's procedures. Each gives its servers a history, calls `begin`, and adds the operator's
+ * steps. `keeps` names the writes that must survive: all, or those of the best surviving copy.
  */
 import { pick } from "../base/random.ts";
 import { BACKUP_PARTS } from "../scenario/procedure.ts";
@@ -142,7 +142,7 @@ function replace(draft: ProcedureDraft): Result {
   return { servers };
 }
 
-/** Either rolling, or all servers stop and start with new files. */
+/** Resizes without reconfig: either by a rolling restart, or all servers stop and start with new files. */
 function resizeStatic(draft: ProcedureDraft): Result {
   const [before, servers] = drawSizes(draft);
   if (draft.rarely(2)) draft.ensemble = { standaloneEnabled: false };

@@ -1,4 +1,8 @@
-/** The format of a campaign's `report.json`. docs/simulator.md describes each field. */
+/**
+ * The `report.json` of a campaign (a run of many seeds). `marks` counts the protocol branches reached, and `premises`
+ * the cases that each checker checked. A waiver suspends the invariants that a fault beyond Zab's fault model, such as
+ * a lost disk, may break.
+ */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/pipeline/state.ts";
@@ -29,7 +33,7 @@ export interface Failure {
   readonly what: string;
   /** Milliseconds of virtual time. */
   readonly at: Millis;
-  /** Of that seed's run, hexadecimal. */
+  /** The trace hash of that seed's run, in hexadecimal. */
   readonly hash: string;
   /** How many seeds failed like this. */
   readonly times: number;
@@ -40,10 +44,10 @@ export interface Failure {
 /** Sums over all runs of all seeds. */
 export interface SearchSums {
   runs: number;
-  /** Generated faults that wait for a protocol point, and how many of them struck. */
+  /** Generated faults that wait for a protocol step, and how many of them were injected. */
   triggers: number;
   struck: number;
-  /** By invariant: runs in which it was violated under a waiver. */
+  /** For each invariant, the number of runs in which it was violated under a waiver. */
   readonly excused: Record<string, number>;
   readonly faultPoints: Coverage;
 }
@@ -56,9 +60,9 @@ export interface CampaignReport {
   readonly seeds: readonly Seeds[];
   /** All seeds that were asked for are done. */
   readonly finished: boolean;
-  /** Over all seeds and the hashes of their runs; hexadecimal, equal on every machine. */
+  /** A hexadecimal hash of all seeds and their runs, equal on every machine. */
   readonly hash: string;
-  /** Of real time. */
+  /** Elapsed real time. */
   readonly seconds: number;
   readonly events: number;
   readonly simulatedSeconds: number;
@@ -166,7 +170,7 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
   return undefined;
 }
 
-/** One with a random schedule, and one with a small scenario and derived runs. */
+/** The first seed has a random schedule, and the second a small scenario with derived runs. */
 export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
 let cachedFingerprint: string | undefined;
 

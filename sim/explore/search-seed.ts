@@ -1,4 +1,7 @@
-/** The runs of one seed: its scenario, and then those that the planner derives from it. They depend on the seed alone. */
+/**
+ * Runs one seed: its scenario, and then variants to which the planner adds faults. They depend on the seed alone. A
+ * point is a protocol step, disk operation or message at which a fault can be injected. "Struck" means injected.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
@@ -35,7 +38,7 @@ export interface Triggered {
 /** How many more faults may follow the first one of a derived run. */
 const FOLLOWING = [0, 2, 4, 6, 8];
 
-/** Invariants whose time limits depend on the fault schedule. */
+/** The ids of the invariants with time limits (liveness, expiry, staleness), which depend on the fault schedule. */
 const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
 
 export class SeedSearch {
@@ -62,7 +65,7 @@ export class SeedSearch {
   run(): void {
     const { reports } = this;
     this.#runFirst();
-    // A schedule that loses data is not extended: one more fault could waive most invariants.
+    // A schedule that loses data is not extended: one more fault could suspend most invariants.
     if (mayLoseData(this.scenario)) return;
     const spent = (): number => reports.reduce((sum, { events }) => sum + events, 0);
     while (reports.at(-1)!.violation === undefined && spent() < this.#options.events) {

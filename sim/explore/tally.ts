@@ -1,6 +1,8 @@
 /**
  * Accumulates the outcomes of a campaign's seeds. It keeps only sums, so it stays small and shards can be merged. The
- * hash is a sum too, over each seed and the hashes of its runs.
+ * hash is a sum too, over each seed and the hashes of its runs. `marks` counts the protocol branches reached,
+ * `premises` the cases checked, and `struck` the injected faults. `excused` violations are those that a fault such as a
+ * lost disk explains.
  */
 import { addCoverage } from "../search/coverage.ts";
 import type { Outcome } from "./explore-seed.ts";
@@ -38,7 +40,6 @@ export class Tally {
     for (const failure of report.failures) this.#failures.set(causeOf(failure), failure);
   }
 
-  /** Seeds that are done. */
   get count(): number {
     return this.#count;
   }
@@ -54,7 +55,7 @@ export class Tally {
   get events(): number {
     return this.#events;
   }
-  /** Milliseconds. */
+  /** Simulated time in milliseconds. */
   get simulated(): number {
     return this.#simulated;
   }
@@ -125,7 +126,6 @@ export function causeOf({ invariant, what }: Pick<Failure, "invariant" | "what">
   return `${invariant} ${what.replace(/\b[0-9a-f]+:[0-9a-f]+\b|0x[0-9a-f]+|\d+/g, "#")}`;
 }
 
-/** Merges two failures of one kind. */
 export function mergeFailures(known: Failure, failure: Failure): Failure {
   const also = [...known.also, failure.seed, ...failure.also].sort((a, b) => a - b);
   return { ...known, times: known.times + failure.times, also: also.slice(0, ALSO_MAX) };

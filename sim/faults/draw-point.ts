@@ -1,6 +1,6 @@
 /**
- * Draws triggers at protocol points. Rare bugs need a fault at such a point: between a promise and its fsync, a
- * proposal and its quorum, or a commit and its reply.
+ * Randomly chooses the protocol point at which a fault is injected. Rare bugs need a fault between an epoch write and
+ * its fsync, a proposal and its quorum, or a commit and its reply.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
@@ -10,7 +10,7 @@ import type { Stage } from "./fault-kind.ts";
 import { pick } from "../base/random.ts";
 import type { ProtocolPoint } from "./when.ts";
 
-/** Each point with the largest `nth` that is drawn for it, which grows with how often the point occurs. */
+/** Protocol events that servers report, each with the largest `nth` to choose, which grows with its frequency. */
 const FACTS: readonly (readonly [FactName, nth: number])[] = [
   ["promised", 4],
   ["adopted", 4],

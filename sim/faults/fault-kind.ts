@@ -31,7 +31,7 @@ export interface AnyHost extends Pick<
   /** The time until it restarts: 0 while it runs, Infinity if no restart is scheduled. Real hosts omit it. */
   readonly downFor?: Micros;
 }
-/** A copy is opaque: only the disk that made it can use it. */
+/** A disk that can be backed up. A copy is opaque: only the disk that made it can use it. */
 export interface AnyDisk {
   copy(): ReadonlyMap<string, object>;
   replace(copy: ReadonlyMap<string, object>): void;
@@ -43,7 +43,7 @@ export interface FaultWorld extends AnyWorld {
   hosts(): Iterable<SimHost>;
 }
 
-/** The hosts and times for which faults are drawn. */
+/** The hosts and times from which random faults are chosen. */
 export interface Stage {
   /** In order of id, observers last. */
   readonly servers: readonly string[];
@@ -88,7 +88,7 @@ export interface FaultTraits<F = FaultRecord> {
   readonly isDeferred: boolean;
 }
 
-/** A drawn fault. Without `when`, the schedule picks a trigger. */
+/** A randomly generated fault. Without `when`, the schedule picks a trigger. */
 export interface Drawn<F extends FaultRecord> {
   readonly fault: F;
   readonly when?: When;
@@ -102,16 +102,16 @@ export interface FaultKind<F extends FaultRecord> {
   /** The manual shows it, and the tests inject it. */
   readonly example: F;
   readonly traits: FaultTraits<F>;
-  /** The waivers that the fault needs within `schedule`. Undefined if Zab tolerates this kind. */
+  /** The guarantees that the fault suspends, given the rest of `schedule`. Undefined if Zab tolerates this kind. */
   readonly waives: ((fault: F, schedule: readonly ScheduledFault[]) => readonly Waivable[]) | undefined;
-  /** How it is done to real processes; see {@link RealFaultKind}. */
+  /** How it is injected into real processes, such as "SIGKILL"; see {@link RealFaultKind}. */
   readonly real?: string;
   /** The hosts that the fault names. */
   hostsOf(fault: F): readonly string[];
   inject(this: void, world: FaultWorld, fault: F): void;
   /** One clause for a timeline: "server2 loses power". */
   format(this: void, fault: F): string;
-  /** Draws faults for a random schedule. Absent: the kind is never drawn. */
+  /** Generates faults for a random schedule. Absent: random schedules never have this kind. */
   draw?(prng: Prng, stage: Stage): readonly Drawn<F>[];
   /** Simpler variants for the shrinker to try, the simplest first. */
   simpler?(fault: F): Iterable<F>;

@@ -1,4 +1,4 @@
-/** Triggers that fire when a packet is sent (`says`). The network is tapped only while a trigger waits. */
+/** Injects a fault when a packet whose text begins with `says` is sent. Decodes traffic only while one waits. */
 import type { Tappable } from "../wire/tap.ts";
 import { PacketLog } from "../wire/packet-log.ts";
 import type { Fault } from "./table.ts";
@@ -29,7 +29,7 @@ export class PacketTriggers<F = Fault> {
     this.#waiting.push({ when, fault, left: when.nth });
     this.#listen();
   }
-  /** Decodes from now on, so that points armed later also see connections that are already open. */
+  /** Decodes from now on, so that triggers added later also see connections that are already open. */
   keepListening(): void {
     this.#keepsListening = true;
     this.#listen();

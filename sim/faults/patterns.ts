@@ -1,4 +1,8 @@
-/** Composite faults for random schedules: sequences that find bugs together, and would rarely be drawn one by one. */
+/**
+ * Composite faults for random schedules: sequences that find bugs together, and would rarely occur by chance. A `fact`
+ * trigger fires when a server reports that protocol event ("promised": it stored acceptedEpoch), and a `says` trigger
+ * when that packet is sent. To draw is to choose at random.
+ */
 import type { Prng } from "../../core/base/prng.ts";
 import { REWRITE_NOTE } from "../../core/storage/files.ts";
 import type { DiskVerb } from "../world/disk/disk.ts";
@@ -158,8 +162,8 @@ function leadAfterCatchUp(prng: Prng, stage: Stage): ScheduledFault[] {
   const leads = returns + 100 + prng.below(600);
   const faults = [killed(prng, successor, prng.below(5), returns)];
   if (prng.chance(1, 2)) faults.push(killed(prng, away, from, leads - from + prng.below(1000)));
-  const soon = { when: { says: "UPTODATE", to: successor, nth: 1 } } as const;
-  const later = prng.chance(1, 2) ? undefined : soon;
+  const atUpToDate = { when: { says: "UPTODATE", to: successor, nth: 1 } } as const;
+  const later = prng.chance(1, 2) ? undefined : atUpToDate;
   for (const host of others) {
     if (host !== away || later !== undefined)
       faults.push({ ...killed(prng, host, leads, 1 + prng.below(50)), ...later });

@@ -1,4 +1,4 @@
-/** Roles such as `leader`, which a fault may name instead of a host. They are resolved when the fault strikes. */
+/** Roles such as `leader`, which a fault may name instead of a host. They are resolved when it is injected. */
 import type { Fault } from "./table.ts";
 import { kindOf } from "./table.ts";
 

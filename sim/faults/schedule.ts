@@ -1,6 +1,7 @@
 /**
- * Draws random fault schedules by swarm testing: each schedule uses only a few kinds, so that those overlap more often
- * and a failure has few possible causes.
+ * Generates random fault schedules by swarm testing: each schedule uses only a few kinds, so that those overlap more
+ * often and a failure has few possible causes. A waiver suspends the invariants that a fault beyond Zab's fault model,
+ * such as a lost disk, may break.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import { waiversOf, isWaived } from "./waivers.ts";
@@ -40,7 +41,7 @@ export function drawFaults(
   return only !== undefined || prng.chance(1, UNSAFE_ONE_IN) ? faults : withoutDurabilityLoss(faults, stage.voters);
 }
 
-/** Drops each fault that, with the earlier ones, would need the durability waiver. */
+/** Drops each fault that, together with the earlier ones, could lose committed writes. */
 function withoutDurabilityLoss(faults: readonly ScheduledFault[], voters: readonly string[]): ScheduledFault[] {
   const kept: ScheduledFault[] = [];
   for (const fault of faults) {
@@ -50,7 +51,7 @@ function withoutDurabilityLoss(faults: readonly ScheduledFault[], voters: readon
   return kept;
 }
 
-/** The other members detect such a loss, so committed writes survive it. */
+/** Whether only a minority loses its disks. The other members detect that, so committed writes survive. */
 function onlyWipesMinority(faults: readonly ScheduledFault[], voters: readonly string[]): boolean {
   const wiped = new Set(faults.flatMap(({ fault }) => (fault.kind === "loseDisk" ? [fault.host] : [])));
   const rest = faults.filter(({ fault }) => fault.kind !== "loseDisk");

@@ -15,7 +15,7 @@ import type { WorldOptions } from "../world/world.ts";
 
 /** Observes protocol events and faults as they happen. It runs inside an actor's handler, so it must only read. */
 export interface FactListener extends HostListener {
-  /** A fault is about to happen. `scheduled`: its record before roles such as `leader` were resolved. */
+  /** A fault is about to be injected. `scheduled`: its record before roles such as `leader` were resolved. */
   struck?(fault: Fault, scheduled?: Fault): void;
 }
 
@@ -29,7 +29,7 @@ export interface SimulatorOptions extends WorldOptions {
   readonly hostsInRole?: ResolveName;
 }
 
-/** How often a fault looks for a host in a vacant role. */
+/** The retry interval of a fault that names a role, such as `leader`, that no server has now. */
 const ROLE_RETRY: Millis = 5;
 
 /**
@@ -50,7 +50,7 @@ export class Simulator extends World implements FaultWorld {
     for (const fault of options.faults ?? []) this.arm(fault);
   }
 
-  /** Faults that wait for a protocol point that has not come yet. */
+  /** The number of faults whose trigger, such as a protocol event, has not occurred yet. */
   get faultsWaiting(): number {
     return this.#triggers.waiting;
   }

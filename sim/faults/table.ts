@@ -63,7 +63,7 @@ export type Fault =
 
 /** A fault and its trigger. */
 export interface ScheduledFault {
-  /** The time or protocol point at which it strikes. */
+  /** The time or protocol event at which it is injected. */
   readonly when: When;
   /** What happens. */
   readonly fault: Fault;

@@ -1,7 +1,7 @@
 /**
- * The faults that wait for a protocol point. A fact is reported inside an event: its fault is injected when the event
- * ends, and a crash then drops the event's effects. A fault that waits for an event, a disk operation or a packet is
- * injected after that has taken effect.
+ * Holds the faults that wait for a trigger. A `fact` is a protocol event that a server reports from inside a handler:
+ * its fault is injected when the handler ends, and a crash then drops the handler's effects. A fault that waits for a
+ * host's event, a disk operation or a packet is injected after that has taken effect.
  */
 import type { FactListener } from "./simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -23,7 +23,7 @@ interface Trigger {
 const NONE: readonly Fault[] = [];
 
 export class Triggers implements FactListener {
-  /** By host. */
+  /** The waiting triggers of each host. */
   readonly #waiting: Map<string, Trigger[]> = new Map();
   /** The faults that were triggered during the current event. */
   #triggered: Fault[] = [];
@@ -53,7 +53,6 @@ export class Triggers implements FactListener {
     this.#writes.disarm();
   }
 
-  /** The number of faults that wait. */
   get waiting(): number {
     let waiting = this.#packets.waiting + this.#writes.waiting;
     for (const triggers of this.#waiting.values()) waiting += triggers.length;

@@ -1,6 +1,7 @@
 /**
- * Computes the waivers that a fault schedule needs. Zab tolerates crashes and partitions, which need none. It does not
- * tolerate a server that loses durable data. When in doubt, the rules waive too much rather than raise a false alarm.
+ * Computes the waivers of a fault schedule: the guarantees that the checkers do not enforce because of its faults. Zab
+ * tolerates crashes and partitions, but not a server that loses durable data. When in doubt, the rules waive too much
+ * rather than raise a false alarm.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { Waivable } from "./fault-kind.ts";
@@ -27,7 +28,7 @@ export interface Waivers {
   readonly givesUp: readonly Waiver[];
 }
 
-/** With a tick of 100 ms. */
+/** The default time that the other voters need to agree on a history, with a tick of 100 ms. */
 const AGREED_WITHIN: Millis = 2000;
 
 /** The names that people read. Reports and campaigns store the keys. */
@@ -80,7 +81,7 @@ function targetsOf({ fault }: ScheduledFault): readonly string[] {
   return kindOf(fault).hostsOf(fault);
 }
 
-/** `of`: for that host; absent: for any. */
+/** Whether `what` is waived for the host `of`, or for any host if `of` is absent. */
 export function isWaived(waivers: Waivers, what: Waiver["what"], of?: string): boolean {
   return waivers.givesUp.some((one) => one.what === what && (of === undefined || one.hosts.includes(of)));
 }

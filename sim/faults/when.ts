@@ -10,7 +10,7 @@ import { TRACED } from "../world/kernel/trace.ts";
 import type { Schema } from "../base/schema.ts";
 import { chosenFrom, count, exactly, millis, oneOf, text, whole } from "../base/schema.ts";
 
-/** A fault's trigger: a time, or a protocol point. `nth` counts from when it is armed, across restarts. */
+/** A fault's trigger: a time, or the nth occurrence of an event. `nth` counts from scheduling, across restarts. */
 export type When =
   /** At a virtual time, in milliseconds. */
   | { readonly at: Millis }
@@ -19,8 +19,8 @@ export type When =
   /** After the nth operation of a kind has taken effect on the disk, and before the actor learns of it. */
   | { readonly host: string; readonly nth: number; readonly disk: DiskVerb; readonly name?: string }
   /**
-   * When the host reports its nth fact of this name, with this zxid or session if given. A crash drops that event's
-   * effects.
+   * When the host reports this protocol event (`fact`) for the nth time, with this zxid or session if given. A crash
+   * drops the effects of the handler that reported it.
    */
   | { readonly host: string; readonly nth: number; readonly fact: FactName; readonly value?: number }
   | PacketPoint

@@ -1,7 +1,7 @@
 /**
  * Triggers that fire when a client's nth write is committed, applied or answered. The request is decoded from the
- * client's connection, its zxid from the servers' log appends, and the rest are facts. The network is tapped only while
- * a trigger waits.
+ * client's connection, and its zxid from the servers' log appends. Servers report commits and applies to `fact`. The
+ * network is tapped only while a trigger waits.
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -47,7 +47,7 @@ export class WriteTriggers<F = Fault> {
   readonly #decoders: Map<TappedEnd, ClientDecoder> = new Map();
   /** The host that the bytes being decoded are sent to. */
   #receiver = "";
-  /** By client. */
+  /** Each client's session, and its number of writes. */
   readonly #sessions: Map<string, bigint> = new Map();
   readonly #writes: Map<string, number> = new Map();
 
@@ -79,10 +79,10 @@ export class WriteTriggers<F = Fault> {
     this.#decoders.clear();
   }
 
-  fact(host: string, name: FactName, a: number | bigint): void {
+  fact(host: string, name: FactName, reportedZxid: number | bigint): void {
     if (name !== "committed" && name !== "applied") return;
     this.#reached(({ when, zxid, request }) => {
-      if (zxid !== a) return false;
+      if (zxid !== reportedZxid) return false;
       // A standalone server reports no commit.
       return when.write === "committed" || (when.write === "applied" && name === "applied" && request?.server === host);
     });

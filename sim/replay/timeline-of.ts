@@ -9,15 +9,15 @@ import { formatIneffective } from "../timeline/ineffective.ts";
 
 /**
  * Runs a scenario and returns its timeline: leaders, faults, requests and replies, then the verdict. Unless `full` is
- * set, a long one keeps only its milestones, the operations that the violation names, and its end.
+ * set, a long timeline keeps only major events, the operations that the violation names, and its end.
  */
 export function timelineOf(scenario: Scenario, options: TimelineOptions = {}): Timeline {
   const log = new EventLog();
   const report = runScenario(scenario, {
     ...options,
-    attach(world, history, truth) {
-      log.attach(world, history, truth);
-      options.attach?.(world, history, truth);
+    attach(world, history, disks) {
+      log.attach(world, history, disks);
+      options.attach?.(world, history, disks);
     },
     listeners: [...(options.listeners ?? []), log],
   });

@@ -1,4 +1,8 @@
-/** Time limits and waivers that follow from a scenario's settings and faults. */
+/**
+ * The time limits of the checkers, and the waivers, that follow from a scenario's settings and faults. A waiver
+ * suspends the invariants that a fault beyond Zab's fault model, such as a lost disk, may break. All faults heal at
+ * `calmAt`.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Waivers } from "../faults/waivers.ts";
@@ -29,7 +33,7 @@ function agreedWithin({ config, ensemble }: Pick<Scenario, "config" | "ensemble"
  */
 export function waiversFor(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean = () => true): Waivers {
   const waivers = waiversOfFaults(scenario, tookEffect);
-  // A server may still exit when its disk fails: that waives no invariant.
+  // A strict scenario keeps only `uptime`, which lets a server exit when its disk fails and suspends no invariant.
   return scenario.strict === true ? { givesUp: waivers.givesUp.filter(({ what }) => what === "uptime") } : waivers;
 }
 
@@ -96,17 +100,17 @@ export function aftereffectsOf({ config, ensemble, faults }: Pick<Scenario, "con
 
 /** The longest delay that the faults add to a message or a disk operation. */
 export function addedLatencyOf(faults: Scenario["faults"]): Millis {
-  const late = new Map<string, Millis>();
+  const delayByTarget = new Map<string, Millis>();
   for (const one of faults) {
     const { fault } = one;
     if (traitsOf(fault).slows !== "latency" || !("by" in fault)) continue;
-    const way = hostsOf({ ...one, when: { at: 0 } }).join();
+    const target = hostsOf({ ...one, when: { at: 0 } }).join();
     const tail = fault.kind === "slow" ? (fault.tail ?? 0) : 0;
     // A disk operation queues behind earlier ones.
     const takes = fault.kind === "slow" ? fault.by + tail : 3 * fault.by;
-    late.set(way, (late.get(way) ?? 0) + takes);
+    delayByTarget.set(target, (delayByTarget.get(target) ?? 0) + takes);
   }
-  return Math.max(0, ...late.values());
+  return Math.max(0, ...delayByTarget.values());
 }
 
 /** How long a partitioned server may still serve stale reads. */

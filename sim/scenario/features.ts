@@ -8,7 +8,7 @@ import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-p
 import { probeAuth, seededSasl } from "./credentials.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** `audit` receives the servers' audit events if the scenario has probes. */
+/** `audit` receives the servers' audit events if the scenario has probes (scripted test clients). */
 export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scenario, "config" | "network"> {
   const { sizes, connectionTokens: tokens, probes, network, seed } = scenario;
   const config: Partial<ServerConfig> = {

@@ -63,8 +63,10 @@ const CLOCK = exactly({
   timerSlack: atMost(natural, RANGE_MAX),
 });
 
-/** Half an hour. A longer run would reach the limit on events, and be reported as endless. */
-const CALM_MAX: Millis = 1_800_000;
+/**
+ * The latest time at which faults may heal: 30 minutes. A longer run would hit the event limit and count as endless.
+ */
+const HEAL_TIME_MAX: Millis = 1_800_000;
 /** Version 2 added `failure` (failure-file.ts). A file without `version` is version 1. */
 export const FORMAT_VERSION = 2;
 
@@ -75,7 +77,7 @@ type ScenarioFile = Omit<Scenario, "network" | "disk" | "clocks"> & {
   readonly clocks: readonly object[];
 } & Partial<Record<"version" | "failure" | "$schema", unknown>>;
 
-/** The build turns it into dist/scenario.schema.json. */
+/** The schema of a file. The build turns it into dist/scenario.schema.json. The fields are described in `Scenario`. */
 export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   name: v.optional(text, DEFAULT_SCENARIO.name),
   about: v.optional(text, ""),
@@ -103,7 +105,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
     [],
   ),
   faults: v.optional(v.array(scheduledFaultSchema), []),
-  calmAt: v.optional(atMost(millis, CALM_MAX), DEFAULT_SCENARIO.calmAt),
+  calmAt: v.optional(atMost(millis, HEAL_TIME_MAX), DEFAULT_SCENARIO.calmAt),
   phases: v.exactOptional(v.array(oneOf(PHASE_NAMES))),
   trouble: v.exactOptional(
     v.picklist(

@@ -1,4 +1,4 @@
-/** The probes that a scenario can name. sim/probes has their code. */
+/** The names of the probes: scripted tests that run against healthy servers. sim/probes has their code. */
 
 export const CONFORMANCE_NAMES = [
   "requests",

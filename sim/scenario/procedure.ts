@@ -1,4 +1,7 @@
-/** An operator's procedure as data. docs/scenarios.md describes each step. */
+/**
+ * An operator's procedure (a restore, a resize and so on) as data. `awaitReason` waits until the servers state why they
+ * have no leader. docs/scenarios.md describes each step.
+ */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
 import type { Schema } from "../base/schema.ts";
@@ -134,5 +137,5 @@ export function formatStep(step: ProcedureStep): string | undefined {
   }
 }
 
-/** A campaign counts the runs of each kind of procedure among its premises, under this prefix. */
+/** A report counts the runs of each kind of procedure among its coverage counters (`premises`), under this prefix. */
 export const PROCEDURE_PREMISE = "procedure ";

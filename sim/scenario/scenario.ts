@@ -21,15 +21,15 @@ export interface ClientPlan {
   readonly pipeline: number;
   /** What it does, in order. */
   readonly steps: readonly Step[];
-  /** A recipe to run instead of steps. */
+  /** A recipe, such as a lock, that it runs instead of steps. */
   readonly plays?: RecipePlan;
   /** Accepts a read-only server. Default: false. */
   readonly readOnly?: boolean;
-  /** Takes its steps through core/client instead of speaking the protocol itself. Absent: no. */
+  /** Uses the client library (core/client) instead of speaking the protocol itself. Default: false. */
   readonly library?: boolean;
 }
 
-/** The phases of a scenario without `phases`. Saved scenarios rely on this list, so it must not change. */
+/** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
 export const DEFAULT_PHASES = ["service", "watches", "pausedLearner", "expiry", "idle"] as const;
 /** In the order in which they run. docs/simulator.md says what each checks. */
 export const PHASE_NAMES: readonly PhaseName[] = ["quorum", ...DEFAULT_PHASES];
@@ -53,7 +53,7 @@ export interface Scenario {
   readonly config: Partial<ServerConfig>;
   /** Overrides of the ensemble settings. */
   readonly ensemble: Partial<EnsembleConfig>;
-  /** dataLogDir is not set. */
+  /** Logs and snapshots share one directory, as when dataLogDir is not set. */
   readonly oneVolume: boolean;
   /** Default: {@link FAST_NETWORK}. */
   readonly network: NetworkProfile;
@@ -81,7 +81,7 @@ export interface Scenario {
   readonly connectionTokens?: number;
   /** Scripted clients that run after the faults heal. Most of them misbehave. */
   readonly probes?: readonly ProbeName[];
-  /** Faults waive no invariant: what they lose is a violation. */
+  /** Enforces every invariant even under faults that Zab does not tolerate, such as a lost disk. */
   readonly strict?: boolean;
   /** An operator's steps, which start the servers and the clients. `voters` is then the number of machines. */
   readonly procedure?: Procedure;
@@ -144,7 +144,7 @@ const REFUSING_SETTINGS = [
   "sessionlessCnxnTimeout",
 ] as const;
 
-/** False if a healthy server may refuse a correct client, or an epoch may run out of zxids. */
+/** Whether probes can run: false if a healthy server may refuse a correct client, or an epoch may run out of zxids. */
 export function allowsProbes({ config, ensemble, connectionTokens }: Scenario): boolean {
   return (
     connectionTokens === undefined &&

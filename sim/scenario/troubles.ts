@@ -6,7 +6,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { Electorate } from "../ensemble/electorate.ts";
 import type { Fault } from "../faults/table.ts";
 
-/** Each leaves the server able to take part in an election. */
+/** Each of these faults leaves the server able to take part in an election. */
 export const TROUBLE_NAMES = [
   "outbound partition",
   "inbound partition",

@@ -7,7 +7,7 @@ import { hostsOf } from "../faults/table.ts";
 import { hostsOfWhen } from "../faults/when.ts";
 import { whyNotInLibrary } from "../workload/library/operations.ts";
 
-/** Problems that the schema cannot find, because they involve several fields. */
+/** Problems that the schema cannot find, because they involve several fields. All faults heal at `calmAt`. */
 export function* problemsOf(scenario: Scenario): Iterable<string> {
   const { clients, faults, calmAt } = scenario;
   const servers = serversOf(scenario);

@@ -1,7 +1,9 @@
-/** Fault-point coverage. It consists of sums, so the coverage of seeds and shards adds up. */
+/** Counts which faults were injected at which kinds of point (protocol step, disk operation or message). */
 import { grouped } from "../base/text.ts";
 
-/** By kind of point that a run passed, then by fault: how often it struck there. Zero if it was never tried. */
+/**
+ * For each kind of point that a run passed and each fault: how often it was injected there. Counts of shards add up.
+ */
 export type Coverage = Record<string, Record<string, number>>;
 
 const UNTRIED_SHOWN = 3;
@@ -15,7 +17,7 @@ export function addCoverage(sum: Coverage, more: Readonly<Coverage>): Coverage {
   return sum;
 }
 
-/** Lines: how many pairs of kind and fault were tried, and some that were not, from the least tried kinds. */
+/** Formats how many pairs of point kind and fault were tried, and some untried pairs of the least tried kinds. */
 export function formatCoverage(coverage: Readonly<Coverage>): string[] {
   const rows = Object.keys(coverage)
     .sort(byName)

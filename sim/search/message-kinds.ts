@@ -1,18 +1,18 @@
-/** Classifies the lines of a `PacketLog` for the planner. Requests that servers treat alike are one kind. */
+/** Classifies decoded packets, to choose where to inject faults. Requests that servers treat alike are one kind. */
 import { FIRST_WORDS } from "../faults/when.ts";
 
 const SPECIAL = ["createSession", "closeSession", "reconfig", "multi", "sync", "setWatches2", "auth"];
 const SESSION_WORDS = ["connect", "session", "event"];
-const CARRIERS = ["PROPOSAL", "INFORM", "REQUEST"];
+const PACKETS_WITH_OP = ["PROPOSAL", "INFORM", "REQUEST"];
 const WRITE = /^(create|delete|set)/;
 
-/** Undefined if no trigger can name the line. */
+/** `says` is the packet as a line of text. Undefined if no fault trigger can match that line. */
 export function messageKind(says: string, isBetweenServers: boolean): string | undefined {
   const words = says.split(/[ :,]/, 4);
   const first = words[0]!;
   if (!FIRST_WORDS.has(first)) return undefined;
   if (isBetweenServers) {
-    if (!CARRIERS.includes(first)) return first;
+    if (!PACKETS_WITH_OP.includes(first)) return first;
     // A zxid is two words.
     const op = words[first === "REQUEST" ? 1 : 3]!;
     return SPECIAL.includes(op) ? `${first} ${op}` : first;

@@ -1,14 +1,15 @@
 /**
- * Places faults during a run, at the pairs of fault and kind of point that earlier runs tried least. Unlike `Planner`
- * it repeats no run, so every run can have its own seed and data. See docs/internals/search.md.
+ * Injects faults during a run, at the pairs of fault and kind of point that earlier runs tried least. A point is a
+ * protocol step, disk operation or message at which a fault can be injected. Unlike `Planner` it repeats no run, so
+ * every run can have its own seed and data. See docs/internals/search.md.
  */
 import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";
 import type { FaultPoint } from "./planner.ts";
 
 /**
- * `fresh`: no fault has struck in this run. `recovering`: the last one still lasts, or has just ended. `closed`: no fault
- * may strike any more, and the point only counts as seen.
+ * `fresh`: no fault was injected in this run. `recovering`: the last one still lasts, or has just ended. `closed`: no
+ * more faults may be injected, and the point only counts as seen.
  */
 export type RunState = "fresh" | "recovering" | "recovered" | "closed";
 /** Called at every point that the run passes. Returns the fault to inject there, if any. */
@@ -52,7 +53,7 @@ export class OnlinePlanner {
     const [first] = targets.keys();
     const attempts = first?.attempts ?? 0;
     // A target that comes early in the run must not keep displacing one that was tried less.
-    const mayStrike = (pair: Pair): boolean => pair === first || !targets.has(first!) || pair.attempts <= attempts;
+    const mayInject = (pair: Pair): boolean => pair === first || !targets.has(first!) || pair.attempts <= attempts;
     let missed = first;
     if (missed !== undefined) missed.attempts += MISS;
     let recoveryFaults = this.#prng.chance(1, 3) ? RECOVERY_FAULTS_MAX : 0;
@@ -60,7 +61,7 @@ export class OnlinePlanner {
       const pairs = this.#count(point, state, passed);
       if (state === "closed") return undefined;
       let due = pairs.find(
-        (pair) => state !== "recovering" && passed.get(pair)! >= (targets.get(pair) ?? Infinity) && mayStrike(pair),
+        (pair) => state !== "recovering" && passed.get(pair)! >= (targets.get(pair) ?? Infinity) && mayInject(pair),
       );
       if (due === undefined && state !== "fresh" && recoveryFaults > 0) {
         const isNew = pairs.some((pair) => pair.passes === 0 && passed.get(pair) === 1);
@@ -78,13 +79,13 @@ export class OnlinePlanner {
     };
   }
 
-  /** Counts a fault that has struck at a kind of point that a run has passed. */
+  /** Counts a fault that was injected at a kind of point that a run has passed. */
   countTried(kind: string, fault: string): void {
     this.#pairs.get(kind)!.get(fault)!.attempts++;
     this.coverage[kind]![fault]!++;
   }
 
-  /** For each pair, the occurrence to strike at. */
+  /** Chooses the pairs to target, each with the occurrence of its point at which to inject the fault. */
   #chooseTargets(): Map<Pair, number> {
     const prng = this.#prng;
     const known = [...this.#pairs.values()].flatMap((pairs) => [...pairs.values()]).filter(({ passes }) => passes > 0);

@@ -6,7 +6,7 @@ import type { Prng } from "../../core/base/prng.ts";
 import type { Coverage } from "./coverage.ts";
 
 export interface FaultPoint {
-  /** Without ids and numbers, so that a rare step counts as much as a thousand pings. */
+  /** The type of the point, without ids and numbers, so that a rare step counts as much as a thousand pings. */
   readonly kind: string;
   /** The names of the faults that can be placed there; the same for all points of a kind. Repeat one to make it likelier. */
   readonly faults: readonly string[];
@@ -40,7 +40,7 @@ export class Planner<Schedule, Point extends FaultPoint> {
     this.#prng = prng;
   }
 
-  /** Every run passes this kind, for instance while it starts. All other kinds are rare. */
+  /** Declares that every run passes this kind of point, for instance while it starts. All other kinds are rare. */
   markCommon(kind: string): void {
     this.#common.add(kind);
   }
@@ -61,7 +61,7 @@ export class Planner<Schedule, Point extends FaultPoint> {
     if (kinds.length > 0) this.#runs.push({ schedule, kinds });
   }
 
-  /** Counts a fault that has struck, at a point of a recorded run. */
+  /** Counts a fault that was injected at a point of a recorded run. */
   countTried(point: Point, fault: string): void {
     this.coverage[point.kind]![fault]!++;
   }
@@ -79,7 +79,7 @@ export class Planner<Schedule, Point extends FaultPoint> {
    * for each. Call the result at every point; it returns the fault to inject there, if any.
    */
   follow(count: number): (point: Point) => string | undefined {
-    // Each run allows only some faults, so that it repeats them, as some bugs need.
+    // Each run allows only some faults, so that the same fault recurs, which some bugs need.
     const allowed = new Map<string, boolean>();
     const isAllowed = (fault: string): boolean => {
       if (!allowed.has(fault)) allowed.set(fault, this.#prng.chance(1, 2));

@@ -1,4 +1,7 @@
-/** The faults that the planner places at a server's points. Zab must tolerate each of them. */
+/**
+ * The faults that the search injects at a point (a server's protocol step, disk operation or message). Zab must
+ * tolerate each of them. `draw` generates a fault's records at random.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Survival } from "../world/disk/file-image.ts";
@@ -32,7 +35,7 @@ const SURVIVALS: readonly Survival[] = ["nothing", "nothing", "nothing", "everyt
 export const DISK_ERROR = "disk error";
 
 const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
-  crash: { kind: "crash", weight: 2, draw: (site) => [crash(maybeForGood(site), site.server)] },
+  crash: { kind: "crash", weight: 2, draw: (site) => [crash(maybePermanent(site), site.server)] },
   "power loss": { kind: "crash", weight: 2, draw: (site) => [powerLoss(site, site.server)] },
   "power loss of all servers": {
     kind: "crash",
@@ -44,7 +47,7 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   "crash of a peer": {
     kind: "crash",
     needs: "peers",
-    draw: (site) => [(site.prng.chance(1, 2) ? crash : powerLoss)(maybeForGood(site), otherServer(site))],
+    draw: (site) => [(site.prng.chance(1, 2) ? crash : powerLoss)(maybePermanent(site), otherServer(site))],
   },
   "graceful stop": { kind: "stop", draw: ({ server }) => [{ kind: "stop", host: server }] },
   pause: { kind: "pause", draw: ({ server, lasts }) => [{ kind: "pause", host: server, lasts }] },
@@ -118,7 +121,7 @@ export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, p
 }
 
 /** Sometimes keeps the server down, so that the others must recover without it. */
-function maybeForGood(site: Site): Site {
+function maybePermanent(site: Site): Site {
   return site.prng.chance(1, 6) ? { ...site, lasts: Infinity } : site;
 }
 

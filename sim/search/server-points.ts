@@ -1,4 +1,7 @@
-/** Reports the points that a scenario's servers pass while faults may strike: protocol steps, disk operations and messages. */
+/**
+ * Reports the points at which faults can be injected into servers: protocol steps (`fact`), disk operations (`did`) and
+ * messages (`says`). It stops at `calmAt`, when all faults heal.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { DiskRequest, DiskVerb } from "../world/disk/disk.ts";
 import type { Fault } from "../faults/table.ts";
@@ -30,7 +33,7 @@ export interface ServerPoint extends FaultPoint {
   readonly disk: { readonly verb: DiskVerb; readonly name: string } | undefined;
   /** The trigger for this point, or for the server's point before it. */
   readonly trigger: (before?: "before") => ProtocolPoint;
-  /** Whether a fault of the run struck before it. */
+  /** Whether `fault` was injected before this point. */
   readonly follows: (fault: Fault) => boolean;
 }
 
@@ -70,8 +73,8 @@ export class ServerPoints implements FactListener {
   readonly #faults: FaultNames;
   readonly #packetLog: PacketLog;
   readonly #onPoint: (point: ServerPoint) => void;
-  /** For each fault that has struck, the number of events before it. */
-  readonly #struck = new Map<Fault, number>();
+  /** For each injected fault, the number of events before it. */
+  readonly #injected = new Map<Fault, number>();
   #leader: string | undefined;
   #isOn = true;
 
@@ -86,7 +89,7 @@ export class ServerPoints implements FactListener {
   }
 
   hasStruck(fault: Fault): boolean {
-    return this.#struck.has(fault);
+    return this.#injected.has(fault);
   }
 
   /** Reports no more points. */
@@ -95,14 +98,14 @@ export class ServerPoints implements FactListener {
     this.#packetLog.stop();
   }
 
-  fact(host: string, name: FactName, a: number | bigint, b: number): void {
+  fact(host: string, name: FactName, value: number | bigint, epoch: number): void {
     if (!this.#isOn) return;
     if (name === "recovered") this.#states.set(host, this.#scenario.standalone === true ? "server" : "looking server");
-    else if (name === "synced") this.#states.set(host, `learner after ${SYNCS.get(Number(a))}`);
-    else if (name === "role" && b > 0) this.#states.set(host, ROLES.get(Number(a))!);
-    else if (name === "role" && a === ROLE_CODES.looking) this.#states.set(host, "looking server");
+    else if (name === "synced") this.#states.set(host, `learner after ${SYNCS.get(Number(value))}`);
+    else if (name === "role" && epoch > 0) this.#states.set(host, ROLES.get(Number(value))!);
+    else if (name === "role" && value === ROLE_CODES.looking) this.#states.set(host, "looking server");
     else if (name === "elected") {
-      this.#leader = `server${a}`;
+      this.#leader = `server${value}`;
       this.#states.set(host, host === this.#leader ? "prospective leader" : "connecting learner");
     }
     this.#pass({ host, fact: name }, host, name);
@@ -115,7 +118,7 @@ export class ServerPoints implements FactListener {
   }
 
   struck(fault: Fault, scheduled: Fault = fault): void {
-    if (!this.#struck.has(scheduled)) this.#struck.set(scheduled, this.#events.length);
+    if (!this.#injected.has(scheduled)) this.#injected.set(scheduled, this.#events.length);
   }
 
   ended(host: string): void {
@@ -145,7 +148,7 @@ export class ServerPoints implements FactListener {
       leader: this.#leader,
       disk,
       trigger: (before) => this.#triggerOf(before ? this.#previous(index, server) : index),
-      follows: (fault) => (this.#struck.get(fault) ?? Infinity) <= index,
+      follows: (fault) => (this.#injected.get(fault) ?? Infinity) <= index,
     });
   }
 
@@ -177,7 +180,7 @@ export class ServerPoints implements FactListener {
   }
 }
 
-/** A failed sync of the log may lose data, so it would waive invariants. */
+/** A failed sync of the log may lose data, which would suspend invariants, so it is never injected. */
 function mayFail({ verb, name }: NonNullable<ServerPoint["disk"]>): boolean {
   return verb !== "sync" || (name !== "" && name !== "/log.");
 }

@@ -1,6 +1,7 @@
 /**
- * Candidates that remove much of a large scenario at once. Any removal changes the later latencies, so a race survives the
- * removal of half the requests about as often as that of one. Each round offers the large removals again, with another seed.
+ * Shrinking candidates that remove much of a large failing scenario at once. Any removal changes the later latencies,
+ * so a race survives the removal of half the requests about as often as that of one. Each round offers the large
+ * removals again, with another seed. All faults heal at `calmAt`. `struck` has each fault's injection time.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";

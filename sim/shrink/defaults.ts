@@ -14,7 +14,7 @@ export const DEFAULT_ENVIRONMENT: Pick<Scenario, (typeof ENVIRONMENT)[number]> =
   oneVolume: DEFAULT_SCENARIO.oneVolume,
 };
 
-/** The optional phases are much of the cost of a run that passes. */
+/** Drops the optional checks after the faults heal, which are much of the cost of a run that passes. */
 export function* withoutClosingPhases({ scenario }: Failure): Iterable<Scenario> {
   const { trouble: _trouble, probes: _probes, ...rest } = scenario;
   if (scenario.phases !== undefined) yield { ...rest, phases: [] };

@@ -1,4 +1,4 @@
-/** Shrinks a scenario by removing faults, steps and hosts, with delta debugging. */
+/** Shrinks a scenario by removing faults, steps and hosts, with delta debugging. "Struck" means injected. */
 import type { ScheduledFault } from "../faults/table.ts";
 import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
 import { isWrite } from "../workload/history.ts";
@@ -17,7 +17,7 @@ export function dropFaults(search: Search, extraSeeds: number): void {
   drop(faults, (kept) => search.try({ ...search.best.scenario, faults: kept }, extraSeeds));
 }
 
-interface Taken {
+interface ClientStep {
   readonly client: number;
   readonly step: Step;
 }
@@ -26,42 +26,48 @@ export function dropSteps(search: Search, extraSeeds: number): void {
   const steps = search.best.scenario.clients.flatMap(({ steps: all }, client) => all.map((step) => ({ client, step })));
   steps.sort((a, b) => a.step.at - b.step.at);
   const before = { steps, faults: search.best.scenario.faults };
-  let kept: readonly Taken[] = steps;
+  let kept: readonly ClientStep[] = steps;
   drop(steps, (fewer) => {
     const { scenario } = search.best;
     const smaller = { ...scenario, clients: withSteps(scenario.clients, fewer) };
     const found =
-      search.try(smaller, extraSeeds) || (before.faults.some(counts) && tryEarlier(search, smaller, kept, fewer));
+      search.try(smaller, extraSeeds) ||
+      (before.faults.some(hasCountingTrigger) && tryEarlier(search, smaller, kept, fewer));
     if (found) kept = fewer;
     return found;
   });
 }
 
 /** A trigger at the nth txn never fires after writes were removed, so its `nth` is lowered by their number. */
-function tryEarlier(search: Search, smaller: Scenario, kept: readonly Taken[], fewer: readonly Taken[]): boolean {
-  const writes = (taken: readonly Taken[]): number => taken.filter(({ step }) => writesTxn(step)).length;
+function tryEarlier(
+  search: Search,
+  smaller: Scenario,
+  kept: readonly ClientStep[],
+  fewer: readonly ClientStep[],
+): boolean {
+  const writes = (taken: readonly ClientStep[]): number => taken.filter(({ step }) => writesTxn(step)).length;
   const less = writes(kept) - writes(fewer);
   if (less === 0) return false;
   const faults = smaller.faults.map((fault): ScheduledFault => {
-    if (!counts(fault) || !("nth" in fault.when)) return fault;
+    if (!hasCountingTrigger(fault) || !("nth" in fault.when)) return fault;
     return { ...fault, when: { ...fault.when, nth: Math.max(1, fault.when.nth - less) } };
   });
   return search.try({ ...smaller, faults });
 }
 
-function counts({ when }: ScheduledFault): boolean {
+function hasCountingTrigger({ when }: ScheduledFault): boolean {
   return "nth" in when && when.nth > 1;
 }
 export function writesTxn(step: Step): boolean {
   return isRequest(step) && isWrite(step);
 }
 
-/** Of all clients, in order of time. */
+/** The steps of all clients, in order of time. */
 export function stepsOf({ clients }: Scenario): Step[] {
   return clients.flatMap(({ steps }) => steps).sort((a, b) => a.at - b.at);
 }
 
-function withSteps(clients: readonly ClientPlan[], taken: readonly Taken[]): ClientPlan[] {
+function withSteps(clients: readonly ClientPlan[], taken: readonly ClientStep[]): ClientPlan[] {
   return clients.map((client, i) => ({
     ...client,
     steps: taken.filter((one) => one.client === i).map(({ step }) => step),

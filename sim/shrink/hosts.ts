@@ -6,14 +6,14 @@ import type { Step } from "../workload/steps.ts";
 
 const HOST = /^(server|client)(\d+)$/;
 
-/** `id` from 1. */
+/** Removes the server with this id, which counts from 1. */
 export function withoutServer(scenario: Scenario, id: number): Scenario {
   const { voters, observers, clocks } = scenario;
   const fewer = id <= voters ? { voters: voters - 1 } : { observers: observers - 1 };
   return rename({ ...scenario, ...fewer, clocks: clocks.filter((_, i) => i !== id - 1) }, "server", id);
 }
 
-/** `number` from 1. */
+/** Removes the client with this number, which counts from 1. */
 export function withoutClient(scenario: Scenario, number: number): Scenario {
   const clients = scenario.clients.filter((_, i) => i !== number - 1);
   return rename({ ...scenario, clients }, "client", number);

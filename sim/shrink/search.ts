@@ -1,7 +1,7 @@
 /**
  * Holds the smallest failing scenario so far, and tries smaller candidates. A candidate is accepted if it violates the
  * same invariant. Any change shifts all later latencies, so a candidate that passes may be retried with other seeds.
- * Trials take shortcuts, so a failure is confirmed by a full run of the saved file.
+ * Trials take shortcuts, so a failure is confirmed by a full run of the saved file. All faults heal at `calmAt`.
  */
 import type { Millis } from "../../core/actor.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -36,7 +36,7 @@ export interface Failure {
   readonly violation: Violation;
   /** The measures that shrinking minimizes. */
   readonly size: Size;
-  /** When each fault struck. Faults that never did are absent. */
+  /** When each fault was injected. Faults that never were are absent. */
   readonly struck: ReadonlyMap<Fault, Micros>;
   /** When the violation was detected. */
   readonly lasted: Millis;
@@ -55,16 +55,16 @@ export interface SearchOptions {
 const COMMON: ReadonlySet<string> = new Set<Fault["kind"]>(["crash", "partition"]);
 /** The number of seeds that measure how reliably the result fails. */
 export const SEEDS = 20;
-/** Candidates are compared on `COMPARED` seeds. One that fails with `STEADY` of them is reliable enough. */
+/** Candidates are compared on `COMPARED` seeds. One that fails with `RELIABLE` of them is reliable enough. */
 const COMPARED = 10;
-const STEADY = 7;
+const RELIABLE = 7;
 /** A scenario with at most this many steps and faults is cheap to try with several seeds. */
 const SMALL = 6;
 
 /** Virtual time that a trial gets beyond what the best failure suggests. */
 const GRACE: Millis = 1000;
 
-/** Ways to make a trial cheaper than a full run. */
+/** Ways to make a trial cheaper than a full run. `brief` skips the checks after the faults heal. */
 interface Shortcuts {
   readonly brief?: boolean;
   /** A run that has not failed by then is abandoned. */
@@ -86,8 +86,8 @@ export class Search {
   /** The candidates that were tried, with their seeds. */
   readonly #tried: Set<string> = new Set();
   #best: Failure;
-  /** With how many of {@link COMPARED} seeds the best one fails, {@link STEADY} at most; undefined while it is large. */
-  #steadiness: number | undefined;
+  /** With how many of {@link COMPARED} seeds the best one fails, {@link RELIABLE} at most; undefined while it is large. */
+  #reliability: number | undefined;
   #runs = 0;
 
   /** Undefined when the scenario does not fail. */
@@ -162,7 +162,7 @@ export class Search {
       const seeded = seed === 0 ? candidate : { ...candidate, seed };
       const failure = this.#trial(seeded, size) ? this.#confirm(seeded) : undefined;
       if (failure === undefined) continue;
-      if (!this.#isSteady(failure)) return false;
+      if (!this.#isReliable(failure)) return false;
       this.#best = failure;
       this.#options.onFound(failure, this.#runs);
       return true;
@@ -174,12 +174,12 @@ export class Search {
    * Whether a small candidate fails with as many seeds as the best one. The smallest schedules often depend on exact
    * latencies, and such a scenario would stop failing after any change of the code.
    */
-  #isSteady(failure: Failure): boolean {
+  #isReliable(failure: Failure): boolean {
     if (failure.size.steps + failure.size.faults > SMALL) return true;
-    this.#steadiness ??= this.failingSeeds(this.#best, COMPARED, STEADY);
-    const steadiness = this.failingSeeds(failure, COMPARED, STEADY, this.#steadiness);
-    if (steadiness < this.#steadiness) return false;
-    this.#steadiness = steadiness;
+    this.#reliability ??= this.failingSeeds(this.#best, COMPARED, RELIABLE);
+    const reliability = this.failingSeeds(failure, COMPARED, RELIABLE, this.#reliability);
+    if (reliability < this.#reliability) return false;
+    this.#reliability = reliability;
     return true;
   }
 
@@ -235,10 +235,10 @@ function fail(
   const violation = violationOf(scenario, {
     ...(mutants !== undefined && { mutants }),
     ...(brief && { brief }),
-    attach(its) {
-      world = its;
+    attach(simulator) {
+      world = simulator;
       if (until === undefined) return;
-      its.at(until, () => {
+      simulator.at(until, () => {
         throw new Abandoned();
       });
     },

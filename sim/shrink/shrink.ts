@@ -37,7 +37,7 @@ const RUNS = 10_000;
 const IDLE_ROUNDS = 20;
 /** Up to this many requests are tried one by one in every round. */
 const FEW_STEPS = 30;
-/** The number of random small scenarios per round; see `sketches`. */
+/** The number of tiny random scenarios (sketches) that each round builds from the failing one's steps and faults. */
 const SKETCHES = 10;
 /** Other seeds for a candidate that removes something, and for one that only simplifies. */
 const SEEDS_TO_REMOVE = 8;
@@ -54,10 +54,10 @@ export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk 
   const search = Search.from(scenario, { ...rest, runs, goOn, onFound });
   if (search === undefined) return undefined;
   removeLargeParts(search);
-  settle(search, () => reduce(search, 0));
-  settle(search, () => {
-    settle(search, () => reduce(search, SEEDS_TO_REMOVE));
-    settle(search, () => simplify(search, SEEDS_TO_SIMPLIFY));
+  repeatWhileShrinking(search, () => reduce(search, 0));
+  repeatWhileShrinking(search, () => {
+    repeatWhileShrinking(search, () => reduce(search, SEEDS_TO_REMOVE));
+    repeatWhileShrinking(search, () => simplify(search, SEEDS_TO_SIMPLIFY));
     search.descend((failure) => varied(failure, VARIATIONS));
   });
   search.rewrite(inOrder(search.best));
@@ -66,14 +66,14 @@ export function shrink(scenario: Scenario, options: ShrinkOptions = {}): Shrunk 
 }
 
 /** Removes what cannot have caused the violation: it came later, or never happened. */
-function cut(search: Search): void {
+function dropIrrelevant(search: Search): void {
   search.pass(untilFailure);
   search.pass(onlyStruck);
   search.pass(withoutClosingPhases);
 }
 
 function removeLargeParts(search: Search): void {
-  cut(search);
+  dropIrrelevant(search);
   for (let round = 0, idle = 0; idle < IDLE_ROUNDS && isLarge(search.best.size) && !search.over; round++) {
     const before = search.best;
     search.pass((failure) => (isLarge(failure.size) ? largeRemovals(failure, round) : []));
@@ -85,18 +85,18 @@ function removeLargeParts(search: Search): void {
       search.pass(defaultEnvironment);
     }
     idle = before === search.best ? idle + 1 : 0;
-    cut(search);
+    dropIrrelevant(search);
   }
 }
 
-/** Sorts the faults by the time at which they struck. */
+/** Sorts the faults by the time at which they were injected (`struck`). */
 function inOrder({ scenario, struck }: Failure): Scenario {
   const at = ({ fault }: ScheduledFault): number => struck.get(fault) ?? Infinity;
   return { ...scenario, faults: scenario.faults.toSorted((a, b) => at(a) - at(b)) };
 }
 
 /** Repeats `pass` until it finds nothing smaller. */
-function settle(search: Search, pass: () => void): void {
+function repeatWhileShrinking(search: Search, pass: () => void): void {
   for (let before: Failure | undefined; before !== search.best && !search.over;) {
     before = search.best;
     pass();
@@ -105,7 +105,7 @@ function settle(search: Search, pass: () => void): void {
 
 /** Removes faults, steps and hosts. */
 function reduce(search: Search, extraSeeds: number): void {
-  cut(search);
+  dropIrrelevant(search);
   dropFaults(search, extraSeeds);
   dropSteps(search, extraSeeds);
   search.descend(fewerHosts, extraSeeds);

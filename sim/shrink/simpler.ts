@@ -1,4 +1,4 @@
-/** Shrinking candidates with simpler faults, triggers, requests and paths. */
+/** Shrinking candidates with simpler faults, triggers, requests and paths. `struck`: each fault's injection time. */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { Fault, ScheduledFault } from "../faults/table.ts";

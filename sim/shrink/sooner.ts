@@ -1,4 +1,4 @@
-/** Shrinking candidates with earlier and rounder times, and shorter gaps between them. */
+/** Shrinking candidates with earlier and rounder times, and shorter gaps. All faults heal at `calmAt`. */
 import type { Millis } from "../../core/actor.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../scenario/scenario.ts";

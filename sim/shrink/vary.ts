@@ -16,9 +16,17 @@ import { DEFAULT_ENVIRONMENT } from "./defaults.ts";
 import type { Failure } from "./search.ts";
 import { isolate } from "../faults/records.ts";
 
-/** The points at which a fault can interrupt a write. */
-const POINTS: readonly FactName[] = ["proposed", "logged", "durable", "acknowledged", "committed", "synced", "adopted"];
-/** The most steps, and the most faults, in a sketch. */
+/** The protocol events, as servers report them, at which a fault can interrupt a write. */
+const WRITE_EVENTS: readonly FactName[] = [
+  "proposed",
+  "logged",
+  "durable",
+  "acknowledged",
+  "committed",
+  "synced",
+  "adopted",
+];
+/** The most steps, and the most faults, in a scenario from `sketches`. */
 const SKETCHED = 4;
 
 /** Removes one step or fault and varies the rest, `times` times for each. */
@@ -49,7 +57,7 @@ export function* sketches({ scenario, violation }: Failure, times: number, round
   for (let attempt = round * times + 1; attempt <= (round + 1) * times; attempt++) {
     const prng = new Prng(attempt).fork("sketch");
     let at: Millis = 200;
-    const chosen = nodes.length > 0 && prng.chance(1, 2) ? about(prng, pick(prng, nodes), all) : some(prng, all);
+    const chosen = nodes.length > 0 && prng.chance(1, 2) ? stepsOnNode(prng, pick(prng, nodes), all) : some(prng, all);
     const steps = chosen.map((step): Step => ({ ...step, at: (at += 20 + prng.below(300)) }));
     const [client] = scenario.clients;
     const sketch = {
@@ -65,7 +73,7 @@ export function* sketches({ scenario, violation }: Failure, times: number, round
 }
 
 /** Some of the steps on one node, which is renamed to /a and created first. */
-function about(prng: Prng, path: string, all: readonly Step[]): Step[] {
+function stepsOnNode(prng: Prng, path: string, all: readonly Step[]): Step[] {
   const steps = all.flatMap((step) => ("path" in step && step.path === path ? [{ ...step, path: "/a" }] : []));
   return [{ at: 0, op: "create", path: "/a" }, ...some(prng, steps)];
 }
@@ -118,7 +126,7 @@ function varyFault(
   const fault = prng.chance(1, 3) ? drawCommonFault(prng, servers) : redraw(prng, scheduled.fault, scenario);
   if (prng.chance(1, 3)) return { ...scheduled, fault };
   const at = Math.max(0, pick(prng, instants) + prng.below(200) - 50);
-  const point = { host: pick(prng, servers), fact: pick(prng, POINTS), nth: 1 + prng.below(4) };
+  const point = { host: pick(prng, servers), fact: pick(prng, WRITE_EVENTS), nth: 1 + prng.below(4) };
   return { when: prng.chance(1, 3) ? point : { at }, fault };
 }
 

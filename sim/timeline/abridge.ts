@@ -1,4 +1,7 @@
-/** Shortens a timeline: repetitions are collapsed, and a long one keeps its milestones and its end. */
+/**
+ * Shortens a run's timeline: collapses repetitions, and keeps the end and the weightiest lines. `key` lines always
+ * stay, then `turn` lines (milestones such as faults and new leaders), then `minor` ones.
+ */
 import type { Micros } from "../base/time.ts";
 import type { Line } from "./interval.ts";
 import type { ServerStates } from "./server-states.ts";
@@ -12,7 +15,7 @@ const PERIOD_MAX = 3;
 /** Fewer repetitions are not collapsed. */
 const TIMES_MIN = 3;
 
-export function abridge(lines: readonly Line[], standingsAt: (at: Micros) => ServerStates): Line[] {
+export function abridge(lines: readonly Line[], statesAt: (at: Micros) => ServerStates): Line[] {
   const all = withoutRepetitions(lines);
   if (all.length <= LINES_MAX) return all;
   const kept = new Set(all.filter((line, i) => line.weight === "key" || i >= all.length - LAST_LINES));
@@ -20,19 +23,19 @@ export function abridge(lines: readonly Line[], standingsAt: (at: Micros) => Ser
     for (const line of all.toReversed()) if (line.weight === weight && kept.size < LINES_MAX) kept.add(line);
   }
   const short: Line[] = [];
-  let left: Line[] = [];
+  let omitted: Line[] = [];
   for (const line of all) {
     if (!kept.has(line)) {
-      left.push(line);
+      omitted.push(line);
       continue;
     }
-    const milestones = left.filter(({ weight }) => weight === "turn").length;
+    const milestones = omitted.filter(({ weight }) => weight === "turn").length;
     // In place of the omitted milestones, the servers' states after them are shown.
     if (milestones > 0) {
-      const { at } = left.at(-1)!;
-      short.push({ at, text: `(${plural(milestones, "event")} omitted) ${standingsAt(at).format()}`, weight: "turn" });
+      const { at } = omitted.at(-1)!;
+      short.push({ at, text: `(${plural(milestones, "event")} omitted) ${statesAt(at).format()}`, weight: "turn" });
     }
-    left = [];
+    omitted = [];
     short.push(line);
   }
   return short;

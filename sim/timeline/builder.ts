@@ -1,6 +1,7 @@
 /**
- * Turns events into timeline lines. Faults, exits, restarts and new leaders are milestones: each gets a line and
- * ends the current interval.
+ * Turns a run's events into timeline lines. Faults, exits, restarts and new leaders are milestones (weight "turn"):
+ * each gets a line and ends the current interval. Facts are the protocol events that servers report; `a` and `b` are
+ * their arguments.
  */
 import { formatZxid, OPERATOR } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
@@ -40,7 +41,7 @@ interface Server {
   leader: string;
 }
 
-/** A new epoch's leader and initial followers. */
+/** A new epoch's leader, its last zxid (`tip`) and its initial followers. */
 interface NewEpoch {
   readonly at: Micros;
   readonly leader: string;
@@ -54,24 +55,24 @@ interface NewEpoch {
 export class TimelineBuilder {
   readonly #operations: Operations;
   readonly #listing: Listing;
-  readonly #calmAt: Micros;
+  readonly #healAt: Micros;
   readonly #servers: Map<string, Server> = new Map();
   readonly #sessions: Set<bigint> = new Set();
   readonly #lines: Line[] = [];
   /** Hosts whose exit was already printed as a fault. */
   readonly #killed: Set<string> = new Set();
   readonly #configurations: Set<number> = new Set();
-  readonly #toldMax: number;
+  readonly #listedMax: number;
   #interval: Interval;
   #newEpoch: NewEpoch | undefined;
 
-  /** All faults heal at `calmAt`. */
-  constructor(operations: Operations, listing: Listing, calmAt: Micros, toldMax: number) {
-    this.#toldMax = toldMax;
-    this.#interval = new Interval(toldMax);
+  /** All faults heal at `calmAt`. An interval with more than `listedMax` requests only counts them. */
+  constructor(operations: Operations, listing: Listing, calmAt: Micros, listedMax: number) {
+    this.#listedMax = listedMax;
+    this.#interval = new Interval(listedMax);
     this.#operations = operations;
     this.#listing = listing;
-    this.#calmAt = calmAt;
+    this.#healAt = calmAt;
   }
 
   format(events: readonly RunEvent[]): Line[] {
@@ -116,7 +117,7 @@ export class TimelineBuilder {
 
   #onFault(at: Micros, fault: Fault, weight: Weight): void {
     if (fault.kind === "crash") this.#killed.add(fault.host);
-    if (at < this.#calmAt) return this.#milestone(at, kindOf(fault).format(fault), weight);
+    if (at < this.#healAt) return this.#milestone(at, kindOf(fault).format(fault), weight);
     if (fault.kind === "heal") return this.#milestone(at, "all faults healed; checking recovery");
     if (fault.kind === "crash" && fault.down === Infinity) {
       return this.#milestone(at, `${fault.host} is killed; its session must expire`, weight);
@@ -226,7 +227,7 @@ export class TimelineBuilder {
   #close(): void {
     this.#addNewEpoch();
     this.#lines.push(...this.#interval.lines(this.#listing));
-    this.#interval = new Interval(this.#toldMax);
+    this.#interval = new Interval(this.#listedMax);
   }
 
   #addNewEpoch(): void {

@@ -1,4 +1,8 @@
-/** Records the events of a run in order of time, for timelines and run pages. */
+/**
+ * Records the events of a run in order of time, for timelines and run pages. Facts are the protocol events that servers
+ * report; `a` and `b` are their arguments. `asked`, `answered` and `told` are a request, its reply and a watch event.
+ * `visits` are read-only connections, and `struck` receives each injected fault.
+ */
 import { REPAIR_FINISHED, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_SET_ASIDE } from "../../core/storage/set-aside.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
@@ -39,27 +43,27 @@ export interface ReusedZxid {
   readonly since: Micros;
 }
 
-/** Every server reports these for every txn; a timeline shows the commit instead. */
+/** Every server reports these for every txn, so they are left out. A timeline shows the commit instead. */
 const LEFT_OUT: ReadonlySet<FactName> = new Set<FactName>(["applied", "sessionOpened", "sessionClosed"]);
 
 export class EventLog implements FactListener {
   readonly #servers: RunEvent[] = [];
   #world: Pick<Simulator, "now"> | undefined;
   #history: ClientEvents | undefined;
-  #truth: Disks | undefined;
+  #disks: Disks | undefined;
 
   /** Pass it to the run as its `attach` option, with this log among the listeners. */
   readonly attach = (world: Pick<Simulator, "now">, history: ClientEvents, truth: Disks): void => {
     this.#world = world;
     this.#history = history;
-    this.#truth = truth;
+    this.#disks = truth;
   };
 
   get history(): ClientEvents {
     return this.#history!;
   }
   get truth(): Disks {
-    return this.#truth!;
+    return this.#disks!;
   }
 
   /** The events of servers, faults and clients, in order of time. */

@@ -1,4 +1,4 @@
-/** Values in a scenario that the run changes or ignores. Earlier releases accepted them, so they are notes, not errors. */
+/** Describes the values in a scenario that the run changes or ignores. They were always accepted, so are no errors. */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import { FAST_ENSEMBLE } from "../ensemble/ensemble.ts";
 import type { Scenario } from "../scenario/scenario.ts";
@@ -8,7 +8,7 @@ import { list } from "../base/text.ts";
 /** A server keeps at least the default number. */
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
 
-/** One sentence each. */
+/** Returns one sentence for each such value. */
 export function formatIneffective(scenario: Scenario): string[] {
   return [...changedTimeouts(scenario), ...ignoredSettings(scenario), ...ignoredTtls(scenario)];
 }

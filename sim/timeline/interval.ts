@@ -13,7 +13,7 @@ import { answerOf } from "./operations.ts";
 import { errorOf } from "../workload/history.ts";
 import { byName, list, plural } from "../base/text.ts";
 
-/** What an abridged timeline keeps: `key` always, `milestone` (a milestone) if there is room, `minor` last. */
+/** What a shortened timeline keeps: `key` always, `turn` (a milestone) if there is room, `minor` last. */
 export type Weight = "key" | "turn" | "minor";
 export interface Line {
   readonly at: Micros;
@@ -50,14 +50,13 @@ export class Interval {
   readonly #lines: Line[] = [];
   readonly #events: Line[] = [];
   readonly #arrivals: Arrivals = new Arrivals();
-  readonly #toldMax: number;
+  readonly #listedMax: number;
 
-  /** Above `toldMax` requests, they are counted instead of listed. */
-  constructor(toldMax: number) {
-    this.#toldMax = toldMax;
+  /** Above `listedMax` requests, they are counted instead of listed. */
+  constructor(listedMax: number) {
+    this.#listedMax = listedMax;
   }
 
-  /** Adds a line. */
   add(at: Micros, text: string, weight: Weight = "turn"): void {
     this.#lines.push({ at, text, weight });
   }
@@ -80,15 +79,15 @@ export class Interval {
     this.#events.push({ at, text, weight: "minor" });
   }
 
-  /** In order of time. */
+  /** The interval's lines, in order of time. */
   lines({ isKey, isStep }: Listing): Line[] {
     const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
     const others = parts.filter(({ operation }) => !isKey(operation));
-    const shown = this.#toldMax === Infinity ? others.map((part) => lineOf(part)) : collapsedLines(others);
-    const isShort = keys.length + shown.length + this.#events.length <= this.#toldMax;
+    const shown = this.#listedMax === Infinity ? others.map((part) => lineOf(part)) : collapsedLines(others);
+    const isShort = keys.length + shown.length + this.#events.length <= this.#listedMax;
     const steps = others.filter(({ operation }) => isStep(operation));
-    const listed = steps.length <= this.#toldMax && steps.length < others.length ? steps : [];
+    const listed = steps.length <= this.#listedMax && steps.length < others.length ? steps : [];
     const counted = others.filter((part) => !listed.includes(part));
     const lines = [
       ...this.#lines,

@@ -55,9 +55,9 @@ export class Operations {
       if (entry === undefined) return undefined;
       const { clientId, cxid, type } = entry.header;
       // A server's own txns have cxid 0, but some clients start their xids at 0 too.
-      const isService = cxid === 0 && (type === OpCode.createSession || type === OpCode.closeSession);
-      const call = isService ? undefined : callOf(zxid, calls.get(`${clientId} ${cxid}`) ?? [], this.#byCall);
-      const what = call === undefined ? this.#service(entry) : clauseOf(call);
+      const isServerTxn = cxid === 0 && (type === OpCode.createSession || type === OpCode.closeSession);
+      const call = isServerTxn ? undefined : callOf(zxid, calls.get(`${clientId} ${cxid}`) ?? [], this.#byCall);
+      const what = call === undefined ? this.#formatServerTxn(entry) : clauseOf(call);
       const begins = type === OpCode.createSession;
       const expires = call === undefined && type === OpCode.closeSession;
       const ends = expires ? (this.#owners.get(clientId) ?? "") : "";
@@ -115,7 +115,7 @@ export class Operations {
     return undefined;
   }
 
-  #service({ header, txn }: TxnEntry): string {
+  #formatServerTxn({ header, txn }: TxnEntry): string {
     const session = this.session(header.clientId);
     if (header.type === OpCode.createSession) return `${session} opens`;
     if (header.type === OpCode.closeSession) return `${session} ${header.cxid === 0 ? "expires" : "closes"}`;

@@ -1,4 +1,8 @@
-/** The verdict of a run without a violation. It lists what was waived or left unchecked. */
+/**
+ * The verdict of a run without a violation. It lists what was waived or left unchecked. A waiver suspends the
+ * invariants that a fault beyond Zab's fault model, such as a lost disk, may break. `excused` holds the violations that
+ * it covered.
+ */
 import type { Waivers } from "../faults/waivers.ts";
 import { mustHold, PER_SERVER } from "../checkers/waivers/must-hold.ts";
 import { INVARIANTS, labelOf } from "../checkers/invariants.ts";
@@ -7,19 +11,19 @@ import { list, sentence } from "../base/text.ts";
 const LISTED_MAX = 3;
 
 /** `end`: the size of the run. `stalled`: it ended early, because too many servers were damaged. */
-export function formatPassed(end: string, budget: Waivers, stalled: boolean): string[] {
+export function formatPassed(end: string, waivers: Waivers, stalled: boolean): string[] {
   const ids = INVARIANTS.map(({ id }) => id);
-  const waived = ids.filter((id) => !mustHold(budget, id));
+  const waived = ids.filter((id) => !mustHold(waivers, id));
   if (waived.length === 0 && !stalled) return [`All invariants held: ${end}.`];
-  const lost = [...new Set(budget.givesUp.flatMap(({ excused = [] }) => excused))];
+  const waivedViolations = [...new Set(waivers.givesUp.flatMap(({ excused = [] }) => excused))];
   // Violations of the whole ensemble come before those of one server's disk.
-  lost.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
-  const more = lost.slice(LISTED_MAX).map(({ invariant }) => labelOf(invariant));
+  waivedViolations.sort((a, b) => Number(PER_SERVER.has(a.invariant)) - Number(PER_SERVER.has(b.invariant)));
+  const more = waivedViolations.slice(LISTED_MAX).map(({ invariant }) => labelOf(invariant));
   const checked = ids.filter((id) => !waived.includes(id));
   const unchecked = checked.length < waived.length ? `every invariant except ${list(checked)}` : list(waived);
   return [
     `Passed only with waivers: ${end}.`,
-    ...lost
+    ...waivedViolations
       .slice(0, LISTED_MAX)
       .map(({ invariant, what }) => `${labelOf(invariant)} was violated and waived: ${sentence(what)}`),
     ...(more.length > 0 ? [`Also violated and waived: ${list(more)}.`] : []),

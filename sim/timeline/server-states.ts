@@ -1,4 +1,7 @@
-/** Each server's role, epoch and last zxids at a point of a run, computed from the facts that it reported. */
+/**
+ * Each server's role, epoch and last zxids during a run, computed from the protocol events (facts) that it reported. A
+ * fact's arguments `a` and `b` are (role, epoch) for "role", (mode, zxid) for "synced", and otherwise `a` is a zxid.
+ */
 import { formatZxid } from "../base/names.ts";
 import { ROLE_CODES } from "../world/host/facts.ts";
 import type { RunEvent } from "./event-log.ts";

@@ -48,13 +48,13 @@ export interface Timeline {
 
 const WIDTH = 110;
 const REASONS_MAX = 3;
-const TOLD_MAX = 5;
+const LISTED_MAX = 5;
 
 export interface Ending {
   readonly violation: Violation | undefined;
   /** The size of the run, printed when all invariants held. */
   readonly end: string;
-  /** Faults that did not strike. */
+  /** Faults that were never injected. */
   readonly missed?: readonly ScheduledFault[];
   readonly conformance?: readonly ProbeStart[];
   /** The run ended early without a violation, because too many servers were damaged. */
@@ -70,7 +70,7 @@ export function buildTimeline(
   { violation, end, missed = [], conformance = [], stalled = false, struck = scenario.faults.length }: Ending,
   options: Pick<TimelineOptions, "full" | "toldMax" | "mutants" | "budget" | "weightOf">,
 ): Omit<Timeline, "report"> {
-  const { full = false, toldMax = full ? Infinity : TOLD_MAX, mutants, budget = waiversFor(scenario) } = options;
+  const { full = false, toldMax = full ? Infinity : LISTED_MAX, mutants, budget = waiversFor(scenario) } = options;
   const isFinalCheck =
     full || violation !== undefined ? undefined : finalChecksOf(scenario, conformance[0]?.at ?? Infinity);
   const events = log.events().filter((event) => isFinalCheck?.(event) !== true);
@@ -130,7 +130,9 @@ function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 
-/** Matches the events of the pause checks that follow healing, and of conformance probes. They are omitted when they pass. */
+/**
+ * Matches the events of the simulator's own checks after the faults heal (`calmAt`), which are omitted if they pass.
+ */
 function finalChecksOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
   let began = false;
   let over = false;
@@ -154,7 +156,7 @@ function untilViolatingReply(events: readonly RunEvent[], { invariant, at }: Vio
   return events.filter((event) => event.at < end);
 }
 
-/** The faults of a schedule that never struck. */
+/** The faults of a schedule that were never injected. */
 export function missedOf(faults: readonly ScheduledFault[], log: EventLog): ScheduledFault[] {
   const struck = new Set(log.events().map((event) => (event.kind === "fault" ? event.scheduled : undefined)));
   return faults.filter(({ fault }) => !struck.has(fault));

@@ -1,4 +1,7 @@
-/** The end of a timeline: the violation, and the history of each transaction that it names. */
+/**
+ * Formats the end of a timeline: the violation, and the history of each transaction that it names. A "fact" is a
+ * protocol event that a server reported, here with its zxid in `a`. `truth` knows what each disk holds.
+ */
 import { formatZxid } from "../base/names.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
@@ -39,7 +42,7 @@ export class Subjects {
     if (this.operations.includes(operation)) return true;
     if (operation.ends !== "") {
       if (!this.#clients.has(operation.ends)) return false;
-      // A crash loop has one for every start.
+      // A client in a crash loop has an expiry for every start, so the number is limited.
       const expiries = this.#expiries.get(operation.ends) ?? new Set();
       if (expiries.size < EXPIRIES_MAX) this.#expiries.set(operation.ends, expiries.add(operation));
       return expiries.has(operation);

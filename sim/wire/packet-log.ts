@@ -1,7 +1,7 @@
 /**
- * A read-only network tap that decodes each connection by its port's protocol, one line per packet, such as `server3
- * -> server1  PROPOSAL 2:1 create /a`. Malformed bytes end the decoding of their direction. Stored scenarios match
- * the beginnings of these lines (`says`), so only append to them.
+ * A read-only network tap that decodes each connection by its port's protocol, one line per packet, such as `server3 ->
+ * server1  PROPOSAL 2:1 create /a`. Malformed bytes end the decoding of their direction. Fault triggers in stored
+ * scenarios match the beginnings of these lines, so only append to them.
  */
 import { FrameBuffer } from "../../core/jute/frames.ts";
 import { codeName } from "../../core/protocol/codes.ts";

@@ -19,7 +19,7 @@ export interface Tappable {
   standing(): Iterable<TappedEnd>;
 }
 
-/** The server's host name, if `address` is its `port`. */
+/** The server's host name if `address` is a server's port of this kind; otherwise undefined. */
 export function serverAt(address: string, port: keyof typeof PORTS): string | undefined {
   const suffix = `:${PORTS[port]}`;
   return address.endsWith(suffix) ? address.slice(0, -suffix.length) : undefined;

@@ -1,4 +1,4 @@
-/** Runs any actors on simulated hosts, in virtual time. Faults are a layer above: see `Simulator`. */
+/** Runs actors (processes as state machines) on simulated hosts, in virtual time. `Simulator` adds faults. */
 import type { Actor, Address, Millis } from "../../core/actor.ts";
 import { Agenda } from "./kernel/agenda.ts";
 import { Clock, STEADY_CLOCK } from "./host/clock.ts";
@@ -26,7 +26,7 @@ export interface WorldOptions {
   readonly seed: number;
   /** Default: {@link FAST_NETWORK}. */
   readonly network?: NetworkProfile;
-  /** Another number gives other network latencies, and leaves everything else that the seed decides. */
+  /** A variant of the seed that changes only the network's latencies, and nothing else that the seed decides. */
   readonly latencies?: number | undefined;
   /** Called when an actor ends, for any reason. It may restart it with {@link SimHost.startLater}. */
   readonly onExit?: (host: SimHost, exit: Exit) => void;
@@ -36,7 +36,7 @@ export interface WorldOptions {
 export interface HostOptions {
   /** Unique within the simulator. */
   readonly name: string;
-  /** Creates the actor at each start. `run` counts from 1. `alias` is a wrong server id from a `twin` fault. */
+  /** Creates the actor at each start. `run` counts from 1. `alias` is a wrong myid that a fault imposes. */
   readonly boot: (seed: number, run: number, alias?: number) => Actor;
   /** The addresses that it accepts connections on. */
   readonly listens?: readonly Listening[];
@@ -44,7 +44,7 @@ export interface HostOptions {
   readonly clock?: ClockProfile;
   /** Default: {@link FAST_DISK}. */
   readonly disk?: DiskProfile;
-  /** dataLogDir is not set: `log/…` and `data/…` are the same place. */
+  /** Logs and snapshots share one directory (`log/…` is `data/…`), as when dataLogDir is not set. */
   readonly oneVolume?: boolean;
   /** The delay before a call or an overdue deadline runs, in microseconds. Default: 1 to 40. */
   readonly turn?: Range;

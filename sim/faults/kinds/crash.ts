@@ -9,8 +9,8 @@ import { restart } from "../fault-kind.ts";
 import { count, exactly, lasting, oneOf, text, whole } from "../../base/schema.ts";
 
 /**
- * The process is killed. With `power`, the machine loses power too, and unsynced writes survive as it says. It restarts
- * after `down`. With `again`, it crashes once more after that many events, usually during recovery.
+ * The process is killed, and restarts after `down`. With `power`, the machine loses power too, and the value says which
+ * unsynced writes survive. With `again`, it crashes once more after that many events, usually during recovery.
  */
 export interface Crash {
   readonly kind: "crash";
@@ -77,7 +77,15 @@ const LABELS: Readonly<Record<Survival, string>> = {
 export function drawCrash(prng: Prng, host: string): Crash {
   const down = 1 + prng.below(prng.chance(1, 3) ? 3000 : 200);
   const killed: Crash = { kind: "crash", host, seed: prng.next(), down };
-  const once = prng.chance(1, 3) ? killed : { ...killed, power: pick(prng, DRAWN) };
+  const once = prng.chance(1, 3) ? killed : { ...killed, power: pick(prng, RANDOM_SURVIVALS) };
   return prng.chance(1, 6) ? { ...once, again: 1 + prng.below(60) } : once;
 }
-const DRAWN: readonly Survival[] = ["nothing", "nothing", "everything", "prefix", "suffix", "sectors", "mixed"];
+const RANDOM_SURVIVALS: readonly Survival[] = [
+  "nothing",
+  "nothing",
+  "everything",
+  "prefix",
+  "suffix",
+  "sectors",
+  "mixed",
+];

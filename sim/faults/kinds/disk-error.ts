@@ -16,8 +16,8 @@ export interface DiskError {
   readonly times: number;
 }
 
-/** A sync of the log is not drawn: its data may be lost even if all later operations succeed, which needs a waiver. */
-const DRAWN: readonly (readonly [DiskVerb, string])[] = [
+/** Random schedules fail these. A failed log sync is left out: it may lose data, which suspends invariants. */
+const RANDOM_OPERATIONS: readonly (readonly [DiskVerb, string])[] = [
   ["append", "/log."],
   ["append", "/log."],
   ["append", "Epoch"],
@@ -45,7 +45,7 @@ export const diskError: FaultKind<DiskError> = {
   }),
   example: { kind: "diskError", host: "server1", verb: "sync", name: "snapshot.", error: "io", times: 1 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: true },
-  // After a failed fsync, the kernel may drop the data and still report success for later ones.
+  // The server may exit (`uptime`). After a failed fsync the kernel may also drop the data silently (`memory`).
   waives: ({ verb, name }) =>
     verb === "sync" && "log/version-2/log.".includes(name) ? ["uptime", "memory"] : ["uptime"],
   hostsOf: ({ host }) => [host],
@@ -55,7 +55,7 @@ export const diskError: FaultKind<DiskError> = {
     return `${host}'s disk fails (${error}) at the next ${times === 1 ? what : `${times} of ${what}`}`;
   },
   draw: (prng, { servers }) => {
-    const [verb, name] = pick(prng, DRAWN);
+    const [verb, name] = pick(prng, RANDOM_OPERATIONS);
     return [
       {
         fault: { kind: "diskError", host: pick(prng, servers), verb, name, error: "io", times: 1 },

@@ -5,7 +5,7 @@ import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { exactly, lasting, text, whole } from "../../base/schema.ts";
 
-/** Only `room` more bytes fit on a disk. */
+/** Only `room` more bytes fit on a disk. The server is allowed to exit, which `waives` calls "uptime". */
 export interface DiskFull {
   readonly kind: "diskFull";
   readonly host: string;

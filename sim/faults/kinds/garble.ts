@@ -4,7 +4,7 @@ import { exactly, text, whole } from "../../base/schema.ts";
 
 /**
  * One byte is corrupted in transit, undetected by TCP's checksum. ZooKeeper has no checksum on the wire and believes a
- * changed value, so this fault only tests the handling of malformed input, and is never drawn.
+ * changed value, so this fault suspends invariants (`waives`), and random schedules omit it. It tests malformed input.
  */
 export interface Garble {
   readonly kind: "garble";

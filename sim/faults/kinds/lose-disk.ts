@@ -5,7 +5,7 @@ import type { RealFaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 
-/** A server is killed, and restarts with its name, configuration and myid, but an empty disk. */
+/** A server restarts with its configuration and myid, but an empty disk. Checkers allow the data loss (`waives`). */
 export interface LoseDisk {
   readonly kind: "loseDisk";
   readonly host: string;

@@ -5,7 +5,7 @@ import type { FaultKind } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 import { restart } from "../fault-kind.ts";
 
-/** Parts of the files' names. */
+/** For each group of files, the substrings that identify their names. */
 const NAMES = {
   logs: ["log."],
   newestLog: ["log."],
@@ -44,7 +44,7 @@ export const loseFiles: FaultKind<LoseFiles> = {
       NAMES[files].some((part) => file.includes(`version-2/${part}`)) &&
       (files !== "newestLog" || disk.file(file) === disk.newest("/log."));
     for (const file of disk.names().filter(isLost)) disk.put(file, undefined);
-    // The checkers read the disk again whenever a host ends.
+    // A second crash makes the checkers see the loss: they read the disk again whenever a process ends.
     restart(host, "everything", 0, down);
   },
   format: ({ host, files, down }) =>

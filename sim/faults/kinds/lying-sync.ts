@@ -5,7 +5,10 @@ import type { FaultKind } from "../fault-kind.ts";
 import { drawDuration, formatDuration } from "../fault-kind.ts";
 import { pick } from "../../base/random.ts";
 
-/** A disk reports syncs as done, but keeps the data in a volatile cache until the fault ends. */
+/**
+ * A disk reports syncs as done, but keeps the data in a volatile cache until the fault ends. If the host also loses
+ * power, the checkers allow it to lose data (`waives` "memory").
+ */
 export interface LyingSync {
   readonly kind: "lyingSync";
   readonly host: string;

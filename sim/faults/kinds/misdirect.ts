@@ -24,7 +24,7 @@ export const misdirect: FaultKind<Misdirect> = {
   }),
   example: { kind: "misdirect", host: "server1", name: "/log.", to: 300 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: true },
-  // Zeros in the middle of a log look like its end.
+  // Zeros in the middle of a log look like its end, so the server may exit, lose data or have a gap in its history.
   waives: () => ["uptime", "memory", "agreement"],
   hostsOf: ({ host }) => [host],
   inject: (world, { host, name, to }) =>

@@ -7,7 +7,7 @@ import { restart } from "../fault-kind.ts";
 
 /**
  * A disk is copied, as for a backup. After `age`, the server is killed and restarts from the copy, unless all faults
- * have healed by then.
+ * have healed by then. The checkers allow that loss of data (`waives` "memory").
  */
 export interface OldDisk {
   readonly kind: "oldDisk";

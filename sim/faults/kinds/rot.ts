@@ -28,7 +28,7 @@ export const rot: FaultKind<Rot> = {
   }),
   example: { kind: "rot", host: "server1", name: "/log.", offset: 700, mask: 1 },
   traits: { targets: "servers", slows: "nothing", damagesDisk: true, restarts: false, isDeferred: false },
-  // Logs and snapshots have checksums, and a leader repairs them. Epoch files have neither.
+  // Logs and snapshots have checksums, and a leader repairs them. A corrupt epoch file may cause an exit or data loss.
   waives: ({ name }) => (/\b(log|snapshot)\./.test(name) ? [] : ["uptime", "memory"]),
   hostsOf: ({ host }) => [host],
   inject: (world, { host, name, offset, mask }) => void world.host(host).disk.newest(name)?.rot(offset, mask),

@@ -9,7 +9,7 @@ import { count, exactly, lasting, text } from "../../base/schema.ts";
 export interface Twin {
   readonly kind: "twin";
   readonly host: string;
-  /** The id of the other. */
+  /** The myid that it runs with. */
   readonly id: number;
   readonly lasts: Millis;
 }

@@ -1,8 +1,8 @@
 /**
- * The disk of one host, which survives its actor's crashes. Every operation is an event, so a crash can fall between
- * any two. Operations on one file keep their order; those on different files do not. As in POSIX, a file's name becomes
- * durable separately from its content. The disk draws only latencies; faults come from {@link Disk.fail} and {@link
- * Disk.fill}.
+ * The simulated disk of one host, which survives the crashes of its process (actor). Every operation is an event, so a
+ * crash can fall between any two. Operations on one file keep their order; those on different files do not. As in
+ * POSIX, a file's name becomes durable separately from its content. Only latencies are random; faults come from {@link
+ * Disk.fail} and {@link Disk.fill}. `happen` receives the events that this object scheduled for itself.
  */
 import type { DiskError, DiskOp, DiskOutcome, FileEntry } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -18,13 +18,13 @@ import { drawFrom } from "../../base/random.ts";
 
 /** A disk's latencies, in microseconds, and its capacity. */
 export interface DiskProfile {
-  /** Of a write. */
+  /** The latency of a write. */
   readonly append: Range;
-  /** Of an fsync. */
+  /** The latency of an fsync. */
   readonly sync: Range;
-  /** Of a read. */
+  /** The latency of a read. */
   readonly read: Range;
-  /** Of a directory operation. */
+  /** The latency of a directory operation. */
   readonly names: Range;
   /** From an operation's effect to its completion event. A crash can fall in between. */
   readonly notify: Range;
@@ -66,7 +66,7 @@ export interface DiskUser {
   readonly paused: boolean;
   /** Holds an event until the process resumes. */
   defer(subject: Subject, kind: number, n: number, what: object): void;
-  /** An operation has taken effect, or failed. The host may crash here. */
+  /** `diskDid`: an operation took effect or failed, and the host may crash here. `diskDone`: the actor is notified. */
   diskDid(request: DiskRequest, outcome: DiskOutcome): void;
   diskDone(op: DiskOp, outcome: DiskOutcome): void;
 }
@@ -90,11 +90,11 @@ interface Pending {
 }
 
 /** A parsed path. It is cached, because every operation needs it. */
-interface Place {
+interface PathEntry {
   readonly directory: string;
   /** Within the directory. */
   readonly name: string;
-  readonly parent: Place | undefined;
+  readonly parent: PathEntry | undefined;
   /** When the last operation on it takes effect, so that the next one on it comes later. */
   busyUntil: Micros;
   /** For a directory: the latest `busyUntil` of the operations inside it. */
@@ -110,7 +110,7 @@ export class Disk implements Subject {
   readonly #oneVolume: boolean;
   readonly #directories: Map<string, Directory> = new Map();
   /** By the names that requests use. */
-  readonly #places: Map<string, Place> = new Map();
+  readonly #entries: Map<string, PathEntry> = new Map();
   #notifyUntil: Micros = 0;
   readonly #faults: DiskFaults = new DiskFaults();
   /** Syncs that a fault reported as done and skipped. They are made when the fault ends. */
@@ -121,7 +121,7 @@ export class Disk implements Subject {
   #requests = 0;
   /** Its content has been replaced by a copy, or by nothing. */
   wasReplaced = false;
-  /** Power was lost while a sync had only been pretended. */
+  /** Power was lost while an fsync had been reported as done but skipped. */
   lostSyncedData = false;
 
   constructor(agenda: Agenda, profile: DiskProfile, prng: Prng, user: DiskUser, oneVolume = false) {
@@ -133,8 +133,8 @@ export class Disk implements Subject {
   }
 
   submit(request: DiskRequest): void {
-    const place = this.#place(request.name);
-    const other = request.otherName === "" ? place : this.#place(request.otherName);
+    const place = this.#entryOf(request.name);
+    const other = request.otherName === "" ? place : this.#entryOf(request.otherName);
     // Operations without a completion go to the page cache.
     const slowness = request.op === NO_OP ? 0 : this.#faults.slowness;
     const latency = drawFrom(this.#prng, this.#latencyOf(request.verb)) + slowness;
@@ -163,7 +163,7 @@ export class Disk implements Subject {
   slow(by: Micros): void {
     this.#faults.slowness += by;
   }
-  /** Makes the syncs that a fault has skipped. */
+  /** Performs the syncs that a fault has skipped. */
   settleUp(): void {
     for (const skipped of this.#skippedSyncs) skipped.sync();
     this.#skippedSyncs.clear();
@@ -203,7 +203,7 @@ export class Disk implements Subject {
   crash(survival: Survival | undefined, prng: Prng): void {
     this.#run++;
     this.lostSyncedData ||= survival !== undefined && this.#skippedSyncs.size > 0;
-    for (const place of this.#places.values()) place.busyUntil = place.busyWithin = 0;
+    for (const place of this.#entries.values()) place.busyUntil = place.busyWithin = 0;
     this.#notifyUntil = 0;
     const files = new Set<DiskFile>();
     for (const directory of this.#directories.values()) {
@@ -229,12 +229,12 @@ export class Disk implements Subject {
   }
 
   file(name: string): DiskFile | undefined {
-    const place = this.#place(name);
+    const place = this.#entryOf(name);
     return this.#directories.get(place.directory)?.names.get(place.name);
   }
   /** Durably sets a file's content, outside any process. Undefined removes the file. */
   put(name: string, bytes: Uint8Array | undefined): void {
-    const place = this.#place(name);
+    const place = this.#entryOf(name);
     const directory = this.#directory(place.directory);
     directory.change({ kind: "unlink", name: place.name });
     if (bytes !== undefined) {
@@ -244,7 +244,7 @@ export class Disk implements Subject {
     }
     directory.sync();
   }
-  /** Of the files whose names contain `part`, the one with the highest number behind it. */
+  /** Among the files whose names contain `part`, the one with the highest numeric suffix. */
   newest(part: string): DiskFile | undefined {
     let newest = "";
     for (const name of this.names()) {
@@ -363,8 +363,8 @@ export class Disk implements Subject {
   #rename(request: DiskRequest): DiskOutcome {
     const file = this.file(request.name);
     if (file === undefined) return failed("missing", request);
-    const from = this.#place(request.name);
-    const to = this.#place(request.otherName);
+    const from = this.#entryOf(request.name);
+    const to = this.#entryOf(request.otherName);
     const replaced = this.file(request.otherName);
     if (replaced !== undefined && replaced !== file) this.#used -= replaced.filled;
     const source = this.#directory(from.directory);
@@ -387,7 +387,7 @@ export class Disk implements Subject {
     }
     const before = file.filled;
     if (request.verb === "remove") {
-      const place = this.#place(request.name);
+      const place = this.#entryOf(request.name);
       this.#directory(place.directory).change({ kind: "unlink", name: place.name });
       this.#used -= before;
       return { kind: "removed" };
@@ -400,7 +400,7 @@ export class Disk implements Subject {
   #create(name: string): DiskFile {
     const existing = this.file(name);
     if (existing !== undefined) return existing;
-    const place = this.#place(name);
+    const place = this.#entryOf(name);
     const file = new DiskFile();
     this.#directory(place.directory).change({ kind: "link", name: place.name, file });
     return file;
@@ -412,20 +412,20 @@ export class Disk implements Subject {
     return directory;
   }
 
-  #place(name: string): Place {
-    let place = this.#places.get(name);
+  #entryOf(name: string): PathEntry {
+    let place = this.#entries.get(name);
     if (place === undefined) {
       const path = this.#pathOf(name);
-      // On one volume, `log/…` and `data/…` share a place.
-      place = path === name ? this.#newPlace(path) : this.#place(path);
-      this.#places.set(name, place);
+      // On one volume, `log/…` and `data/…` share an entry.
+      place = path === name ? this.#newEntry(path) : this.#entryOf(path);
+      this.#entries.set(name, place);
     }
     return place;
   }
-  #newPlace(path: string): Place {
+  #newEntry(path: string): PathEntry {
     const slash = path.lastIndexOf("/");
     const directory = path.slice(0, Math.max(slash, 0));
-    const parent = slash < 0 ? undefined : this.#place(directory);
+    const parent = slash < 0 ? undefined : this.#entryOf(directory);
     return { directory, name: path.slice(slash + 1), parent, busyUntil: 0, busyWithin: 0 };
   }
   #pathOf(name: string): string {

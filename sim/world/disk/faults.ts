@@ -20,7 +20,7 @@ export class DiskFaults {
   slowness: Micros = 0;
   /** The capacity under each active `diskFull` fault. */
   #rooms: readonly { readonly capacity: number }[] = [];
-  /** The least of them. */
+  /** The least of those capacities. */
   capacity: number = Infinity;
 
   /** Returns the function that ends the fault. */

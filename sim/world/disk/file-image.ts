@@ -13,10 +13,17 @@ export const SURVIVALS = ["nothing", "everything", "prefix", "suffix", "sectors"
  */
 export type Survival = (typeof SURVIVALS)[number];
 
-const DRAWN: readonly Exclude<Survival, "mixed">[] = ["nothing", "everything", "prefix", "prefix", "suffix", "sectors"];
+const MIXED_CHOICES: readonly Exclude<Survival, "mixed">[] = [
+  "nothing",
+  "everything",
+  "prefix",
+  "prefix",
+  "suffix",
+  "sectors",
+];
 
 export function drawSurvival(survival: Survival, prng: Prng): Exclude<Survival, "mixed"> {
-  return survival === "mixed" ? DRAWN[prng.below(DRAWN.length)]! : survival;
+  return survival === "mixed" ? MIXED_CHOICES[prng.below(MIXED_CHOICES.length)]! : survival;
 }
 
 const SECTOR_BYTES = 512;
@@ -75,9 +82,9 @@ export class DiskFile {
   #failedChanges: Change[] = [];
   /** Where the next append goes. */
   #position = 0;
-  /** An append failed. Later ones are dropped until the actor is told, so that the file has no gap. */
+  /** The error of a failed append. Later appends are dropped until the process is notified, so the file has no gap. */
   failure: DiskError | undefined;
-  /** The number of the last request that the actor made before it was told. */
+  /** The number of the last request that the process made before it was notified of the failure. */
   failureToldAt: number = Infinity;
 
   get size(): number {
@@ -106,7 +113,7 @@ export class DiskFile {
   reserve(length: number): void {
     if (length > this.size) this.#change({ kind: "resize", size: length });
   }
-  /** The failure that the request with this number meets, if the actor made it before it was told of the failure. */
+  /** The error for the request with this number, if the process made it before it was notified of the failure. */
   failureFor(request: number): DiskError | undefined {
     if (request <= this.failureToldAt) return this.failure;
     this.failure = undefined;
@@ -133,7 +140,7 @@ export class DiskFile {
 
   /** Flips bits of the durable byte at `at`, modulo the length. False if the file is empty. */
   rot(at: number, mask: number): boolean {
-    const durable = this.#settle();
+    const durable = this.#mergeSynced();
     if (durable.filled === 0) return false;
     const offset = at % durable.filled;
     durable.bytes[offset]! ^= mask;
@@ -153,7 +160,7 @@ export class DiskFile {
   /** Keeps the durable content, and the unsynced changes that `survival` selects. */
   losePower(survival: Exclude<Survival, "mixed">, prng: Prng): void {
     const changes = [...this.#failedChanges, ...this.#changes];
-    const content = this.#settle();
+    const content = this.#mergeSynced();
     if (survival === "everything") for (const change of changes) content.apply(change);
     else if (survival === "prefix") applyPrefix(content, changes, prng);
     else if (survival === "suffix") applySuffix(content, changes, prng);
@@ -168,7 +175,7 @@ export class DiskFile {
     this.#position = this.size;
   }
 
-  #settle(): Content {
+  #mergeSynced(): Content {
     for (const change of this.#synced) this.#durable.apply(change);
     this.#synced = [];
     return this.#durable;

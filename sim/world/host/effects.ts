@@ -1,4 +1,7 @@
-/** Applies an actor's effects to the simulated network and disk, in the order in which the actor requested them. */
+/**
+ * Applies the I/O that an actor (a simulated process) requested to the simulated network and disk, in order. A `Side`
+ * is one end of a connection. `trace.wordy` is true while a text transcript is recorded.
+ */
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../../core/actor.ts";
 import { ByteArena } from "../../../core/base/arena.ts";
 import type { EffectSink } from "../../../core/outbox.ts";
@@ -21,7 +24,7 @@ export class Effects implements EffectSink {
   readonly #trace: Trace;
   readonly #halted: (halt: Halt) => void;
   readonly #sides: Map<ConnId, Side> = new Map();
-  /** The first `#touchedCount` entries are the sides that this event sent on. Each is pumped once. */
+  /** The first `#touchedCount` entries are the sides that this event sent on. Each is flushed once. */
   readonly #touched: Side[] = [];
   #touchedCount = 0;
   readonly #written: ByteArena = new ByteArena();

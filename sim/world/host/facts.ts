@@ -1,4 +1,8 @@
-/** Passes each host's protocol events, called facts, to the listeners. */
+/**
+ * Passes the protocol events that each host reports, called facts, to listeners such as the checkers. Three names
+ * differ from Zab's: `promised` and `adopted` mean that acceptedEpoch and currentEpoch are durable, and `activated`
+ * that a configuration took effect.
+ */
 import type { DiskOutcome, Facts, Millis, RoleName, SyncMode } from "../../../core/actor.ts";
 import type { DiskRequest } from "../disk/disk.ts";
 import type { Exit } from "./types.ts";

@@ -23,7 +23,11 @@ interface Call {
   readonly call: (cx: Context) => void;
 }
 
-/** A simulated machine that runs one actor, event by event. Its disk and clock survive the actor's crashes. */
+/**
+ * A simulated machine that runs one actor (a process as a state machine), event by event. Its disk and clock survive
+ * the actor's crashes. `happen` receives the events that this object scheduled for itself. The trace says "disk did"
+ * when an operation takes effect, and "disk done" when the actor is notified.
+ */
 export class SimHost implements Subject, NetworkUser, DiskUser {
   /** Its host name. */
   readonly name: string;
@@ -37,7 +41,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   readonly #world: HostWorld;
   readonly #parts: HostParts;
   readonly #facts: HostFacts;
-  /** Its disk. */
+  /** The host's simulated disk. */
   readonly disk: Disk;
 
   #actor: Actor | undefined;
@@ -45,7 +49,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #run = 0;
   readonly #pauseQueue: PauseQueue;
   /** The myid of its next runs, if overridden. */
-  #alias: number | undefined;
+  #myidOverride: number | undefined;
   #exit: Exit | undefined;
   /** The time of the scheduled restart; Infinity if there is none. */
   #restartAt: Micros = Infinity;
@@ -111,7 +115,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.#restartAt = Infinity;
     this.#exit = undefined;
     this.#outbox = this.#newOutbox();
-    this.#actor = this.#parts.boot(this.#parts.prng.fork(`run ${this.#run}`).next(), this.#run, this.#alias);
+    this.#actor = this.#parts.boot(this.#parts.prng.fork(`run ${this.#run}`).next(), this.#run, this.#myidOverride);
     for (const { address, port } of this.#parts.listens) this.#world.network.listen(address, this, port);
     this.#schedule(this.#world.agenda.now, Kind.start);
   }
@@ -126,11 +130,11 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   run(call: (cx: Context) => void): void {
     const what: Call = { call };
     // Calls keep their order.
-    this.#lastCall = Math.max(this.#lastCall, this.#nextTurn());
+    this.#lastCall = Math.max(this.#lastCall, this.#afterHandlerDelay());
     this.#schedule(this.#lastCall, Kind.call, what);
   }
 
-  /** SIGTERM. */
+  /** Asks the actor to shut down gracefully, as SIGTERM does. */
   requestStop(): void {
     this.#schedule(this.#world.agenda.now, Kind.stop);
   }
@@ -162,11 +166,11 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   drift(by: number): void {
     this.clock.drift(this.#world.agenda.now, by);
     this.#wakeAt = Infinity;
-    if (this.#actor !== undefined) this.#wake();
+    if (this.#actor !== undefined) this.#scheduleDeadline();
   }
   /** Restarts it with another server's id, or with its own if `as` is undefined. */
   pose(as: number | undefined): void {
-    this.#alias = as;
+    this.#myidOverride = as;
     if (this.#actor === undefined) return;
     this.crash(undefined, this.#parts.prng);
     this.startLater(0);
@@ -176,7 +180,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     this.disk.heal();
     this.#pauseQueue.heal();
     if (this.clock.driftAdded !== 0) this.drift(-this.clock.driftAdded);
-    if (this.#alias !== undefined) this.pose(undefined);
+    if (this.#myidOverride !== undefined) this.pose(undefined);
   }
 
   /** @internal */
@@ -218,10 +222,10 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   #resumed(): void {
     this.#note("resumed", "");
     this.#wakeAt = Infinity;
-    this.#wake();
+    this.#scheduleDeadline();
   }
 
-  // The events of the actor. Each one: begin, handler, end.
+  // The events of the actor. Each calls `#begin`, the actor's handler and `#end`.
 
   #onStarted(): void {
     this.#deliver("started", "onStarted", this.#run, `run ${this.#run}`, (actor, cx) => actor.onStarted(cx));
@@ -233,9 +237,9 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (agenda.now !== this.#wakeAt) return;
     this.#wakeAt = Infinity;
     const due = this.#actor!.deadline();
-    if (this.clock.monotonic(agenda.now) < due) return this.#wake();
+    if (this.clock.monotonic(agenda.now) < due) return this.#scheduleDeadline();
     const actor = this.#begin("deadline", "onDeadline", due, 0);
-    if (this.#wordy) this.#world.trace.detail(`of ${due}`);
+    if (this.#isRecording) this.#world.trace.detail(`of ${due}`);
     const { txnsLogged } = this.#facts;
     try {
       actor.onDeadline(this.#outbox);
@@ -263,7 +267,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     // The handler may already send on it.
     side.conn = conn;
     this.#effects.adopt(side);
-    const details = this.#wordy ? `conn ${conn} on ${port} from ${from}` : "";
+    const details = this.#isRecording ? `conn ${conn} on ${port} from ${from}` : "";
     this.#deliver("accepted", "onAccepted", conn, details, (actor, cx) =>
       actor.onAccepted(cx, conn, port, from, subject),
     );
@@ -272,7 +276,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
 
   /** @internal */
   connected({ conn, to }: Side): void {
-    const details = this.#wordy ? `conn ${conn} to ${to}` : "";
+    const details = this.#isRecording ? `conn ${conn} to ${to}` : "";
     this.#deliver("connected", "onConnected", conn, details, (actor, cx) => actor.onConnected(cx, conn));
   }
 
@@ -292,7 +296,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
 
   /** @internal */
   drained({ conn }: Side): void {
-    const details = this.#wordy ? `conn ${conn}` : "";
+    const details = this.#isRecording ? `conn ${conn}` : "";
     this.#deliver("drained", "onDrained", conn, details, (actor, cx) => actor.onDrained(cx, conn));
   }
 
@@ -300,7 +304,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   closed(side: Side, cause: CloseCause): void {
     if (!this.#effects.release(side)) return;
     const { conn } = side;
-    const details = this.#wordy ? `conn ${conn} by ${cause}` : "";
+    const details = this.#isRecording ? `conn ${conn} by ${cause}` : "";
     this.#world.trace.text(cause);
     this.#deliver("closed", "onClosed", conn, details, (actor, cx) => actor.onClosed(cx, conn, cause));
   }
@@ -367,7 +371,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     else this.#outbox.drain(this.#effects);
     this.#effects.flush();
     this.#world.trace.end();
-    if (this.#actor !== undefined && !crashes) this.#wake();
+    if (this.#actor !== undefined && !crashes) this.#scheduleDeadline();
     this.#world.afterEvent(this, event);
     if (this.#actor !== undefined) this.#pauseQueue.passed();
   }
@@ -402,7 +406,7 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
   }
 
   /** Schedules an event for the actor's deadline. An event that turns out to be early calls this again. */
-  #wake(): void {
+  #scheduleDeadline(): void {
     const deadline = this.#actor!.deadline();
     if (deadline === Infinity) return;
     invariant(deadline === deadline, "a deadline is a number");
@@ -411,19 +415,19 @@ export class SimHost implements Subject, NetworkUser, DiskUser {
     if (when >= this.#wakeAt) return;
     const { timerSlack, prng } = this.#parts;
     // An overdue deadline fires after pending input, and time advances in a busy process too.
-    const at = when <= now ? this.#nextTurn() : when + (timerSlack === 0 ? 0 : prng.below(timerSlack + 1));
+    const at = when <= now ? this.#afterHandlerDelay() : when + (timerSlack === 0 ? 0 : prng.below(timerSlack + 1));
     if (at >= this.#wakeAt) return;
     this.#wakeAt = at;
     this.#schedule(at, Kind.deadline);
   }
 
-  #nextTurn(): Micros {
+  #afterHandlerDelay(): Micros {
     return this.#world.agenda.now + drawFrom(this.#parts.prng, this.#parts.turn);
   }
   #schedule(at: Micros, kind: number, what?: object): void {
     this.#world.agenda.schedule(at, this, kind, this.#run, what);
   }
-  get #wordy(): boolean {
+  get #isRecording(): boolean {
     return this.#world.trace.wordy;
   }
 

@@ -1,4 +1,4 @@
-/** Queues the events of a paused or slow process and delivers them later, in order. */
+/** Queues the events of a paused or slow process, and later delivers each, in order, to its `subject.happen`. */
 import type { Agenda, Subject } from "../kernel/agenda.ts";
 import type { Micros } from "../../base/time.ts";
 

@@ -1,4 +1,4 @@
-/** Types that a host and its world share. */
+/** Types that a simulated host and the simulator (`World`) share. An actor is the process that a host runs. */
 import type { Actor, Address, DiskOutcome, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Clock } from "./clock.ts";
@@ -21,7 +21,7 @@ export type Exit =
 export interface Listening {
   /** As `host:port`. */
   readonly address: Address;
-  /** The kind of port that the actor is told. */
+  /** The kind of port, which the actor receives with each accepted connection. */
   readonly port: Port;
 }
 

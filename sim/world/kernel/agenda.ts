@@ -7,7 +7,7 @@ import type { Micros } from "../../base/time.ts";
 
 /** The receiver of an event: a host, one side of a connection, a disk, or the simulator. */
 export interface Subject {
-  /** The subject chose the meaning of the arguments when it scheduled the event. */
+  /** Handles an event. The receiver chose the meaning of the arguments when it scheduled the event. */
   happen(kind: number, n: number, what: object | undefined): void;
 }
 

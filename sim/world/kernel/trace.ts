@@ -9,7 +9,10 @@
  */
 import type { Micros } from "../../base/time.ts";
 
-/** The kinds of event, as the transcript names them. The number goes into the hash: append only. */
+/**
+ * The kinds of event, as the transcript names them. "disk did": an operation took effect; "disk done": the process was
+ * notified. The numbers go into the hash, so only append.
+ */
 export const TRACED = {
   started: 0,
   accepted: 1,
@@ -43,7 +46,7 @@ export interface Recording {
 
 const HIGH_UNIT = 0x1_0000_0000;
 
-/** The frequent events first: a lookup by a varying key is slow. */
+/** Tests the frequent events first, because a lookup by a varying key is slow. */
 function codeOf(what: Traced): number {
   if (what === "received") return TRACED.received;
   if (what === "disk did") return TRACED["disk did"];

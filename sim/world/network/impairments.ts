@@ -36,7 +36,7 @@ export type End = () => void;
 const NONE: readonly Impaired[] = [];
 /** A link of limited bandwidth holds this much time's worth of bytes in flight. Healing does not speed them up. */
 const IN_FLIGHT: Millis = 50;
-/** How finely {@link Impairment.tail} is drawn. */
+/** The resolution of the random jitter ({@link Impairment.tail}). */
 const TAIL_STEPS = 1024;
 
 export class Impairments {
@@ -62,7 +62,7 @@ export class Impairments {
       const left = (this.#impaired.get(key) ?? NONE).filter((other) => other !== one);
       if (left.length === 0) this.#impaired.delete(key);
       else this.#impaired.set(key, left);
-      this.#settle();
+      this.#updateAny();
     };
   }
   refuse(refusal: Refusal): End {
@@ -114,10 +114,10 @@ export class Impairments {
     if (at === undefined) return;
     bytes[start + (at % length)]! ^= 0xff;
     this.#garbled.delete(`${from}>${to}`);
-    this.#settle();
+    this.#updateAny();
   }
 
-  #settle(): void {
+  #updateAny(): void {
     this.any = this.#impaired.size > 0 || this.#garbled.size > 0;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Simulated TCP: ordered byte streams, segmented anywhere, with a window. This file owns listeners, reachability and
- * latency; endpoint.ts owns one end of a connection. The network draws only latencies and segment sizes. Faults come
- * from callers of {@link Network.cut} and {@link Network.block}.
+ * latency; a `Side` is one end of a connection. Only latencies and segment sizes are random. Faults come from callers
+ * of {@link Network.cut} and {@link Network.block}.
  */
 import type { Address, ConnId, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -17,7 +17,7 @@ import type { NetworkUser } from "./endpoint.ts";
 
 /** The behaviour of a healthy network. Times are in microseconds. */
 export interface NetworkProfile {
-  /** One way, per segment. Segments of one direction never overtake each other. */
+  /** The one-way latency of a segment. Segments of one direction never overtake each other. */
   readonly latency: Range;
   /**
    * `whole`: one segment per event. `some`: sometimes two, often split inside the length prefix. `bytes`: a few bytes
@@ -187,7 +187,7 @@ export class Network {
     this.agenda.schedule(this.agenda.now + this.#latency(), side, Kind.failed, CAUSES.indexOf("refused"));
   }
 
-  /** Sends `kind` after everything `from` has sent so far. */
+  /** Schedules the event `kind` at `to`, after everything that `from` has sent so far. */
   after(from: Side, to: Side, kind: number): void {
     this.agenda.schedule(this.#arrival(from, to), to, kind);
   }
@@ -200,7 +200,7 @@ export class Network {
     out.handed += length;
     let left = length;
     while (left > 0) {
-      const piece = this.#piece(left);
+      const piece = this.#segmentLength(left);
       this.agenda.schedule(this.#arrival(from, to, piece), to, Kind.segment, piece);
       left -= piece;
     }
@@ -228,7 +228,7 @@ export class Network {
     return host === undefined || (!host.paused && this.reaches(from, host) && this.reaches(host, from));
   }
 
-  #piece(length: number): number {
+  #segmentLength(length: number): number {
     const { segmentation } = this.profile;
     if (segmentation === "whole" || length === 1) return length;
     const roll = this.#prng.below(16);
