@@ -211,7 +211,9 @@ class RealRun {
     this.#world.strike({ kind: "crash", host: dying.name, seed: 0, down: Infinity });
     const message = `session ${formatSession(session)} of a dead client does not expire`;
     const within = expiryLimitOf(this.#scenario, 0) + SLACK;
-    await this.#expect("E2", message, within, () => this.#events.allClosed(session));
+    // A local session ends without a txn, so its end cannot be observed.
+    const isLocal = this.#scenario.ensemble.localSessionsEnabled === true && !this.#events.isGlobal(session);
+    await this.#expect("E2", message, within, () => isLocal || this.#events.allClosed(session));
     // The shortest session is two ticks. If this process was a tick late, a live client may have missed its pings.
     if (this.#lateness >= this.#scenario.config.tickTime!) return;
     clients.forEach(({ client, name }, i) => {

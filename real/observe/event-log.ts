@@ -19,6 +19,7 @@ export class ServerEvents implements WorldEvents {
   readonly #sent: Map<string, number> = new Map();
   /** The zxid that closed each session. */
   readonly #closed: Map<bigint, number> = new Map();
+  readonly #opened = new Set<bigint>();
   /** The newest txn that any server reported as committed. */
   committed = 0;
   factCount = 0;
@@ -45,6 +46,8 @@ export class ServerEvents implements WorldEvents {
       case "committed":
         this.committed = Math.max(this.committed, Number(a));
         return;
+      case "sessionOpened":
+        return void this.#opened.add(a as bigint);
       case "sessionClosed":
         return void this.#closed.set(a as bigint, this.#lastOf(host));
       default:
@@ -91,6 +94,10 @@ export class ServerEvents implements WorldEvents {
   roleOf(server: string): { readonly role: string; readonly epoch: number } {
     const { code, epoch } = this.#roles.of(server);
     return { role: Object.entries(ROLE_CODES).find(([, known]) => known === code)![0], epoch };
+  }
+  /** Whether a txn has opened the session. A local session has none. */
+  isGlobal(session: bigint): boolean {
+    return this.#opened.has(session);
   }
   allClosed(session: bigint): boolean {
     return this.allHave(this.#closed.get(session) ?? Infinity);

@@ -21,3 +21,7 @@ test.each(SCENARIOS)("replay --real runs the scenario %s, and all invariants hol
   if (output.includes(OTHER)) output = await replay(name, 6);
   if (!output.includes("This machine was busy")) expect(output).not.toContain(OTHER);
 });
+
+test("replay --real does not wait for a txn that closes a local session", async () => {
+  await replay("lagging-server-refuses-newer-client", 3);
+});
