@@ -1,4 +1,8 @@
-/** What a test exercised, in one run and over all of them. A test whose faults never strike proves nothing. */
+/**
+ * Counts what a test exercised, in one run and over all runs, because a test whose faults are never injected proves
+ * nothing. A fault is "armed" while it waits for its trigger, and has "struck" once it is injected. A fault point is a
+ * place in a process where a fault can be injected, such as a ZooKeeper request or a file write.
+ */
 import type { Millis } from "../core/actor.ts";
 import type { Fault, ScheduledFault } from "../sim/faults/table.ts";
 import { formatFault } from "../sim/faults/table.ts";
@@ -18,13 +22,13 @@ export interface Summary {
   readonly expiries: number;
   /** Restarts of processes under test. */
   readonly restarts: number;
-  /** For each hand-armed fault, the number of runs in which it struck. */
+  /** For each fault that the test itself armed, the number of runs in which it struck. */
   readonly armed: readonly { readonly fault: string; readonly runs: number }[];
-  /** For each `sometimes`, the number of runs that reached it. */
+  /** For each state declared with `sometimes()`, the number of runs that reached it. */
   readonly sometimes: Readonly<Record<string, number>>;
   /** Properties that no run exercised. */
   readonly unexercised: readonly string[];
-  /** The pairs of a fault and a kind of point that the processes passed, such as `lost-reply at "ann: reply to create /a"`. */
+  /** Counts the pairs of a fault and a kind of fault point, such as `lost-reply at "ann: reply to create /a"`. */
   readonly faultPoints: {
     readonly seen: number;
     readonly tried: number;
@@ -44,7 +48,7 @@ export interface Goal {
   /** The message if it never happens. */
   readonly unmet: string;
   reached: boolean;
-  /** A cut came due and found no connection. */
+  /** The fault was to cut a connection, but there was none. */
   missed?: boolean;
 }
 
@@ -57,11 +61,11 @@ export class RunCoverage {
   restarts = 0;
   hash = 0;
   hasGeneratedFaults = false;
-  /** The faults that the kit has generated, unlike those that the test wrote. */
+  /** The faults that the test kit has generated, unlike those that the test wrote. */
   readonly generated: Set<Fault> = new Set();
-  /** Generated faults whose point was reached. */
+  /** The number of generated faults whose fault point was reached. */
   placed = 0;
-  /** The records of `faults`. */
+  /** The fault objects whose kinds are listed in `faults`. */
   readonly hits: Set<Fault> = new Set();
   readonly #armed = new Map<Fault, Goal[]>();
   readonly #cuts = new Map<string, Goal[]>();
@@ -78,7 +82,7 @@ export class RunCoverage {
     return this.goals.get(id)!;
   }
 
-  /** Tracks a hand-armed fault by object identity. `site` is where it was armed; its numbers and servers may vary by seed. */
+  /** Tracks a fault that the test armed. `site` is the line that armed it; its numbers and servers may vary by seed. */
   arm(scheduled: ScheduledFault, site: string, optional: boolean): void {
     const name = formatFault(scheduled);
     const json = JSON.stringify(scheduled).replace(/"server\d+"/g, "server");
@@ -96,7 +100,7 @@ export class RunCoverage {
     this.#armed.set(scheduled.fault, group);
   }
 
-  /** Marks the crash that implements a process's own exit. */
+  /** Excludes a fault from the counts. Used for the crash that implements a process's own exit. */
   uncounted(fault: Fault): Fault {
     this.#uncounted.add(fault);
     return fault;

@@ -1,4 +1,4 @@
-/** The directories of one run's processes. */
+/** A temporary directory for each process under test, removed at the end of the run. */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -8,7 +8,7 @@ export class Directories {
   readonly #workingDirectory: string = process.cwd();
   readonly #paths = new Map<string, string>();
 
-  /** Creates it on first use. */
+  /** Returns the process's directory, which is created on first use. */
   of(process: string): string {
     let directory = this.#paths.get(process);
     if (directory !== undefined) return directory;

@@ -1,3 +1,4 @@
+/** Checks that the processes under test are never inside a critical section at the same time. */
 import type { Millis } from "../core/actor.ts";
 import { MICROS_PER_MILLI } from "../sim/base/time.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";
@@ -67,15 +68,15 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     goal.reached ||= ++entries > 1;
     inside.add(holder);
     world.log(process.name, `${ENTERS} ${name}`);
-    look();
+    checkOverlap();
     process.passes({ type: "step", text: `${ENTERS} ${name}` });
     return () => {
       // Two idle holders may have overlapped since the last check.
-      if (inside.has(holder)) look();
+      if (inside.has(holder)) checkOverlap();
       if (inside.delete(holder)) world.log(process.name, `leaves ${name}`);
     };
   };
-  const look = (): void => {
+  const checkOverlap = (): void => {
     if (inside.size === 0) return;
     for (const holder of inside) if (!holder.process.alive) inside.delete(holder);
     const now = world.backend.now;
@@ -86,7 +87,7 @@ export function exclusive(world: World, name: string, options: ExclusiveOptions 
     const overlap = overlapOf(holders, grace, (kinds) => world.observe(() => ask(() => fits(kinds))));
     if (overlap !== undefined) world.reportViolation(fits === isAlone ? ONE_AT_A_TIME + name : name, overlap);
   };
-  world.watch(look);
+  world.watch(checkOverlap);
   return {
     enter,
     async run(body, kind) {

@@ -1,4 +1,4 @@
-/** The arbitrary for one simulated client's steps. */
+/** A fast-check arbitrary that generates the timed ZooKeeper operations ("steps") of one simulated client. */
 import * as fc from "fast-check";
 import type { Millis } from "../core/actor.ts";
 import type { Act, MultiStep, Step } from "../sim/workload/steps.ts";
@@ -24,7 +24,7 @@ const setData = act("setData", { path, data, version });
 const remove = act("delete", { path, version });
 const multiStep: fc.Arbitrary<MultiStep> = fc.oneof(create, setData, remove, act("check", { path, version }));
 
-const ACTS = {
+const OPERATIONS = {
   create,
   setData,
   delete: remove,
@@ -67,9 +67,9 @@ const INTERVAL: Millis = 100;
 
 /** The `steps` of one client in a scenario of `vivarium/sim`, in order of time. Shrinks to fewer and earlier steps. */
 export function steps({ ops, within = 3000, maxLength = 30 }: StepsOptions = {}): fc.Arbitrary<Step[]> {
-  const known = Object.keys(ACTS) as (keyof typeof ACTS)[];
+  const known = Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[];
   const acts = (ops ?? known).map((op): fc.Arbitrary<Act> => {
-    if (known.includes(op)) return ACTS[op];
+    if (known.includes(op)) return OPERATIONS[op];
     throw new RangeError(`there is no operation "${op}"; there are ${known.join(", ")}`);
   });
   const step = fc

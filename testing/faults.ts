@@ -1,4 +1,7 @@
-/** Generates fault schedules for client code: network, process and clock faults, but no disk faults. */
+/**
+ * Generates ("draws") random fault schedules for client code: network, process and clock faults, but no disk faults. A
+ * schedule lists faults with their triggers (`when`): a time, the nth request of a client, or a log line.
+ */
 import type { Millis } from "../core/actor.ts";
 import type { Prng } from "../core/base/prng.ts";
 import { pick } from "../sim/base/random.ts";
@@ -32,7 +35,7 @@ export interface PlannedFault extends ScheduledFault {
   readonly optional?: boolean;
 }
 
-/** The faults that the fast-check arbitrary has produced. They need not strike. */
+/** The faults that the fast-check arbitrary has produced. A test does not fail if they are never injected. */
 export const GENERATED: WeakSet<object> = new WeakSet();
 
 /** Stretches a default duration for sessions longer than the default. */
@@ -114,7 +117,8 @@ export function drawClientFaults(prng: Prng, { servers, clients, from, to, only 
   const isPartition = prng.chance(1, 2) ? kinds.includes("partition") : !kinds.includes("pause");
   const outageOf = (name: string): Fault =>
     isPartition ? isolate(name, servers, lasts) : { kind: "pause", host: name, lasts };
-  // To expose two holders, the first one's session must expire inside its section. Any client may be first.
+  // Two clients hold a lock at once only if the first one's session expires inside its critical section. Any client may
+  // be the first, so each gets the fault.
   if (prng.chance(1, 2)) {
     const nth = drawSmall(prng, 4);
     for (const name of clients) {

@@ -1,4 +1,7 @@
-/** The checks at the end of a run, once the faults have healed and the jobs have finished. */
+/**
+ * Runs the checks at the end of a simulated test, such as `eventually`, once the faults have healed and the processes
+ * have finished. Each check is polled until it holds or its time limit passes.
+ */
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 import { describeError } from "./violation.ts";
@@ -6,12 +9,12 @@ import type { World } from "./world.ts";
 
 export interface FinalCheck {
   readonly property: string;
-  /** Undefined once it holds; otherwise what is wrong. */
+  /** Returns what is wrong, or undefined if the check holds. */
   readonly missing: () => string | undefined | Promise<string | undefined>;
   readonly within: Millis;
   /** How long it must hold without a break. Default 0. */
   readonly staysFor?: Millis;
-  /** It checks everything that has happened so far, not the current state. */
+  /** The check covers everything that has happened so far, not the current state. */
   readonly isHistory?: boolean;
 }
 
@@ -42,11 +45,11 @@ export async function outlastAbandonedSessions(world: World): Promise<void> {
   const end = world.now + 1.5 * Math.max(...abandoned.map(({ timeout }) => timeout));
   while (world.violation === undefined && world.now < end && world.abandonedSessions().length > 0)
     await world.pass(5 * POLL);
-  const ofState = world.finalChecks.filter(({ isHistory }) => isHistory !== true);
-  await checkAll(world, ofState, "after the abandoned sessions expired");
+  const stateChecks = world.finalChecks.filter(({ isHistory }) => isHistory !== true);
+  await checkAll(world, stateChecks, "after the abandoned sessions expired");
 }
 
-/** Histories grow while services run on. */
+/** Repeats the checks of histories, which grow while daemons keep running. */
 export function checkHistories(world: World): void {
   for (const { property, missing, isHistory } of world.finalChecks) {
     const what = isHistory === true && world.violation === undefined ? world.observe(missing) : undefined;
@@ -57,26 +60,29 @@ export function checkHistories(world: World): void {
 /** The committed tree is not known until the servers have a leader again. */
 async function awaitQuorum(world: World): Promise<void> {
   const end = world.now + QUORUM_WITHIN;
-  // Polls, because `pass` checks only after code under test has run.
+  // Polls, because `world.pass` tests its condition only after code under test has run.
   while (!world.backend.united && world.violation === undefined && world.now < end) await world.pass(POLL);
 }
 
 async function checkAll(world: World, checks: readonly FinalCheck[], since: string): Promise<void> {
-  let open = checks.toSorted((a, b) => a.within - b.within).map((check) => new Attempt(world, check, since));
-  // A node that is gone for an instant breaks `staysFor`.
+  let open = checks.toSorted((a, b) => a.within - b.within).map((check) => new PolledCheck(world, check, since));
+  // Check after every change of the tree, because a node that is gone for an instant violates `staysFor`.
   world.watchClosely(() => {
-    for (const attempt of open) if (attempt.isHolding) attempt.look();
+    for (const attempt of open) if (attempt.isHolding) attempt.evaluate();
   });
   const isDecided = (): boolean => (open = open.filter((attempt) => !attempt.decide())).length === 0;
   while (world.violation === undefined && !isDecided()) {
-    const next = Math.min(...open.map((attempt) => attempt.nextLook));
-    await world.pass(Math.max(1, next - world.now), () => isDecided() || open.some(({ nextLook }) => nextLook < next));
+    const next = Math.min(...open.map((attempt) => attempt.nextPollAt));
+    await world.pass(
+      Math.max(1, next - world.now),
+      () => isDecided() || open.some(({ nextPollAt }) => nextPollAt < next),
+    );
   }
   open = [];
 }
 
-/** One check, from the start of its time limit. */
-class Attempt {
+/** The state of one check while it is polled. */
+class PolledCheck {
   readonly #world: World;
   readonly #check: FinalCheck;
   readonly #since: string;
@@ -101,8 +107,8 @@ class Attempt {
   get isHolding(): boolean {
     return this.#missing === undefined;
   }
-  /** When it must be looked at even if no code under test runs until then. */
-  get nextLook(): Millis {
+  /** When the check must be evaluated next, even if no code under test runs until then. */
+  get nextPollAt(): Millis {
     const { now } = this.#world;
     const grace = this.#deadline + ASYNC_GRACE;
     const times = this.isHolding ? [this.#holdsSince + (this.#check.staysFor ?? 0)] : [this.#deadline, grace];
@@ -110,7 +116,7 @@ class Attempt {
     return Math.min(...[...times, this.#callAt].filter((at) => at > now), now + 10 * POLL);
   }
 
-  look(): void {
+  evaluate(): void {
     const world = this.#world;
     if (this.#calledAt !== undefined || world.now < this.#callAt) return;
     try {
@@ -134,9 +140,9 @@ class Attempt {
     const { property, within, staysFor = 0 } = this.#check;
     const hasPassed = (): boolean => this.#answeredAt >= this.#holdsSince + staysFor;
     if (hasPassed()) return true;
-    const patience = Math.max(within, staysFor) + ASYNC_GRACE;
-    if (now - (this.#calledAt ?? now) > patience) this.#record(PENDING);
-    if (now < this.#deadline || this.#callAt === 0 || this.isHolding) this.look();
+    const callTimeout = Math.max(within, staysFor) + ASYNC_GRACE;
+    if (now - (this.#calledAt ?? now) > callTimeout) this.#record(PENDING);
+    if (now < this.#deadline || this.#callAt === 0 || this.isHolding) this.evaluate();
     if (hasPassed()) return true;
     if (this.isHolding || now < this.#deadline + (this.#calledAt === undefined ? 0 : ASYNC_GRACE)) return false;
     const limit = within === 0 ? "" : `, ${within} ms ${this.#since}`;

@@ -1,4 +1,6 @@
-/** Faults that are triggered when a process under test logs a line. */
+/**
+ * Holds faults until their trigger (a `LogPoint`) fires: the nth time that a process logs a line with a given prefix.
+ */
 import type { Fault } from "../sim/faults/table.ts";
 import type { LogPoint } from "../sim/faults/when.ts";
 

@@ -1,4 +1,4 @@
-/** Validates the kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything. */
+/** Validates the test kit's arguments. In JavaScript, a misspelled option could make a test pass without testing anything. */
 import * as v from "valibot";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";
@@ -13,13 +13,13 @@ import { findFakeTimers } from "./runtime/real-work.ts";
 import type { SimulateOptions } from "./simulate.ts";
 
 const kinds = v.array(oneOf([...new Set([...FAULT_KINDS.map(({ kind }) => kind), ...KINDS_BY_NAME.keys()])]));
-const AT_CALL: Schema<ScheduledFault> = exactly({
+const FAULT_AT_CALL: Schema<ScheduledFault> = exactly({
   when: exactly({ process: text, nth: count, passes: text }),
   fault: faultSchema,
 });
-/** As in a scenario, and with the trigger that only processes have. */
+/** A scheduled fault. Its trigger may also be `passes`: the nth time that a process makes a given call. */
 export const plannedFaultSchema: Schema<ScheduledFault> = v.lazy((input) =>
-  "passes" in Object(Object(input).when) ? AT_CALL : scheduledFaultSchema,
+  "passes" in Object(Object(input).when) ? FAULT_AT_CALL : scheduledFaultSchema,
 );
 const schedule = v.array(plannedFaultSchema, "expected kinds of fault, or a list of { when, fault }");
 const OPTIONS = exactly({
@@ -48,7 +48,7 @@ const OPTIONS = exactly({
 
 /** Throws a TypeError. `faultPeriod` is the default fault period. */
 export function validateOptions(options: SimulateOptions, body: unknown, faultPeriod: Millis): void {
-  const refuse = (complaints: string): Error => new TypeError(`simulate: ${complaints}`);
+  const refuse = (problems: string): Error => new TypeError(`simulate: ${problems}`);
   if (typeof body !== "function") throw refuse("expected options, which may be {}, and then a function");
   const fake = findFakeTimers();
   if (fake !== undefined) throw refuse(fake);

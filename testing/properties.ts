@@ -1,4 +1,4 @@
-/** Properties of the code under test. The first violation ends the run. */
+/** The properties that a simulated test can assert about the code under test. The first violation ends the run. */
 import type { Millis } from "../core/actor.ts";
 import { findOrder } from "../check/find-order.ts";
 import type { Operation } from "../check/history.ts";
@@ -75,10 +75,10 @@ export function eventually(
     throw new TypeError(`${property}: expected milliseconds, or { within, staysFor } in milliseconds`);
   const describe = (value: unknown): string | undefined =>
     value ? undefined : `it does not hold (${describeValue(value)})`;
-  world.finalChecks.push({ property, within, staysFor, missing: () => whenKnown(holds(), describe) });
+  world.finalChecks.push({ property, within, staysFor, missing: () => mapMaybeAsync(holds(), describe) });
 }
 
-function whenKnown<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {
+function mapMaybeAsync<T, Result>(value: T | PromiseLike<T>, then: (value: T) => Result): Result | Promise<Result> {
   return isThenable(value) ? Promise.resolve(value).then(then) : then(value);
 }
 
@@ -116,7 +116,7 @@ export function converges(
     return gone === undefined ? undefined : `the cache has ${gone}, which is not there`;
   };
   expectNodes(world, property, path, "at");
-  world.finalChecks.push({ property, within, missing: () => whenKnown(cache(), compare) });
+  world.finalChecks.push({ property, within, missing: () => mapMaybeAsync(cache(), compare) });
 }
 
 /**

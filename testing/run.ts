@@ -1,4 +1,8 @@
-/** One run: setup, the fault period, healing, then the checks that processes finish and services recover. */
+/**
+ * Executes one run of a simulated test: setup, a period with faults, healing, and then the checks that jobs finish and
+ * services (daemons) recover. `world` is the test's interface to the simulator, and `world.pass` advances its time. A
+ * "drawn" fault schedule is one that was generated from the seed.
+ */
 import type { Millis } from "../core/actor.ts";
 import type { FactListener } from "../sim/faults/simulator.ts";
 import type { ScheduledFault } from "../sim/faults/table.ts";
@@ -21,7 +25,7 @@ import { World } from "./world.ts";
 export interface RunPlan extends BackendOptions {
   /** An exact schedule, or the kinds or names of the faults to generate one from. Default: `CLIENT_FAULTS`. */
   readonly faults?: readonly PlannedFault[] | readonly string[] | undefined;
-  /** The schedule in `faults` was generated in an earlier run, and is armed at the same point as there. */
+  /** The schedule in `faults` was generated in an earlier run, and becomes active at the same moment as in that run. */
   readonly drawn?: boolean;
   /** How long faults are injected before they heal. Default 3000. */
   readonly faultPeriod?: Millis;
@@ -31,9 +35,9 @@ export interface RunPlan extends BackendOptions {
   readonly doneWithin?: Millis;
   /** The longest session that the servers grant. Generated faults and default time limits scale with it. Default 2000. */
   readonly sessionTimeout?: Millis;
-  /** Daemons do not prolong the run. For failure modes, and for saved runs of format 1. */
+  /** Daemons do not prolong the run. Used by `vivarium torture` and by saved runs of format 1. */
   readonly jobsOnly?: boolean;
-  /** The servers look for empty containers as rarely as by default. For saved runs of formats 1 and 2. */
+  /** Keeps the servers' default, long interval for removing empty containers. For saved runs of formats 1 and 2. */
   readonly keepsContainers?: boolean;
   readonly search?: RunSearch | undefined;
 }
@@ -70,7 +74,7 @@ const SETUP_MAX: Millis = 1000;
 
 export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly RunObserver[]): Promise<Outcome> {
   const listeners = observers.flatMap((observer) => observer.listeners ?? []);
-  const liftTraps = keepTripwires();
+  const removeTripwires = keepTripwires();
   const backend = new SimulatedBackend({
     ...withServerSettings(plan),
     listeners: [...(plan.listeners ?? []), ...listeners],
@@ -88,7 +92,7 @@ export async function runOnce(plan: RunPlan, body: Body, ...observers: readonly 
     world.end();
     for (const observer of observers) observer.detach?.();
     release();
-    liftTraps();
+    removeTripwires();
   }
 }
 
@@ -117,7 +121,7 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
       world.reportViolation(LIVENESS, `${busy.join(", ")} ${verb} not finished ${doneWithin} ms after the last fault`);
     }
   }
-  // Before the recovery period, which would otherwise add to their time limits.
+  // The final checks come before the recovery period, which would otherwise add to their time limits.
   await runFinalChecks(world);
   if (plan.jobsOnly !== true && (hasServices() || world.finalChecks.length > 0)) await outlastAbandonedSessions(world);
   if (world.violation === undefined && hasServices()) await recover(world, doneWithin);
@@ -132,8 +136,8 @@ export async function runIn(world: World, plan: RunPlan, body: Body): Promise<Om
 }
 
 /**
- * Prolongs the fault period until the faults at points and the generated shutdowns are over. A pause that heals early
- * would expire no session. True if the run ended meanwhile.
+ * Prolongs the fault period until the generated faults that a process's calls triggered, and the generated shutdowns,
+ * are over. A pause that heals early would expire no session. True if the run ended meanwhile.
  */
 async function letFaultsEnd(world: World, isIdle: () => boolean): Promise<boolean> {
   // A test that sets the period, or whose body is still running, may count on the time of the healing.
@@ -155,7 +159,7 @@ async function recover(world: World, within: Millis): Promise<void> {
   const end = world.now + Math.min(within, world.scaled(DONE_WITHIN));
   while (unstable().length > 0 && world.now < end && !(await world.pass(RECOVERY / 10)));
   for (const { process, failures, lastFailedAt } of unstable()) {
-    // A short `doneWithin` can end the wait while a healthy start is still young.
+    // A short `doneWithin` can end the wait just after a restart that has not failed.
     if (lastFailedAt < since && process.actor!.alive) continue;
     if (failures > 1 || !world.coverage.hasFaults)
       world.reportViolation(

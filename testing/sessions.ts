@@ -16,7 +16,7 @@ export class Sessions {
   readonly withDefaultTimeout: Set<Actor> = new Set();
   /** `requested` is 0 where the test chose none. */
   onOpened: (id: SessionId, requested: Millis, granted: Millis) => void = () => {};
-  readonly #keys: Map<SessionId, Pick<ClientOptions, "session" | "sessionTimeout">> = new Map();
+  readonly #resumeOptions: Map<SessionId, Pick<ClientOptions, "session" | "sessionTimeout">> = new Map();
 
   readonly #connected: Map<ConnId, bigint> = new Map();
 
@@ -29,7 +29,7 @@ export class Sessions {
 
   /** Client options that resume each session. */
   get keys(): readonly Pick<ClientOptions, "session" | "sessionTimeout">[] {
-    return [...this.#keys.values()];
+    return [...this.#resumeOptions.values()];
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array, client: Actor): void {
@@ -52,7 +52,7 @@ export class Sessions {
     const { sessionId: id, passwd, timeOut } = readConnectResponse(new Reader(frames.bytes, frames.start, frames.end));
     if (id === SESSION_NONE || passwd === null) return;
     this.#connected.set(conn, id);
-    if (!this.#keys.has(id)) this.onOpened(id, requested, timeOut);
-    this.#keys.set(id, { session: { id, password: passwd.slice() }, sessionTimeout: timeOut });
+    if (!this.#resumeOptions.has(id)) this.onOpened(id, requested, timeOut);
+    this.#resumeOptions.set(id, { session: { id, password: passwd.slice() }, sessionTimeout: timeOut });
   }
 }

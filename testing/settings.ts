@@ -12,7 +12,7 @@ export interface Settings {
   readonly real: RealKind | undefined;
   /** Factor for the timeouts of real servers. */
   readonly slower: number | undefined;
-  /** This process runs the `nth` of every `of` seeds. */
+  /** The seeds are split into `of` shards, and this process runs the `nth`. */
   readonly shard: { readonly nth: number; readonly of: number };
 }
 
@@ -78,7 +78,7 @@ interface Expect {
 /** Where vitest keeps the `expect` of the test that is running. */
 const EXPECT = Symbol.for("expect-global");
 
-/** Undefined when the test runner does not say. Of concurrent tests it may be another one. */
+/** Undefined if the test runner does not report it. With concurrent tests, the result may be another running test. */
 export function currentTest(): RunningTest | undefined {
   const vitest = (Reflect.get(globalThis, EXPECT) as Expect | undefined)?.getState?.();
   const jest = (Reflect.get(globalThis, Symbol.for("$$jest-matchers-object")) as { state?: typeof vitest } | undefined)

@@ -1,4 +1,8 @@
-/** `simulate`: runs a test for seed after seed. The first failure is shrunk, reported and saved. */
+/**
+ * `simulate`: runs a test against a simulated ensemble, seed after seed. The first failure is shrunk, reported and
+ * saved. Faults are generated ("drawn") from the seed, or "placed" by a search at points in a process, such as its
+ * requests.
+ */
 import { inspect } from "node:util";
 import { KINDS_BY_NAME } from "./search/point-faults.ts";
 import type { Millis } from "../core/actor.ts";
@@ -62,12 +66,12 @@ export interface ValueSource<Values> {
 
 const RUNS = 100;
 const EXHAUSTIVE_RUNS = 10_000;
-/** Which runs are watched for real timers and shared promises. */
+/** The slow checks for real timers and shared promises run in the first 3 runs, and then in every 10th. */
 const WATCHED_FIRST = 3;
 const WATCHED_EVERY = 10;
 const SHRINK_FOR: Millis = 1500;
 const warned = new Set<string>();
-/** The properties whose first example has been watched. */
+/** The fast-check properties whose first example has had the slow checks. */
 const watched = new Set<string>();
 
 /**
@@ -124,13 +128,13 @@ export async function runTest<Values>(
   };
   const fileHistory = new FileHistory();
   /** Runs a seed. With generated values, a failure is repeated to shrink them. */
-  const runSeed = async (next: NextRun, isWatched = false): Promise<{ values: Values; outcome: Outcome }> => {
+  const runSeed = async (next: NextRun, hasSlowChecks = false): Promise<{ values: Values; outcome: Outcome }> => {
     let failed: Outcome | undefined;
     const run = async (values: Values): Promise<Outcome> => {
-      // The search would place other faults each time.
+      // Reuse the faults of the failed run, because the search would choose others each time.
       const placed = failed && isPlaced(next) && { seed: next.seed, faults: failed.faults, drawn: true };
       const observers =
-        failed !== undefined ? [muted()] : [runChecks(fileHistory), ...(isWatched ? [selfCheck()] : [])];
+        failed !== undefined ? [muted()] : [runChecks(fileHistory), ...(hasSlowChecks ? [selfCheck()] : [])];
       const again = failed === undefined ? next : placed || { ...next, search: undefined };
       const outcome = await runOnce({ ...plan, ...again }, bodyWith(values), ...observers);
       if (isPrecondition(outcome.violation?.error)) throw outcome.violation!.error;
@@ -183,10 +187,10 @@ export async function runTest<Values>(
   const plans = search.runs();
   for (let nth = 1, next = plans.next(); next.done !== true; nth++) {
     const { seed } = next.value;
-    // The hooks are slow. A property calls `simulate` for each of its examples.
-    const isWatched = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
+    // The checks are slow, and a fast-check property calls `simulate` for each of its examples.
+    const hasSlowChecks = isExample ? !watched.has(name) : nth <= WATCHED_FIRST || nth % WATCHED_EVERY === 0;
     if (isExample) watched.add(name);
-    const { values, outcome } = await runSeed(next.value, isWatched);
+    const { values, outcome } = await runSeed(next.value, hasSlowChecks);
     coverage.add(outcome.coverage);
     if (outcome.violation === undefined) {
       next = plans.next(outcome);
@@ -237,7 +241,7 @@ export async function runTest<Values>(
   return summary;
 }
 
-/** The seed alone does not decide the run's faults. */
+/** True if the seed alone does not determine the run's faults. */
 function isPlaced({ search, faults }: NextRun): boolean {
   return search === undefined ? faults !== undefined : search.draws !== "random";
 }

@@ -1,4 +1,4 @@
-/** The test's handle on a process. */
+/** Lets a test await, crash, stop or pause one of its simulated processes. */
 import type { Millis } from "../core/actor.ts";
 import type { Environment } from "./environment.ts";
 import type { ProcessActor } from "./runtime/process-actor.ts";

@@ -1,4 +1,7 @@
-/** The life cycle of one simulated process: starts, errors, signals, exits and restarts. */
+/**
+ * Manages the life cycle of one simulated process: starts, errors, signals, exits and restarts. A job is a process that
+ * the test waits for; a service keeps running. A "generated" fault is one that was chosen at random, not by the test.
+ */
 import { constants } from "node:os";
 import { types } from "node:util";
 import type { Millis } from "../core/actor.ts";
@@ -23,11 +26,11 @@ const REDEPLOY_DOWN: Millis = 100;
 
 export class Supervisor {
   readonly process: SimulatedProcess;
-  /** The timeout of each session of all its starts. */
+  /** The timeout of each session that the process has opened, across restarts. */
   readonly sessions: Map<bigint, Millis> = new Map();
   /** Undefined until it has had a session. */
   longestSession: Millis | undefined;
-  /** The name of the first process with the same code. They pass the same kinds of point. */
+  /** The name of the first process with the same code. The fault search treats such processes as interchangeable. */
   readonly role: string;
   /** Starts that ended with an error. */
   failures = 0;
@@ -44,7 +47,10 @@ export class Supervisor {
   #phase: "main" | "script" | "returned" | "stopping" = "main";
   /** `main` has returned, and timers or connections keep the process running. */
   #isBackground = false;
-  /** An async `main` has done its job. Work that it left behind is watched, but a restart must not repeat the job. */
+  /**
+   * An async `main` has finished. Errors in work that it left running still count, but a restart must not repeat
+   * `main`.
+   */
   #isFinishedJob = false;
   #isDownForGood = false;
   #isRedeploying = false;
@@ -61,16 +67,19 @@ export class Supervisor {
     this.role = twin?.role ?? process.name;
   }
 
-  /** A generated SIGTERM has reached it, and it has not started again yet. */
+  /** The process has received a generated SIGTERM, and has not started again yet. */
   get isRedeploying(): boolean {
     return this.#isRedeploying && !this.#isDownForGood;
   }
 
-  /** It should keep running through the fault period, although the run does not wait for it to finish. */
+  /** The process should keep running while faults are injected, although the run does not wait for it to finish. */
   get isService(): boolean {
     return !this.#isDownForGood && (this.process.options.daemon === true || this.#isBackground);
   }
-  /** A service that has thrown, and since `since` has not stayed up clearly longer than its shortest failed start. */
+  /**
+   * Whether this is a service in a crash loop: it has thrown, and since `since` it has not stayed up clearly longer
+   * than its shortest failed start.
+   */
   isUnstable(since: Millis): boolean {
     if (!this.isService || this.#isFinishedJob || this.failures === 0) return false;
     const uptime = this.process.actor!.alive ? this.#world.now - Math.max(since, this.#startedAt) : 0;
@@ -157,7 +166,7 @@ export class Supervisor {
       this.#hasEmittedBeforeExit = true;
       actor.later(() => void actor.events.emit("beforeExit", actor.exitCode ?? 0));
     }
-    // A job that has returned is not waited for, so the run could end before a task.
+    // The run does not wait for a job that has returned, and could end before a queued task, so exit at once.
     else if (this.#phase === "returned") this.threw(actor, new ProcessExit(actor.exitCode!));
     else actor.later(() => this.threw(actor, new ProcessExit(actor.exitCode ?? 0)));
   }
@@ -173,7 +182,10 @@ export class Supervisor {
       else if (!IGNORED_SIGNALS.includes(name)) this.threw(actor, new Error(`killed by ${name}`));
     });
   }
-  /** A generated SIGTERM is about to reach it. As under a service manager, it restarts however it ends, and is killed if it does not. */
+  /**
+   * Called before a generated SIGTERM. As under a service manager, the process restarts however it ends, and is killed
+   * if it does not exit in time.
+   */
   redeploy(): void {
     const world = this.#world;
     const actor = this.process.actor!;

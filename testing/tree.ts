@@ -18,7 +18,7 @@ export interface NodeSeen {
   readonly ephemeralOwner: bigint;
 }
 
-const OWN = "/zookeeper";
+const SYSTEM_NODE = "/zookeeper";
 const TEXT = new TextDecoder();
 
 /** The subtree at `below`, in order of depth and name. */
@@ -27,7 +27,7 @@ export function subtreeOf(tree: DataTree, below: string): ReadonlyMap<string, No
   const waiting = [below];
   for (const path of waiting) {
     const node = tree.find(path);
-    if (node < 0 || path === OWN) continue;
+    if (node < 0 || path === SYSTEM_NODE) continue;
     const data = tree.data(node);
     const { version, czxid, ephemeralOwner } = tree.stat(node);
     if (path !== "/") seen.set(path, { data: data && TEXT.decode(data), version, czxid, ephemeralOwner });
@@ -42,7 +42,7 @@ export function isBelow(path: string, below: string): boolean {
   return path === below || path.startsWith(below === "/" ? below : `${below}/`);
 }
 
-/** Sets the number of the next sequential node below `path`. */
+/** Sets the number of the next sequential node below `path`, by creating and deleting a child. */
 export function countFrom(tree: DataTree, path: string, next: number): void {
   const child = `${path}/counted`;
   const header = { clientId: SESSION_NONE, cxid: 0, zxid: tree.lastProcessedZxid, time: 0 } as const;

@@ -1,3 +1,4 @@
+/** How a simulated test describes a violated property, and how it classifies the errors of the code under test. */
 import { inspect, types } from "node:util";
 import type { Millis } from "../core/actor.ts";
 
@@ -15,7 +16,7 @@ export interface Violation {
 /** Reports a violation of `property`, which ends the run. Only the first one counts. */
 export type ReportViolation = (property: string, what: string) => void;
 
-// Saved runs and users' tests match on the values of these two, so only `wordingOf` can reword them.
+// Saved runs and users' tests match on the values of these two constants, so they stay; `wordingOf` rewords them.
 /** The property that every run has: all processes finish after the faults heal. */
 export const LIVENESS = "everybody gets done";
 /** The prefix of the property of `exclusive`. */

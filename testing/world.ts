@@ -1,3 +1,8 @@
+/**
+ * `World`, the object through which a test controls one simulated run. To "strike" is to inject a fault now, and to
+ * "arm" a fault is to inject it when its trigger (`when`) fires: at a time, at a protocol event, at a log line
+ * (`logs`), or when a process makes a given call (`passes`).
+ */
 import { AssertionError } from "node:assert";
 import type { Millis } from "../core/actor.ts";
 import { isZooKeeperError } from "../core/client/errors.ts";
@@ -53,7 +58,7 @@ export interface ActiveWatch extends ServerWatch {
   readonly process: string;
 }
 
-interface Watcher {
+interface PropertyCheck {
   readonly property: string;
   readonly check: (report: ReportViolation) => void;
 }
@@ -76,12 +81,12 @@ export class World implements ProcessControl {
   readonly #streams = new Map<string, () => number>();
   readonly #processes: Map<string, Supervisor> = new Map();
   /** Hosts that the test has named. They may start later. */
-  readonly #named: Set<string> = new Set();
-  readonly #watchers: Watcher[] = [];
+  readonly #namedHosts: Set<string> = new Set();
+  readonly #checks: PropertyCheck[] = [];
   /** The watchers that also run after each change of the tree. */
-  readonly #closeWatchers: Watcher[] = [];
-  readonly #logs: ((process: string, text: string) => void)[] = [];
-  readonly #points: LogPoints = new LogPoints();
+  readonly #treeChecks: PropertyCheck[] = [];
+  readonly #logListeners: ((process: string, text: string) => void)[] = [];
+  readonly #logTriggers: LogPoints = new LogPoints();
   readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
   #violation: Violation | undefined;
@@ -103,7 +108,7 @@ export class World implements ProcessControl {
       target?.signal(signal);
       return target !== undefined;
     };
-    backend.onChange = () => this.#ask(this.#closeWatchers);
+    backend.onChange = () => this.#runChecks(this.#treeChecks);
     runtime.onPoint = (actor, passed) => actor.name !== TEST && this.calls.reached(actor.name, passed);
     backend.onFault = (fault) => {
       this.coverage.struck(fault, backend.network);
@@ -161,7 +166,7 @@ export class World implements ProcessControl {
    * the restarts of the process, and is removed when the run ends.
    */
   directory(name: string): string {
-    this.#named.add(name);
+    this.#namedHosts.add(name);
     return outOfSimulation(() => this.#directories.of(name));
   }
 
@@ -181,7 +186,7 @@ export class World implements ProcessControl {
   /** Polls `condition` until it holds. Rejects with an AssertionError after `within` (default 30 s). */
   async until(condition: () => boolean, within: Millis = this.scaled(30_000)): Promise<void> {
     const end = this.now + within;
-    for (let value = valueIfSeen(condition); !value; value = valueIfSeen(condition)) {
+    for (let value = valueOrFalseIfNoTree(condition); !value; value = valueOrFalseIfNoTree(condition)) {
       if (this.now >= end)
         throw new AssertionError({
           message: `world.until: the condition was not met within ${within} ms: ${String(condition)} (${describeValue(value)})`,
@@ -197,10 +202,12 @@ export class World implements ProcessControl {
   /** Injects a fault now; docs/faults.md lists the kinds. Throws a TypeError for an unknown kind or no duration. */
   strike(fault: Fault): void {
     validateFault(fault);
-    for (const name of hostsOf({ when: { at: this.now }, fault })) this.#named.add(name);
+    for (const name of hostsOf({ when: { at: this.now }, fault })) this.#namedHosts.add(name);
     this.backend.strike(fault);
   }
-  /** Injects a fault at a time or protocol point. The test fails if it strikes in no run, unless it is `optional`. */
+  /**
+   * Injects a fault when its trigger fires. The test fails if that happens in no run, unless the fault is `optional`.
+   */
   arm(when: When, fault: Fault, options: ArmOptions = {}): void {
     this.scheduleTracked({ when, fault, ...options }, callers(1).join());
   }
@@ -252,7 +259,7 @@ export class World implements ProcessControl {
   /** Ends all faults and restarts the servers that are down. */
   heal(): void {
     this.#healedAt = this.now;
-    this.#points.disarm();
+    this.#logTriggers.disarm();
     this.calls.disarm();
     this.backend.heal();
   }
@@ -291,7 +298,7 @@ export class World implements ProcessControl {
       .map((watch) => ({ ...watch, process: owners.get(watch.session)! }));
   }
   #sessionsOf(name: string | undefined): OpenSession[] {
-    if (name !== undefined) this.#named.add(name);
+    if (name !== undefined) this.#namedHosts.add(name);
     const owners = this.supervisors.filter(({ process }) => (name ?? process.name) === process.name);
     const all = owners.flatMap(({ process, sessions }) =>
       Array.from(sessions, ([id, timeout]) => ({ process: process.name, id, timeout })),
@@ -307,10 +314,10 @@ export class World implements ProcessControl {
   /** @internal Throws if the test named a host that never existed. */
   requireHosts(): void {
     const known = [...this.servers, ...this.clients];
-    const stranger = [...this.#named, ...this.backend.runtime.names.aliasTargets].find(
+    const unknownHost = [...this.#namedHosts, ...this.backend.runtime.names.aliasTargets].find(
       (name) => !known.includes(name) && name !== TEST,
     );
-    if (stranger !== undefined) throw new RangeError(`there is no ${stranger}; there are ${known.join(", ")}`);
+    if (unknownHost !== undefined) throw new RangeError(`there is no ${unknownHost}; there are ${known.join(", ")}`);
   }
   /** The first violation of this run, if any. */
   get violation(): Violation | undefined {
@@ -322,7 +329,7 @@ export class World implements ProcessControl {
   };
   /** Calls `check` whenever code under test has run. It reports through its argument; a throw violates `property`. */
   watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
-    this.#watchers.push({ property, check });
+    this.#checks.push({ property, check });
   }
   /**
    * As `watch`, and also after each change of the tree. That call is inside a server's event, so `check` must only
@@ -330,7 +337,7 @@ export class World implements ProcessControl {
    */
   watchClosely(check: (report: ReportViolation) => void, property?: string): void {
     this.watch(check, property);
-    this.#closeWatchers.push(this.#watchers.at(-1)!);
+    this.#treeChecks.push(this.#checks.at(-1)!);
   }
   /** Runs a callback of the test on the test's host, so that its clocks, timers and randomness are simulated. */
   observe<T>(callback: () => T): T {
@@ -356,17 +363,17 @@ export class World implements ProcessControl {
   readonly finalChecks: FinalCheck[] = [];
   /** Calls `listener` with each line that a process adds to the timeline. */
   onLog(listener: (process: string, text: string) => void): void {
-    this.#logs.push(listener);
+    this.#logListeners.push(listener);
   }
   /** Adds a line to the timeline. */
   readonly log = (process: string, text: string): void => {
-    for (const listener of this.#logs) listener(process, text);
-    for (const fault of this.#points.reached(process, text)) this.strike(fault);
+    for (const listener of this.#logListeners) listener(process, text);
+    for (const fault of this.#logTriggers.reached(process, text)) this.strike(fault);
   };
-  /** @internal */
+  /** @internal Ends the processes that are idle, and runs the checks that were registered with `watch`. */
   look(): void {
     for (const supervisor of this.#processes.values()) supervisor.checkIdle();
-    this.#ask(this.#watchers);
+    this.#runChecks(this.#checks);
   }
 
   /** @internal Starts the test's own process. */
@@ -422,9 +429,10 @@ export class World implements ProcessControl {
   /** Arms a fault that need not strike. */
   schedule({ when, fault }: ScheduledFault, isGenerated: boolean = false): void {
     if (isGenerated) this.coverage.generated.add(fault);
-    // A shrunk schedule may no longer lead to the process whose point it names.
-    if (!isGenerated || !("passes" in when)) for (const name of hostsOf({ when, fault })) this.#named.add(name);
-    if ("logs" in when) this.#points.arm(when, fault);
+    // A named host must exist by the end of the run. Generated `passes` triggers are exempt, because after shrinking
+    // has removed other faults, their process may never start.
+    if (!isGenerated || !("passes" in when)) for (const name of hostsOf({ when, fault })) this.#namedHosts.add(name);
+    if ("logs" in when) this.#logTriggers.arm(when, fault);
     else if ("passes" in when) this.calls.arm(when, fault);
     else this.backend.arm(when, fault);
   }
@@ -442,8 +450,8 @@ export class World implements ProcessControl {
     this.#directories.remove();
   }
 
-  #ask(watchers: readonly Watcher[]): void {
-    for (const { property, check } of watchers) {
+  #runChecks(checks: readonly PropertyCheck[]): void {
+    for (const { property, check } of checks) {
       try {
         this.observe(() => check(this.reportViolation));
       } catch (error) {
@@ -454,7 +462,7 @@ export class World implements ProcessControl {
   }
 }
 
-function valueIfSeen(condition: () => boolean): unknown {
+function valueOrFalseIfNoTree(condition: () => boolean): unknown {
   try {
     return valueOf(condition);
   } catch (error) {

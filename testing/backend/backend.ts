@@ -1,4 +1,7 @@
-/** What a run executes on: servers, hosts for processes, a network and a clock. Either simulated.ts or real.ts. */
+/**
+ * What a test runs on: ZooKeeper servers, hosts for the processes under test, a network and a clock. The servers are
+ * either simulated (simulated.ts) or real (real.ts).
+ */
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
@@ -17,9 +20,9 @@ export interface ProcessHost {
   readonly now: Millis;
   /** Its wall clock, in milliseconds since 1970. */
   readonly wall: Millis;
-  /** Its events wait, because it is paused or slow. */
+  /** The host is paused or slowed, so its events are delayed. */
   readonly paused: boolean;
-  /** It is paused. */
+  /** The host is paused, and not only slowed. */
   readonly stopped: boolean;
   /** When its last pause ended, on the backend's clock; -Infinity if it was never paused. */
   readonly resumedAt: Micros;
@@ -61,7 +64,7 @@ export interface Backend {
   readonly runtime: Runtime;
   /** Called after each change of the tree. Real servers are polled instead. */
   onChange: () => void;
-  /** For packet listeners. */
+  /** The network, for code that listens to its packets. */
   readonly network: Tappable;
   /** Names of servers, in order of id. */
   readonly servers: readonly string[];
@@ -69,7 +72,7 @@ export interface Backend {
   readonly now: Micros;
   /** The server that leads now; undefined while none does. */
   readonly leader: string | undefined;
-  /** There is a leader, and all other servers follow it. */
+  /** Whether there is a leader and all other servers follow it. */
   readonly united: boolean;
   /** Starts a process on a host of its own. */
   addProcess(name: string, boot: Boot): void;

@@ -1,4 +1,4 @@
-/** `simulate` with real servers: the same body, processes, faults and properties, as far as they exist outside. */
+/** Runs a test of `simulate` against real server processes. Faults that only a simulator can inject are left out. */
 import { FAULT_KINDS } from "../../sim/faults/table.ts";
 import { EventLog } from "../../sim/timeline/event-log.ts";
 import type { Coverage, RunCoverage } from "../coverage.ts";
@@ -21,7 +21,7 @@ export interface RealRuns extends RealOptions {
 /** With more event loop lag than this, servers with short ticks time each other out. */
 const LATENESS_MAX = 100;
 
-interface Said {
+interface LogLine {
   readonly at: number;
   readonly process: string;
   readonly text: string;
@@ -53,7 +53,7 @@ export async function simulateForReal(
 
 async function runForReal(name: string, plan: RunPlan, body: Body, backend: RealBackend): Promise<RunCoverage> {
   const world = new World(plan, backend);
-  const logged: Said[] = [];
+  const logged: LogLine[] = [];
   world.onLog((process, text) => logged.push({ at: backend.now, process, text }));
   const release = catchUncaught();
   try {
@@ -64,13 +64,13 @@ async function runForReal(name: string, plan: RunPlan, body: Body, backend: Real
     if (isPrecondition(violation.error)) throw violation.error;
     const summary = headlineOf(violation);
     const timeline = formatRealRun(name, world, backend, outcome, logged);
-    const again = `This run used real time: seed ${plan.seed} repeats its faults, but the outcome may differ.`;
+    const realTimeNote = `This run used real time: seed ${plan.seed} repeats its faults, but the outcome may differ.`;
     const busy = `This machine was busy, and up to ${backend.lateness} ms late. VIVARIUM_SLOWER=3 gives servers more time.`;
     const text = [
       summary,
       ...outcome.coverage.notes,
       timeline,
-      again,
+      realTimeNote,
       ...(backend.lateness > LATENESS_MAX ? [busy] : []),
     ].join("\n\n");
     throw new SimulationError(text, violation, plan.seed, undefined);
@@ -85,7 +85,7 @@ function formatRealRun(
   world: World,
   { ensemble, history }: RealBackend,
   outcome: Pick<Outcome, "violation" | "faults" | "lasted">,
-  logged: readonly Said[],
+  logged: readonly LogLine[],
 ): string {
   const eventLog = new EventLog();
   const clock = { now: 0 };

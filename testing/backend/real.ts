@@ -86,18 +86,23 @@ export class RealBackend implements Backend {
 
   constructor({ seed, servers = 3, config = {}, ensemble = {}, names }: BackendOptions, { kind, slower }: RealOptions) {
     const plain = scenario({ name: "test", seed, voters: servers, config, ensemble });
-    const played = slowed(withDefaults(plain), slower);
-    const again = (what: string, server: string): void => {
+    const slowedScenario = slowed(withDefaults(plain), slower);
+    const onServerExit = (what: string, server: string): void => {
       if (!this.ensemble.serves) this.#failure ??= what;
       this.ensemble.world.host(server).startLater(SERVER_DELAY);
     };
     if (kind === "apache") {
       const classPath = apacheClassPath(process.env["VIVARIUM_APACHE"]);
-      this.#lines.push(...apacheLines(played.config));
-      this.ensemble = new RealEnsemble(played, again, (...args) => new ApacheProcess(classPath, ...args));
-    } else this.ensemble = new RealEnsemble(played, again);
+      this.#lines.push(...apacheLines(slowedScenario.config));
+      this.ensemble = new RealEnsemble(
+        slowedScenario,
+        onServerExit,
+        (...args) => new ApacheProcess(classPath, ...args),
+      );
+    } else this.ensemble = new RealEnsemble(slowedScenario, onServerExit);
     this.#services = new RealServices(this.ensemble.network);
-    // Armed faults strike from inside the world.
+    // Wrap `strike`, the method that injects a fault, so that the faults which the ensemble triggers itself are seen
+    // too.
     const { world } = this.ensemble;
     const strike = world.strike.bind(world);
     world.strike = (fault) => {
@@ -158,7 +163,7 @@ export class RealBackend implements Backend {
     return this.ensemble.events.allFollowLeader;
   }
 
-  // The caller may be a process under test, so these methods leave its timers and network first.
+  // The caller may be a process under test, so these methods first switch from its timers and network to Node's own.
 
   addProcess(name: string, boot: Boot): void {
     const { ensemble, runtime } = this;
@@ -184,7 +189,7 @@ export class RealBackend implements Backend {
     if (this.#isReal({ at: 0 }, fault)) outOfSimulation(() => this.ensemble.world.strike(fault));
   }
   arm(when: When, fault: Fault): void {
-    // A commit is not visible from outside. The reply leaving the server is the closest point that is.
+    // A commit is not visible from outside the server, so trigger the fault when the server sends the reply.
     const seen: When = "client" in when ? { ...when, write: "answered" } : when;
     if (!this.#isReal(seen, fault)) return;
     const due = "at" in seen ? { at: Math.max(0, seen.at - this.now / MICROS_PER_MILLI) } : seen;
@@ -241,8 +246,8 @@ export class RealBackend implements Backend {
     });
   }
   #isReal(when: When, fault: Fault): boolean {
-    const isUnsaid = this.#kind === "apache" && "fact" in when;
-    const why = isUnsaid ? "Apache's servers do not report internal events" : whyNotReal({ when, fault });
+    const needsInternalEvents = this.#kind === "apache" && "fact" in when;
+    const why = needsInternalEvents ? "Apache's servers do not report internal events" : whyNotReal({ when, fault });
     if (why !== undefined) this.leftOut.add(`${formatFault({ when, fault })} (${why})`);
     return why === undefined;
   }

@@ -1,6 +1,7 @@
 /**
- * The committed tree of the simulated ensemble. Only serving servers count, because the log of any other may be
- * truncated. While none serves, the last served tree stands.
+ * Tracks the committed tree of the simulated ensemble, from the events ("facts") that servers report, such as a change
+ * of role. Only serving servers count, because the log of any other may be truncated. While none serves, the last
+ * served tree is used.
  */
 import type { DataTree } from "../../core/tree/data-tree.ts";
 import type { FactListener } from "../../sim/faults/simulator.ts";
@@ -9,21 +10,21 @@ import { ROLE_CODES } from "../../sim/world/host/facts.ts";
 import type { NodeSeen } from "../tree.ts";
 import { isBelow, subtreeOf } from "../tree.ts";
 
-interface Kept {
+interface TreeCopy {
   readonly zxid: number;
   readonly nodes: ReadonlyMap<string, NodeSeen>;
 }
 
-const NOTHING: Kept = { zxid: -1, nodes: new Map() };
+const NOTHING: TreeCopy = { zxid: -1, nodes: new Map() };
 
 export class ServedTrees implements FactListener {
   readonly #treeOf: (server: string) => DataTree | undefined;
   readonly #onChange: () => void;
-  /** By serving server. */
+  /** The tree of each server that is serving. */
   readonly #served: Map<string, DataTree> = new Map();
   /** The newest tree of a server that stopped serving. Dropped when a new leader, which has all commits, starts. */
-  #kept: Kept = NOTHING;
-  /** The last change that was seen. */
+  #kept: TreeCopy = NOTHING;
+  /** The highest zxid seen so far. */
   #newest = 0;
 
   constructor(treeOf: (server: string) => DataTree | undefined, onChange: () => void) {
@@ -48,11 +49,11 @@ export class ServedTrees implements FactListener {
     this.#onChange();
   }
   ended(host: string): void {
-    this.#retire(host);
+    this.#stopServing(host);
   }
 
   #changeRole(host: string, role: number, epoch: number): void {
-    this.#retire(host);
+    this.#stopServing(host);
     const tree = this.#treeOf(host);
     // A read-only server also serves uncommitted transactions from its log.
     if (tree === undefined || epoch === 0 || role === ROLE_CODES.readonly) return;
@@ -60,7 +61,7 @@ export class ServedTrees implements FactListener {
     if (role === ROLE_CODES.leading) this.#kept = NOTHING;
   }
   /** Copies the tree before the server applies uncommitted transactions to it. */
-  #retire(host: string): void {
+  #stopServing(host: string): void {
     const tree = this.#served.get(host);
     this.#served.delete(host);
     if (tree === undefined || tree.lastProcessedZxid <= this.#kept.zxid) return;

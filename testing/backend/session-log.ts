@@ -1,4 +1,7 @@
-/** Which sessions the simulated servers have opened, closed and expired. Unlike their own tables, it outlives crashes. */
+/**
+ * Records which sessions the simulated servers have opened, closed and expired, from their log lines and the events
+ * ("facts") that they report. Unlike the servers' own tables, this record survives crashes.
+ */
 import type { FactListener } from "../../sim/faults/simulator.ts";
 import type { FactName } from "../../sim/world/host/facts.ts";
 

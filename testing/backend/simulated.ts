@@ -1,4 +1,4 @@
-/** The simulated backend: sim's ensemble and hosts. Time advances only while all processes wait. */
+/** Runs a test on simulated servers and hosts. Virtual time advances only while all processes under test wait. */
 import type { Actor, Address, Context, Millis, Port } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
@@ -41,7 +41,7 @@ export interface BackendOptions {
   readonly ensemble?: Partial<EnsembleConfig>;
   /** Aliases for servers and processes: `{ "zk1.example.com": "server1" }`. */
   readonly names?: Readonly<Record<string, string>>;
-  /** Varies the network latencies, but nothing else that the seed decides. */
+  /** A second seed, which changes the network latencies and nothing else. */
   readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
 }
@@ -150,7 +150,7 @@ export class SimulatedBackend implements Backend {
     return peers.filter((peer): peer is Peer => peer?.serving === true);
   }
 
-  /** See {@link countFrom}. The change is lost when a server restarts. */
+  /** Sets the number of the next sequential node below `path`. The change is lost when a server restarts. */
   countFrom(path: string, next: number): void {
     for (const name of this.servers) countFrom(this.#treeOf(name)!, path, next);
   }

@@ -1,4 +1,4 @@
-/** Takes the console output of processes while a run is repeated, for the timeline or to be dropped. */
+/** Captures the console output of simulated processes while a run is repeated, to record it or to suppress it. */
 import { format } from "node:util";
 import type { RunObserver } from "../run.ts";
 import type { Callback } from "../runtime/patch.ts";
@@ -29,7 +29,7 @@ export function muted(): RunObserver {
   return captureOutput(() => true);
 }
 
-/** Inside an intercepted call, whose own writes are not output of their own. */
+/** True inside an intercepted call, so that the stream write behind `console.log` is not captured a second time. */
 let isPrinting = false;
 
 function intercept(owner: object, name: string, textOf: (args: unknown[]) => string): () => void {

@@ -1,4 +1,7 @@
-/** Repeats a run with a recorder attached, to report it. */
+/**
+ * Builds the report of a failed test: repeats the run with a recorder attached, and formats its timeline. Also replays
+ * a saved run. `latencies` is a second seed, which changes only the network latencies.
+ */
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { RunCoverage } from "../coverage.ts";
 import type { Body, Outcome, RunPlan } from "../run.ts";
@@ -14,7 +17,7 @@ import type { SavedRun } from "./saved-run.ts";
 import { selfCheck } from "./self-check.ts";
 import { SimulationError } from "./simulation-error.ts";
 
-const LATENCIES_TRIED = 20;
+const LATENCY_SEEDS = 20;
 
 export interface FailedTest {
   readonly name: string;
@@ -23,14 +26,14 @@ export interface FailedTest {
   readonly notes: readonly string[];
   /** Encoded for the saved run. */
   readonly values: string | undefined;
-  /** See {@link SavedRun.foundWith}. */
+  /** The faults before shrinking; see {@link SavedRun.foundWith}. */
   readonly foundWith: readonly ScheduledFault[] | undefined;
 }
 
 /** Prints the timeline of a saved run, or throws it if the run still fails. */
 export async function replay(name: string, plan: RunPlan & SavedRun, body: Body): Promise<RunCoverage> {
   const recorder = new Recorder(true);
-  const latencies = isOfOtherBuild(plan) ? await findLatencies(plan, body) : undefined;
+  const latencies = isOfOtherBuild(plan) ? await findLatencySeed(plan, body) : undefined;
   const outcome = await runOnce({ ...plan, latencies }, body, recorder);
   const { violation, coverage } = outcome;
   if (latencies !== undefined)
@@ -47,10 +50,10 @@ export async function replay(name: string, plan: RunPlan & SavedRun, body: Body)
   return coverage;
 }
 
-/** Undefined if the saved run fails as it is, or under none of the latencies tried. */
-async function findLatencies(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
+/** Finds a latency seed with which the saved run fails again. Undefined if it fails without one, or with none tried. */
+async function findLatencySeed(plan: RunPlan & SavedRun, body: Body): Promise<number | undefined> {
   if ((await runOnce(plan, body, muted())).violation !== undefined) return undefined;
-  for (let latencies = 1; latencies <= LATENCIES_TRIED; latencies++) {
+  for (let latencies = 1; latencies <= LATENCY_SEEDS; latencies++) {
     const { violation } = await runOnce({ ...plan, latencies }, body, muted());
     if (violation?.property === plan.property) return latencies;
   }

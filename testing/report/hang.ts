@@ -1,4 +1,4 @@
-/** Says what an unfinished process waits for. */
+/** Describes what an unfinished process waits for, for the report of a test that hangs. */
 import { SimulatedBackend } from "../backend/simulated.ts";
 import type { SimulatedProcess } from "../simulated-process.ts";
 import { TEST } from "../supervisor.ts";
@@ -10,11 +10,12 @@ export function describeHang(world: World, { name, actor, failure }: SimulatedPr
   const watches = world.backend instanceof SimulatedBackend ? world.watches(name) : [];
   const waits = [...new Set([...watches.map(({ kind, path }) => `a ${kind} watch on ${path}`), ...actor!.waitsFor])];
   if (waits.length > LISTED_MAX) waits.splice(LISTED_MAX, Infinity, `${waits.length - LISTED_MAX} more`);
-  const facts = failure === undefined ? [] : [`restarted after ${failure}`];
+  const details = failure === undefined ? [] : [`restarted after ${failure}`];
   const last = [...actor!.clients].at(-1);
-  if (last?.over) facts.push(`its client is ${last.state}`);
-  if (!actor!.alive) facts.push("is down");
-  else facts.push(`waits for ${waits.join(", ") || "a promise, with no timer or connection of its own to settle it"}`);
-  if (actor!.acceptors.size > 0) facts.push("a service that never finishes needs daemon: true");
-  return `${name === TEST ? "the test" : name} (${facts.join("; ")})`;
+  if (last?.over) details.push(`its client is ${last.state}`);
+  if (!actor!.alive) details.push("is down");
+  else
+    details.push(`waits for ${waits.join(", ") || "a promise, with no timer or connection of its own to settle it"}`);
+  if (actor!.acceptors.size > 0) details.push("a service that never finishes needs daemon: true");
+  return `${name === TEST ? "the test" : name} (${details.join("; ")})`;
 }

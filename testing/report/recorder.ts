@@ -1,4 +1,7 @@
-/** Records a run and formats its timeline and page, including what the processes logged. */
+/**
+ * Records a simulated run and reports it as a text timeline and an HTML page. Both include the lines that the processes
+ * logged, which the event log calls `said`.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { stripVTControlCharacters } from "node:util";
@@ -27,17 +30,17 @@ import { TrafficLog } from "../../sim/timeline/traffic-log.ts";
 import type { World } from "../world.ts";
 
 /** How many client requests a timeline shows in full. */
-const TOLD_MAX = 12;
+const FULL_REQUESTS_MAX = 12;
 const PRINTS = "prints ";
 const PRINTED_MAX = 200;
 
 export class Recorder implements RunObserver {
   readonly #eventLog: EventLog = new EventLog();
-  readonly #truth: DiskTruth = new DiskTruth(
+  readonly #diskContents: DiskTruth = new DiskTruth(
     () => {},
     (host) => this.#simulator!.host(host).disk.files(),
   );
-  readonly listeners: readonly FactListener[] = [this.#eventLog, this.#truth];
+  readonly listeners: readonly FactListener[] = [this.#eventLog, this.#diskContents];
   #probe: Probe | undefined;
   #world: World | undefined;
   #simulator: Simulator | undefined;
@@ -69,8 +72,8 @@ export class Recorder implements RunObserver {
       () => simulator.now,
       () => epochOf(0 as Zxid),
     );
-    this.#eventLog.attach(simulator, history, this.#truth);
-    this.#probe = new Probe(simulator, this.#truth);
+    this.#eventLog.attach(simulator, history, this.#diskContents);
+    this.#probe = new Probe(simulator, this.#diskContents);
     runtime.traffic = new TrafficLog(history);
     world.onLog((process, text) => this.#eventLog.said(process, text));
   }
@@ -148,14 +151,14 @@ function runOf(
   const missed = missedOf(faults, eventLog);
   const { hits, faults: struck } = world.coverage;
   const firstError = eventLog.events().find((event) => event.kind === "said" && event.text.startsWith("throws "));
-  // A restart is a crash too, but not a cause.
+  // Highlight the first error and the injected faults, but not the crashes that only implement a restart.
   const weightOf = (event: RunEvent): Weight | undefined => {
     if (event === firstError || (event.kind === "fault" && hits.has(event.scheduled))) return "key";
     return event.kind === "said" && event.text.startsWith(PRINTS) ? "minor" : undefined;
   };
   const ending = { violation: worded, end, missed, struck: struck.length };
   const timeline = {
-    ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: TOLD_MAX, weightOf }),
+    ...buildTimeline(described, eventLog, ending, full ? { full } : { toldMax: FULL_REQUESTS_MAX, weightOf }),
     names: [...world.clients, TEST],
   };
   return { servers: world.servers, clients: world.clients, log: eventLog, timeline, violation: worded };

@@ -1,4 +1,4 @@
-/** A failed run as a file, for `VIVARIUM_REPLAY`. */
+/** Saves a failed run of a simulated test as a JSON file, and reads it back for `VIVARIUM_REPLAY`. */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -25,12 +25,15 @@ export interface SavedRun {
   /** The violated property. */
   readonly property: string;
   readonly seed: number;
-  /** The faults were generated, so they are armed only when the first process starts. */
+  /** The faults were generated, so their triggers become active only when the first process starts. */
   readonly drawn?: boolean;
   readonly faults: readonly ScheduledFault[];
-  /** The faults before shrinking, if the search placed them and the values must be generated and shrunk again. */
+  /**
+   * The faults before shrinking. Saved if the seed alone does not determine them and the test's generated values could
+   * not be saved, since a replay must then generate and shrink the values again.
+   */
   readonly foundWith?: readonly ScheduledFault[];
-  /** Since version 2. */
+  /** The failure as it was recorded. Absent in format 1. */
   readonly failure?: { readonly build: string; readonly what: string; readonly at: number; readonly hash: string };
 }
 
@@ -123,10 +126,10 @@ export function readRun(file: string): SavedRun {
   } catch (error) {
     throw new Error(`cannot read the saved run: ${(error as Error).message} (${file})`, { cause: error });
   }
-  return read(SCHEMA, input, (complaints) => new Error(`${file}: ${complaints}`));
+  return read(SCHEMA, input, (problems) => new Error(`${file}: ${problems}`));
 }
 
-/** Its servers may have sent other messages, so the seed alone does not repeat its races. */
+/** Whether another build saved the run. Its servers may have sent other messages, so the seed may not repeat a race. */
 export function isOfOtherBuild({ failure }: SavedRun): boolean {
   return failure?.build !== build();
 }

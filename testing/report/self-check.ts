@@ -1,4 +1,4 @@
-/** Watches a run for code that escapes virtual time or the faults. What it finds becomes a warning of the run. */
+/** Watches a simulated run for code that bypasses the simulation, such as real timers, and reports it as warnings. */
 import type { RunObserver } from "../run.ts";
 import { watchGlobalDispatcher } from "../runtime/fetch.ts";
 import type { FileHistory } from "../runtime/file-history.ts";

@@ -1,4 +1,7 @@
-/** A ZooKeeper client or socket inside a process. It uses the process's context, and records which connections it owns. */
+/**
+ * Runs a ZooKeeper client or a socket as an actor (an event-driven state machine) inside a simulated process. Forwards
+ * its I/O calls to the process's own `Context`, and records which connections it owns.
+ */
 import type { Actor, Address, ConnId, Context, Facts, Millis } from "../../core/actor.ts";
 import type { ProcessHost } from "../backend/backend.ts";
 import type { Addresses } from "./addresses.ts";

@@ -1,6 +1,7 @@
 /**
- * The descriptors that the kit has closed for processes that ended. A shared module, such as a logger that opens its file on
- * first use, may still have the number. It stays reserved, so that a write through it cannot reach another file.
+ * Closes the file descriptors of simulated processes that have ended. A shared module, such as a logger that opens its
+ * file on first use, may still hold the number. The number is therefore kept open on /dev/null, so that a write through
+ * it cannot reach another file.
  */
 import fs from "node:fs";
 import { devNull } from "node:os";
@@ -18,7 +19,7 @@ interface Reserved {
 }
 
 const reserved = new Map<number, Reserved>();
-/** For a number that a later process has used: the same file, opened again. It is never closed. */
+/** Maps a reserved number that a later process has used to a new descriptor of the same file, which stays open. */
 const reopened = new Map<number, number>();
 
 /** Returns a function that closes the descriptor and reserves its number. Call both outside the simulation. */
@@ -67,7 +68,7 @@ function identityOf(descriptor: number): string | undefined {
   }
 }
 
-/** The system hands out the lowest free number. False if another thread took this one. */
+/** Opens /dev/null under this number, by using up the lower free ones. False if another thread took the number. */
 function occupy(descriptor: number): boolean {
   const others: number[] = [];
   let next = openSync(devNull, "r+");

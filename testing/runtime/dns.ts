@@ -6,9 +6,9 @@ import { patch, put } from "./patch.ts";
 import type { ProcessActor } from "./process-actor.ts";
 import { systemError } from "./system-error.ts";
 
-type Answer = (error: Error | null, answer?: unknown, family?: number) => void;
+type DnsCallback = (error: Error | null, answer?: unknown, family?: number) => void;
 /** The last argument is the callback. */
-type Ask = (process: ProcessActor, name: string, ...rest: readonly unknown[]) => void;
+type DnsFunction = (process: ProcessActor, name: string, ...rest: readonly unknown[]) => void;
 
 /** Record types, by the function that queries them. */
 const RECORDS = {
@@ -35,16 +35,16 @@ export function installDns(): void {
   });
   // The promise form resolves with `{ address, family }`, as Node's does.
   put(dns.lookup, promisify.custom, (...args: Parameters<typeof dns.promises.lookup>) => dns.promises.lookup(...args));
-  const asks = Object.entries(RECORDS).map(([name, type]) => [name as keyof typeof RECORDS, query(type)] as const);
-  for (const [name, ask] of [["resolve", resolve] as const, ...asks]) {
-    for (const owner of [dns, dns.Resolver.prototype]) patch(owner, name, ask as Simulated<AnyFunction>);
-    for (const owner of [dns.promises, dns.promises.Resolver.prototype]) patch(owner, name, promised(ask));
+  const queries = Object.entries(RECORDS).map(([name, type]) => [name as keyof typeof RECORDS, query(type)] as const);
+  for (const [name, dnsFunction] of [["resolve", resolve] as const, ...queries]) {
+    for (const owner of [dns, dns.Resolver.prototype]) patch(owner, name, dnsFunction as Simulated<AnyFunction>);
+    for (const owner of [dns.promises, dns.promises.Resolver.prototype]) patch(owner, name, promised(dnsFunction));
   }
 }
 
-const lookup: Ask = (process, name, ...rest) => {
+const lookup: DnsFunction = (process, name, ...rest) => {
   const options = rest.find((one) => typeof one === "object") as { readonly all?: boolean } | undefined;
-  const callback = rest.at(-1) as Answer;
+  const callback = rest.at(-1) as DnsCallback;
   const ip = process.names.ipOf(name);
   process.later(() => {
     if (ip === undefined) return callback(systemError("ENOTFOUND", "getaddrinfo", { hostname: name }));
@@ -53,13 +53,13 @@ const lookup: Ask = (process, name, ...rest) => {
   });
 };
 
-const resolve: Ask = (process, name, ...rest) => {
+const resolve: DnsFunction = (process, name, ...rest) => {
   query(typeof rest[0] === "string" ? rest[0] : RECORDS.resolve4)(process, name, ...rest);
 };
 
-function query(type: string): Ask {
+function query(type: string): DnsFunction {
   return (process, name, ...rest) => {
-    const callback = rest.at(-1) as Answer;
+    const callback = rest.at(-1) as DnsCallback;
     const ip = process.names.ipOf(name);
     process.later(() => {
       if (ip !== undefined && type === RECORDS.resolve4) return callback(null, [ip]);
@@ -68,10 +68,10 @@ function query(type: string): Ask {
   };
 }
 
-function promised(ask: Ask) {
+function promised(dnsFunction: DnsFunction) {
   return (process: ProcessActor, name: string, ...rest: readonly unknown[]): Promise<unknown> =>
     new Promise((settle, reject) => {
-      const callback: Answer = (error, answer) => (error === null ? settle(answer) : reject(error));
-      ask(process, name, ...rest, callback);
+      const callback: DnsCallback = (error, answer) => (error === null ? settle(answer) : reject(error));
+      dnsFunction(process, name, ...rest, callback);
     });
 }

@@ -1,4 +1,6 @@
-/** Refuses the ways out of the simulation: real sockets, child processes and threads. */
+/**
+ * Fails the test if a simulated process uses something that is not simulated: real sockets, child processes or threads.
+ */
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
 import dns from "node:dns";

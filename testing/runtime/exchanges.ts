@@ -1,6 +1,6 @@
 /**
- * Finds the fault points on a connection between two processes: HTTP/1 requests and responses, or for other protocols
- * each change of direction.
+ * Finds the fault points (places where a fault can be injected) on a connection between two simulated processes: each
+ * HTTP/1 request and response, or for other protocols each change of direction.
  */
 import type { PointListener } from "./points.ts";
 
@@ -9,15 +9,15 @@ const LINE_MAX = 2048;
 
 export class Exchanges {
   readonly #peer: string;
-  readonly #passes: PointListener;
-  /** What the process has sent since the last answer. */
-  #asked: string | undefined;
+  readonly #onPoint: PointListener;
+  /** The request that the process has sent and that has no answer yet. */
+  #pendingRequest: string | undefined;
   #isHttp = false;
   #isLost = false;
 
-  constructor(peer: string, passes: PointListener) {
+  constructor(peer: string, onPoint: PointListener) {
     this.#peer = peer;
-    this.#passes = passes;
+    this.#onPoint = onPoint;
   }
 
   /** Called before the bytes are sent. */
@@ -25,17 +25,17 @@ export class Exchanges {
     const peer = this.#peer;
     const request = REQUEST_LINE.exec(bytes.toString("latin1", 0, LINE_MAX))?.[1];
     this.#isHttp ||= request !== undefined;
-    if (request === undefined && (this.#isHttp || this.#asked !== undefined)) return;
-    this.#asked = request ?? "data";
-    this.#passes({ type: "send", text: `${this.#asked} to ${peer}`, peer });
+    if (request === undefined && (this.#isHttp || this.#pendingRequest !== undefined)) return;
+    this.#pendingRequest = request ?? "data";
+    this.#onPoint({ type: "send", text: `${this.#pendingRequest} to ${peer}`, peer });
   }
 
   /** False if the bytes that have arrived are lost. */
   receiving(): boolean {
-    const [peer, asked] = [this.#peer, this.#asked];
-    this.#asked = undefined;
-    if (asked !== undefined)
-      this.#isLost ||= this.#passes({ type: "arrival", text: `reply to ${asked} from ${peer}`, peer });
+    const [peer, request] = [this.#peer, this.#pendingRequest];
+    this.#pendingRequest = undefined;
+    if (request !== undefined)
+      this.#isLost ||= this.#onPoint({ type: "arrival", text: `reply to ${request} from ${peer}`, peer });
     return !this.#isLost;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The file calls of a simulated process. They really run. Each is a point for faults, a killed process changes no file, and
- * its descriptors are closed when it ends.
+ * Tracks the `node:fs` calls of a simulated process, which use the real file system. Each call is a fault point (a
+ * place where a crash or pause can be injected), a killed process changes no file, and its descriptors are closed when
+ * it ends.
  */
 import fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
@@ -13,11 +14,11 @@ import type { ProcessActor } from "./process-actor.ts";
 import { bound, outOfSimulation } from "./runtime.ts";
 
 const words = (list: string): ReadonlySet<string> => new Set(list.split(" "));
-/** Their first argument is the file that they use. */
+/** Calls whose first argument is the file that they use. */
 const READS = words("readFile read readv readdir opendir");
 const PROBES = words("exists access stat lstat");
 const CHANGES = words("write writev truncate ftruncate fsync fdatasync sync datasync rm rmdir unlink");
-/** They write their second argument. */
+/** Calls that write the file in their second argument. */
 const COPIES = words("copyFile cp rename link symlink");
 /** Module loaders and test runners use files in the async context of the process, but only the first time. */
 const TOOLS =
@@ -34,7 +35,7 @@ class ProcessKilled extends Error {}
 export class Files {
   readonly #process: ProcessActor;
   readonly #open = new Map<number | FileHandle, { readonly file: string; readonly close: () => void }>();
-  /** Calls on Node's thread pool. Their descriptors must stay open. */
+  /** The number of calls on Node's thread pool. Their descriptors must stay open. */
   #running = 0;
   #hasEnded = false;
   #interrupts = 0;
@@ -43,14 +44,17 @@ export class Files {
     this.#process = process;
   }
 
-  /** False for a call that a tool makes. Call it directly from the patched function. */
+  /** False if a module loader or test runner made the call. Call this directly from the patched function. */
   isOwnCall(): boolean {
-    // No fault strikes the test body, whose conditions may read a file after every step.
+    // Only the test body has no `variables`. It gets no faults, and its conditions may read a file after every step.
     if (this.#process.variables === undefined) return true;
     return !TOOLS.test(callers(12).find((site) => !isOwnFile(site) && !FILE_HELPERS.test(site)) ?? "");
   }
 
-  /** Passes the point before a call. False if the process is dead, and the call would change a file. May replace a descriptor in `args`. */
+  /**
+   * Reports the fault point before a call. False if the process is dead and the call would change a file. May replace a
+   * descriptor in `args`.
+   */
   mayCall(name: string, args: unknown[], isSync: boolean): boolean {
     const process = this.#process;
     const [target] = args;
@@ -79,7 +83,10 @@ export class Files {
       throw new ProcessKilled(`${this.#process.name} was killed before ${name}`);
   }
 
-  /** Call it in the async context of the process. Returns a function for the result, which may be called in any. */
+  /**
+   * Records the start of a call, in the process's async context. The returned function takes the result, in any
+   * context.
+   */
   started(name: string, args: readonly unknown[]): (result: unknown) => void {
     this.#running++;
     if (name === "close") this.#open.delete(args[0] as number);

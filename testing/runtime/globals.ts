@@ -157,11 +157,11 @@ export function installGlobals(): void {
   });
   installCrypto();
   installAbortSignal();
-  // For recipes/instants.ts.
+  // Lets recipes/instants.ts find the running simulated process without importing this package.
   replace(globalThis, Symbol.for("vivarium.process"), running);
 }
 
-/** After `vi.setSystemTime` vitest puts back the `Date` that was there before the kit was. */
+/** After `vi.setSystemTime` vitest puts back the `Date` that was there before the test kit was. */
 export function keepDate(): void {
   if (Date === REAL_DATE) replace(globalThis, "Date", SIMULATED_DATE);
 }

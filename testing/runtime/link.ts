@@ -1,4 +1,7 @@
-/** The byte stream below a simulated socket, and its implementation as a child actor on the process's host. */
+/**
+ * The byte stream below a simulated socket. `hostLink` implements it as an actor (an event-driven state machine) on the
+ * simulated host of the process.
+ */
 import type { Actor, Address, CloseCause, ConnId, Context } from "../../core/actor.ts";
 import { QUEUED_HIGH_WATER } from "../../core/outbox.ts";
 import type { ProcessActor } from "./process-actor.ts";

@@ -18,7 +18,9 @@ export type Callback = (...args: unknown[]) => unknown;
 
 type Wrapper<Self> = (process: ProcessActor, real: Callback, args: unknown[], self: Self) => unknown;
 
-/** Tests would pass without simulating what the missing part does. */
+/**
+ * The error for a Node version that lacks something to patch. Without it, tests would pass with that part unsimulated.
+ */
 export function unsupportedNode(missing: string): Error {
   return new Error(`vivarium/testing does not support Node ${process.version}, which has no ${missing}`);
 }

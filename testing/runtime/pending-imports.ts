@@ -1,6 +1,7 @@
 /**
- * `import()` cannot be patched, but its work can be seen: Node's loader has a file request open or holds the port to its
- * hooks thread, and vitest lists the modules that it is fetching.
+ * Detects a dynamic `import()` in progress, so that virtual time can wait for it. `import()` cannot be patched, but
+ * Node's loader has a file request open or holds the port to its hooks thread, and vitest lists the modules that it is
+ * fetching.
  */
 import { realProcess } from "./platform.ts";
 

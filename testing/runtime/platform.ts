@@ -31,7 +31,7 @@ export function isOwnFile(site: string): boolean {
   return file.startsWith(OWN_FOLDER) && OWN_FILE.test(file.slice(OWN_FOLDER.length));
 }
 
-/** `file:line:column` of the innermost caller that is not Node, the kit or the test runner. */
+/** `file:line:column` of the innermost caller that is not Node, the test kit or the test runner. */
 export function userCaller(): string | undefined {
   return callers(20).find((site) => !NOT_USERS.test(site) && !isOwnFile(site));
 }

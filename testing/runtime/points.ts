@@ -1,15 +1,19 @@
-/** The points that a process passes, where a fault can be placed: its calls, exchanges, file operations and logged lines. */
+/**
+ * Fault points: the places in a simulated process where a fault can be injected, such as its ZooKeeper calls, its
+ * messages to other processes, its file operations and its log lines. A process "passes" a point when it gets there.
+ */
 
 /**
- * `request`: a ZooKeeper request is on its way. `written`, `read`, `event`: a reply or watch event arrives. `idle`: the client
- * pings. `send`: the process is about to write to another one. `arrival`: the answer arrives. `step`: it is about to
- * use a file, or logs a line. `truncated`: `writeFile` has emptied its file.
+ * `request`: a ZooKeeper request has been sent. `written`, `read`: the reply to a write or a read arrives. `event`: a
+ * watch event arrives. `idle`: the client pings. `send`: the process is about to write to another process. `arrival`:
+ * that process's answer arrives. `step`: the process is about to use a file, or logs a line. `truncated`: `writeFile`
+ * has emptied its file.
  */
 export type PointType = "request" | "written" | "read" | "event" | "idle" | "send" | "arrival" | "step" | "truncated";
 
 export interface Passed {
   readonly type: PointType;
-  /** "reply to create /lock". */
+  /** A description, such as "reply to create /lock". */
   readonly text: string;
   /** The host at the other end. */
   readonly peer?: string;
@@ -21,7 +25,7 @@ export type PointListener = (passed: Passed) => boolean;
 const TEXT_MAX = 120;
 const IDS = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<![a-z])(?=[a-f]*\d)[\da-f]{8,}(?![a-z])|\d+/gi;
 
-/** Without ids and numbers, so that all calls of one line of code are one kind. */
+/** Replaces ids and numbers with `*`, so that all calls from one line of code have the same text. */
 export function kindOfText(text: string): string {
   return text
     .slice(0, 2 * TEXT_MAX)

@@ -1,7 +1,8 @@
 /**
- * One start of a simulated process. It is one actor on one host, so every host fault applies to it. It owns its timers
- * and its child actors: ZooKeeper clients and sockets. User code never runs inside a host event: callbacks are queued
- * on the {@link Runtime}.
+ * One start of a simulated process. To the simulator it is one actor (an event-driven state machine) on one host, so
+ * every host fault applies to it. It owns its timers and its child actors: ZooKeeper clients and sockets. User code
+ * never runs inside a host event: callbacks are queued on the {@link Runtime}. A fault point is a place, such as a
+ * request or a file write, where a fault can be injected.
  */
 import { EventEmitter } from "node:events";
 import type { Actor, Address, CloseCause, ConnId, Context, DiskOp, DiskOutcome } from "../../core/actor.ts";
@@ -68,23 +69,26 @@ export class ProcessActor implements Actor {
   readonly retained: unknown[] = [];
   /** Its `process.env` and `process.argv`. The test body has none, and uses the real ones. */
   variables: { env: unknown; argv: unknown } | undefined;
-  /** It has written to another process. */
+  /** The process has written to another process. */
   hasPeers = false;
-  /** It runs no more code, and its host is sending what it wrote last. */
+  /** The process runs no more code, and its host is still sending its last writes. */
   exiting = false;
-  /** It has called its client, connected or slept since its last event. If `main` returns now, that call was not awaited. */
+  /**
+   * The process has used its client, connected or slept since its last event. If `main` returns now, that call was not
+   * awaited.
+   */
   hasNewWork = false;
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
   exitCode: number | undefined;
-  /** It was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
+  /** The process was killed at a synchronous call, which has thrown. Its code may still run `catch` blocks. */
   isInterrupted = false;
   readonly files: Files = new Files(this);
   /** What its own instance of undici keeps on `globalThis`, oldest first. */
   readonly dispatchers: Map<symbol, unknown[]> = new Map();
   readonly #calls = new ZooKeeperCalls((passed) => this.passes(passed));
   /** When it was last paused, or ended. */
-  #stoppedAt: Millis = Infinity;
+  #frozenAt: Millis = Infinity;
   #hasListened = false;
   #ports = 0;
   #ioStreak = 0;
@@ -110,11 +114,11 @@ export class ProcessActor implements Actor {
     this.#onStarted = onStarted;
   }
 
-  /** Its process has neither ended nor been killed. */
+  /** The process has neither ended nor been killed. */
   get alive(): boolean {
     return !this.#runtime.over && !this.exiting && this.host.runs(this);
   }
-  /** Its run has ended. */
+  /** The run of the test has ended. */
   get isOver(): boolean {
     return this.#runtime.over;
   }
@@ -128,15 +132,15 @@ export class ProcessActor implements Actor {
   get isPaused(): boolean {
     return this.host.stopped;
   }
-  /** It ended or was paused before this instant. What was under way then has finished, and no more of its code may run. */
+  /** The process ended or was paused before the current instant, so none of its code may run. */
   get isFrozen(): boolean {
-    return !this.isOver && (!this.alive || this.isPaused) && this.now > this.#stoppedAt;
+    return !this.isOver && (!this.alive || this.isPaused) && this.now > this.#frozenAt;
   }
   belongsTo(runtime: Runtime): boolean {
     return runtime === this.#runtime;
   }
   notePause(): void {
-    if (this.alive && !this.isPaused) this.#stoppedAt = this.now;
+    if (this.alive && !this.isPaused) this.#frozenAt = this.now;
   }
   get instant(): { readonly monotonic: Millis; readonly wall: Millis } {
     return { monotonic: this.now, wall: this.wall };
@@ -176,7 +180,7 @@ export class ProcessActor implements Actor {
     for (const { ref } of this.handles) if (ref) return false;
     return !this.#runtime.busy && this.waitsFor.length === 0;
   }
-  /** It has used a timer or the network. */
+  /** The process has used a timer or the network. */
   get hasActed(): boolean {
     return this.#timerId + this.#ports + this.clients.size > 0 || this.#hasListened;
   }
@@ -184,7 +188,7 @@ export class ProcessActor implements Actor {
   log(text: string): void {
     this.#runtime.onLog(this.name, text);
   }
-  /** An HTTP response is a line of the timeline, and a point before it is sent. */
+  /** Logs an HTTP response to the timeline, and reports the fault point before it is sent. */
   logResponse(text: string): void {
     this.log(text);
     this.passes({ type: "step", text: `response to ${text.replace(/(\?\S*)? from .*/, "")}` });
@@ -196,7 +200,9 @@ export class ProcessActor implements Actor {
   output(text: string): boolean {
     return this.#runtime.onOutput(this.name, text);
   }
-  /** Returns true if a fault at this point loses the data that has just arrived. */
+  /**
+   * Reports that the process is at a fault point. Returns true if a fault there loses the data that has just arrived.
+   */
   passes(passed: Passed): boolean {
     return this.alive && this.#runtime.onPoint(this, passed);
   }
@@ -241,7 +247,7 @@ export class ProcessActor implements Actor {
   }
   /** Frees what the process holds outside itself, once it has ended. Runs no user code. */
   dispose(): void {
-    this.#stoppedAt = this.now;
+    this.#frozenAt = this.now;
     outOfSimulation(() => {
       // What the test body opens, the test may use afterwards.
       if (this.variables !== undefined) this.files.close();
@@ -318,7 +324,7 @@ export class ProcessActor implements Actor {
   setTimer(callback: () => void, delay: Millis, every?: Millis): number {
     const id = ++this.#timerId;
     this.#timers.set(id, { id, callback, every, delay, ref: true, at: this.now + delay });
-    // A host asks for deadlines after events.
+    // Run an empty event, because a host reads its actor's next deadline only after an event.
     if (this.alive) this.host.run(() => {});
     return id;
   }

@@ -1,6 +1,6 @@
 /**
- * Finds real timers, watchers and ports in simulated processes, which virtual time does not wait for. The hook is slow,
- * so it runs only in some runs.
+ * Finds real timers, watchers and ports in simulated processes, which virtual time does not wait for. The async hook
+ * that finds them is slow, so it is enabled only in some runs of a test.
  */
 import { createHook } from "node:async_hooks";
 import { callers, isOwnFile, userCaller, userLine } from "./platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs the code under test between the backend's events, one task at a time, each followed by its microtasks. Node's
- * async context tells which simulated process is running.
+ * Runs the code of simulated processes between the events of the simulator, one task at a time, each followed by its
+ * microtasks. Node's async context tells which simulated process is running.
  */
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { NotSimulatedError } from "../violation.ts";
@@ -19,7 +19,7 @@ const realImmediate: typeof setImmediate = setImmediate;
 const { setTimeout: realTimeout, clearTimeout: realClearTimeout } = globalThis;
 /** Real milliseconds that virtual time waits for one file, crypto or import operation. */
 const IO_TIMEOUT = 30_000;
-/** So many turns without a write mean that no HTTP/2 session has one pending. */
+/** After this many event loop turns without a write, no HTTP/2 session has a write pending. */
 const NATIVE_TURNS = 3;
 const realNextTick: typeof process.nextTick = process.nextTick.bind(process);
 
@@ -27,7 +27,7 @@ export function running(): ProcessActor | undefined {
   return RUNNING.getStore();
 }
 
-/** Whether something, such as fake timers, has replaced the kit's `Date`. */
+/** Whether something, such as fake timers, has replaced the test kit's `Date`. */
 export function isDateForeign(): boolean {
   const wall = -1;
   return RUNNING.run({ readClock: () => wall } as unknown as ProcessActor, () => Date.now() !== wall);
@@ -79,7 +79,9 @@ export class Runtime {
   onLog: (process: string, text: string) => void = () => {};
   onStop: (process: ProcessActor) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;
-  /** Returns true if the data that has just arrived is lost. */
+  /**
+   * Called where a fault can be injected, such as at a reply. Returns true if the data that has just arrived is lost.
+   */
   onPoint: (process: ProcessActor, passed: Passed) => boolean = () => false;
   /** Console output. Returns true if it must not be printed. */
   onOutput: (process: string, text: string) => boolean = () => false;
@@ -92,7 +94,7 @@ export class Runtime {
   /** Counts the writes to sockets. */
   writes = 0;
   #tasks: Task[] = [];
-  #touched = false;
+  #hasHandledEvent = false;
   #pid = PID_MAX;
   traffic: TrafficListener | undefined;
   /** The run has ended; late callbacks have no effect. */
@@ -109,11 +111,11 @@ export class Runtime {
 
   /** Code under test must run before time advances. */
   get busy(): boolean {
-    return this.#touched || this.#tasks.length > 0 || this.#io.length > 0;
+    return this.#hasHandledEvent || this.#tasks.length > 0 || this.#io.length > 0;
   }
 
   touched(): void {
-    this.#touched = true;
+    this.#hasHandledEvent = true;
     this.onBusy();
   }
   later(process: ProcessActor, run: () => void): void {
@@ -150,7 +152,7 @@ export class Runtime {
   }
   /** Runs the next task and its microtasks. */
   async proceed(): Promise<void> {
-    this.#touched = false;
+    this.#hasHandledEvent = false;
     if (this.#tasks.length === 0 && this.#io.length > 0) await this.#finishIo(this.#io.shift()!);
     const task = this.#tasks.shift();
     await turn(() => void (task !== undefined && this.#run(task)));

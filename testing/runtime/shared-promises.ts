@@ -1,5 +1,5 @@
 /**
- * Detects a promise that resumes a killed or paused process because another process settles it. The kit cannot stop a
+ * Detects a promise that resumes a killed or paused process because another process settles it. The test kit cannot stop a
  * promise's reactions. The hooks are slow, so they run only in some runs.
  */
 import { promiseHooks } from "node:v8";

@@ -50,11 +50,11 @@ export class SimulatedSocket extends Duplex {
   readonly #process: ProcessActor;
   readonly #onread: ConnectTo["onread"];
   #link: Link | undefined;
-  /** Of the current or last connection. */
+  /** The event handlers of the current or last connection. */
   #events: LinkEvents | undefined;
   /** Set if the peer is a process rather than a server. */
   #framing: Framing | undefined;
-  /** Set if this side has dialled a process. */
+  /** Finds the places to inject faults. Set if this side has connected to a process. */
   #exchanges: Exchanges | undefined;
   /** Events run in the async context of `connect` or `listen`. */
   #scope: AsyncResource | undefined;
@@ -63,7 +63,7 @@ export class SimulatedSocket extends Duplex {
   #peerClosed = false;
   readonly #handle: Handle = { description: "", ref: true, dispose: () => releaseParser(this) };
   #timeout: Millis = 0;
-  #idle: number | undefined;
+  #idleTimer: number | undefined;
   #paused = false;
   #unsent: (() => void) | undefined;
   connecting = false;
@@ -94,17 +94,17 @@ export class SimulatedSocket extends Duplex {
     this.connecting = true;
     this.#process.hasNewWork = true;
     this.#scope = new AsyncResource("SimulatedSocket");
-    if (lookup === undefined || isIP(host) !== 0) this.#reach(host, port);
+    if (lookup === undefined || isIP(host) !== 0) this.#connectTo(host, port);
     else {
       lookup(host, { all: true }, (error, address) => {
         if (this.destroyed) return;
         if (error) this.destroy(error);
-        else this.#reach(typeof address === "string" ? address : (address?.[0]?.address ?? host), port);
+        else this.#connectTo(typeof address === "string" ? address : (address?.[0]?.address ?? host), port);
       });
     }
     return this;
   }
-  #reach(host: string, port: number): void {
+  #connectTo(host: string, port: number): void {
     const process = this.#process;
     const { names } = process;
     const ip = host === "0.0.0.0" || host === "::" ? LOOPBACK : names.ipOf(host);
@@ -144,7 +144,7 @@ export class SimulatedSocket extends Duplex {
   setTimeout(delay: Millis, listener?: () => void): this {
     this.#timeout = delay;
     if (listener !== undefined) this[delay === 0 ? "off" : "once"]("timeout", listener);
-    this.#touch();
+    this.#resetIdleTimer();
     return this;
   }
   get timeout(): Millis {
@@ -191,7 +191,7 @@ export class SimulatedSocket extends Duplex {
     if (this.pending) return this.#whenConnected(done, () => this._write(chunk, _encoding, done));
     this.#exchanges?.sending(chunk);
     this.bytesWritten += chunk.length;
-    this.#touch();
+    this.#resetIdleTimer();
     if (this.#framing === undefined) this.#link!.send(Buffer.from(chunk));
     else if (chunk.length > 0) {
       if (this.#peerClosed) return done(systemError("EPIPE", "write"));
@@ -209,15 +209,15 @@ export class SimulatedSocket extends Duplex {
     if (this.pending) return this.#whenConnected(done, () => this._final(done));
     // A link to a server closes both ways at once, which suits ZooKeeper clients. After a four-letter word it stays
     // open for the answer, and the server closes it.
-    const isWord = this.bytesWritten >= 4 && this.bytesWritten <= 6;
+    const isFourLetterWord = this.bytesWritten >= 4 && this.bytesWritten <= 6;
     if (this.#framing !== undefined) this.#link!.send(Framing.encode());
-    else if (!isWord) this.#link?.close();
+    else if (!isFourLetterWord) this.#link?.close();
     done();
   }
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.connecting = false;
     this.#link?.close();
-    if (this.#idle !== undefined) this.#process.clearTimer(this.#idle);
+    if (this.#idleTimer !== undefined) this.#process.clearTimer(this.#idleTimer);
     this.#process.handles.delete(this.#handle);
     done(error);
     // After `error`, and with the `hadError` argument that streams do not pass.
@@ -282,7 +282,7 @@ export class SimulatedSocket extends Duplex {
     if (this.destroyed) return;
     this.connecting = false;
     this.pending = false;
-    this.#touch();
+    this.#resetIdleTimer();
     this.emit("connect");
     this.emit("ready");
     this.#unsent?.();
@@ -291,7 +291,7 @@ export class SimulatedSocket extends Duplex {
   #onReceived(bytes: Buffer): void {
     if (this.destroyed) return;
     this.bytesRead += bytes.length;
-    this.#touch();
+    this.#resetIdleTimer();
     if (this.#onread !== undefined) return this.#fill(bytes, this.#onread);
     if (this.push(bytes)) return;
     this.#paused = true;
@@ -328,12 +328,12 @@ export class SimulatedSocket extends Duplex {
     this.read(0);
   }
 
-  #touch(): void {
-    if (this.#idle !== undefined) this.#process.clearTimer(this.#idle);
-    this.#idle = undefined;
+  #resetIdleTimer(): void {
+    if (this.#idleTimer !== undefined) this.#process.clearTimer(this.#idleTimer);
+    this.#idleTimer = undefined;
     if (this.#timeout === 0 || this.destroyed) return;
-    this.#idle = this.#process.setTimer(() => this.#inScope(() => this.emit("timeout")), this.#timeout);
-    this.#process.refTimer(this.#idle, false);
+    this.#idleTimer = this.#process.setTimer(() => this.#inScope(() => this.emit("timeout")), this.#timeout);
+    this.#process.refTimer(this.#idleTimer, false);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Work that Node does on its thread pool: files, crypto and zlib. It really runs, while virtual time waits, and the results
- * arrive in the order of the calls, however long each took.
+ * Patches the calls that Node runs on its thread pool (files, crypto and zlib) to be deterministic in simulated
+ * processes. They really run, while virtual time waits, and the results arrive in the order of the calls.
  */
 import crypto from "node:crypto";
 import fs from "node:fs";
@@ -52,7 +52,7 @@ function wrapSyncFileCall(name: string): void {
     const captured = capturedOutput(process, name, args);
     if (captured !== undefined) return captured;
     const { files } = process;
-    // Node implements one call with others, which are not points of their own.
+    // Node implements some file calls with others. The inner calls must not count as places to inject a fault.
     if (!process.files.isOwnCall()) return outOfSimulation(() => real(...args));
     if (!files.mayCall(name, args, true)) return files.interrupt(`${name}Sync`);
     const finished = files.started(name, args);
@@ -132,7 +132,9 @@ function wrapPromise(owner: object, name: string): void {
   });
 }
 
-/** These start one at a time, so that concurrent calls on one file do not race. */
+/**
+ * Wraps a promise-based file call. Such calls start one at a time, so that concurrent calls on one file do not race.
+ */
 function wrapFilePromise(owner: object, name: string): void {
   wrapIfPresent(owner, name, async (process, real, args) => {
     if (name === "readFile" && isCalledByNode()) return real(...args);

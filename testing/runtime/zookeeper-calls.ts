@@ -1,4 +1,7 @@
-/** Finds the fault points of ZooKeeper calls by decoding a process's traffic, so that it works for any client library. */
+/**
+ * Reports each ZooKeeper request, reply and watch event of a simulated process as a fault point: a place where a fault
+ * can be injected. Decodes the process's traffic, so that it works for any client library.
+ */
 import type { Address, ConnId } from "../../core/actor.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { OpCode, opName } from "../../core/protocol/op-codes.ts";
@@ -31,10 +34,10 @@ interface Connection {
 
 export class ZooKeeperCalls {
   readonly #connections = new Map<ConnId, Connection>();
-  readonly #passes: PointListener;
+  readonly #onPoint: PointListener;
 
-  constructor(passes: PointListener) {
-    this.#passes = passes;
+  constructor(onPoint: PointListener) {
+    this.#onPoint = onPoint;
   }
 
   sent(conn: ConnId, to: Address, bytes: Uint8Array): void {
@@ -54,18 +57,18 @@ export class ZooKeeperCalls {
   }
 
   #open(conn: ConnId, peer: string): Connection {
-    /** The point of each awaited reply, by xid. */
+    /** The fault point to report when each awaited reply arrives, by xid. */
     const replies = new Map<number, Passed>();
     const arrives = (point: Passed | undefined): void => {
-      if (point !== undefined) connection.isLost ||= this.#passes(point);
+      if (point !== undefined) connection.isLost ||= this.#onPoint(point);
     };
     const decoder = new ClientDecoder({
       request: ({ xid, type }, body) => {
-        if (type === OpCode.ping) return void this.#passes({ type: "idle", text: "ping", peer });
+        if (type === OpCode.ping) return void this.#onPoint({ type: "idle", text: "ping", peer });
         if (!WRITES.has(type) && !READS.has(type)) return;
         const text = describeCall(type, body);
         replies.set(xid, { type: WRITES.has(type) ? "written" : "read", text: `reply to ${text}`, peer });
-        this.#passes({ type: "request", text, peer });
+        this.#onPoint({ type: "request", text, peer });
       },
       reply({ xid }) {
         arrives(replies.get(xid));

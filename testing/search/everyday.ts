@@ -1,4 +1,7 @@
-/** Generates routine events of a deployment: rolling restarts, and an outage that outlasts the sessions. */
+/**
+ * Generates fault schedules for the routine ("everyday") events of a deployment: rolling restarts, and an outage that
+ * outlasts the sessions.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";
@@ -6,7 +9,7 @@ import type { FaultScope } from "../faults.ts";
 
 type Draw = (prng: Prng, scope: FaultScope) => ScheduledFault[];
 
-/** With the kinds that the `faults` option must allow. */
+/** Each event's generator, with the kinds of fault that the test's `faults` option must allow for it. */
 const EVENTS: readonly (readonly [kinds: readonly Fault["kind"][], draw: Draw])[] = [
   [["stop", "crash"], (prng, scope) => stopInTurn(prng, scope.clients, scope)],
   [
@@ -24,7 +27,7 @@ const EVENTS: readonly (readonly [kinds: readonly Fault["kind"][], draw: Draw])[
   ],
 ];
 
-/** The events take turns by `nth`. Empty if the allowed kinds permit none. */
+/** Generates the nth allowed event, round-robin. Empty if the allowed kinds of fault permit none. */
 export function drawEveryday(prng: Prng, nth: number, scope: FaultScope): ScheduledFault[] {
   const allowed = EVENTS.filter(([kinds]) => kinds.every((kind) => scope.only?.includes(kind) ?? true));
   if (allowed.length === 0 || scope.clients.length === 0 || !(scope.to - scope.from < Infinity)) return [];
@@ -41,7 +44,7 @@ function stopInTurn(prng: Prng, hosts: readonly string[], { from, to }: FaultSco
   }));
 }
 
-/** Five sixths of the default fault period are longer than any session. */
+/** An outage for at least five sixths of the fault period, which by default is longer than any session timeout. */
 function outage(prng: Prng, { from, to }: FaultScope, faults: (lasts: Millis) => Fault[]): ScheduledFault[] {
   const at = from + 1 + prng.below(Math.ceil((to - from) / 6) + 1);
   return faults(Math.max(1, to - at)).map((fault) => ({ when: { at }, fault }));

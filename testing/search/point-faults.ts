@@ -1,4 +1,9 @@
-/** The faults that can be placed at a point of a process. */
+/**
+ * The faults that can be injected at a fault point: a place in a process under test, which has one of these types.
+ * `request`: it sends a ZooKeeper request. `written`, `read`: the reply to a write or a read arrives. `event`: a watch
+ * event arrives. `idle`: it pings. `send`, `arrival`: it writes to another process, or gets the answer. `step`: it uses
+ * a file or logs a line. `truncated`: `writeFile` has emptied a file.
+ */
 import { isolate } from "../../sim/faults/records.ts";
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
@@ -11,25 +16,25 @@ export interface Site {
   readonly peer: string | undefined;
   readonly servers: readonly string[];
   readonly leader: string | undefined;
-  /** The longest session of the process; undefined if it has had none. */
+  /** The longest session timeout of the process; undefined if it has had no session. */
   readonly session: Millis | undefined;
-  /** The longest session of any process. */
+  /** The longest session timeout of any process. */
   readonly longestSession: Millis;
   readonly handlesSigterm: boolean;
 }
 
 interface PointFault {
-  /** The kinds that the `faults` option must allow. */
+  /** The kinds of fault that the test's `faults` option must allow. */
   readonly kinds: readonly Fault["kind"][];
-  /** The fault's priority by type of point. It does not apply to types that are not listed. */
+  /** How likely the fault is chosen at each type of point. It does not apply to types that are not listed. */
   readonly weights: Readonly<Partial<Record<PointType, number>>>;
   readonly applies?: (site: Site) => boolean;
   readonly records: (site: Site) => Fault[];
 }
 
-/** The old session is still open after the restart. */
+/** How long a crashed process stays down: so briefly that its old session is still open after the restart. */
 const RESTART: Millis = 50;
-/** Below the default `syncLimit`, so that the follower keeps serving. */
+/** The delay of a lagging follower. It is below the default `syncLimit`, so that the follower keeps serving. */
 const LAG: Millis = 350;
 
 const hasSession = ({ session }: Site): boolean => session !== undefined;
@@ -37,7 +42,7 @@ const cut = ({ process, peer }: Site): Fault => ({ kind: "cut", from: process, t
 /** Long enough for the session to expire and a successor to make progress. */
 const pastExpiry = ({ session, longestSession }: Site): Millis => Math.ceil((session ?? longestSession) * 1.25) + 700;
 
-/** A fault that `vivarium chaos` has too has the same name there (real/chaos/faults.ts). */
+/** The faults by name. The `vivarium chaos` command uses the same names (real/chaos/faults.ts). */
 const POINT_FAULTS: Readonly<Record<string, PointFault>> = {
   crash: {
     kinds: ["crash"],
@@ -89,7 +94,7 @@ export const KINDS_BY_NAME: ReadonlyMap<string, readonly string[]> = new Map([
   ["latency", ["slow"]],
 ]);
 
-/** Each name is repeated by its weight. */
+/** The names of the faults that apply at `site`, each repeated as often as its weight. */
 export function faultNamesAt(site: Site, allowed: readonly string[]): string[] {
   const names: string[] = [];
   for (const [name, { kinds, weights, applies }] of ROWS) {

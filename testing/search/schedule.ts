@@ -1,4 +1,8 @@
-/** Arms the faults of one run: those written, those drawn from its seed, or those that the search places as it goes. */
+/**
+ * Sets up the faults of one run of a test: those that the test lists, those generated ("drawn") from the seed, or those
+ * that the search (search.ts) chooses at fault points while the run lasts. A fault point is a place in a process where
+ * a fault can be injected, such as a ZooKeeper request or a file write.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
@@ -18,9 +22,11 @@ export interface ProcessPoint extends FaultPoint {
   readonly scheduleOf: (fault: string) => ScheduledFault[];
 }
 
-/** A run's part in the search. */
+/** How the search wants the faults of one run to be chosen. */
 export interface RunSearch {
-  /** What is drawn before the run: a random schedule, nothing, or the nth everyday event. */
+  /**
+   * What is generated before the run: a random schedule, nothing, or the nth routine event, such as a rolling restart.
+   */
   readonly draws: "random" | "nothing" | number;
   /**
    * Also offer the points inside a call. Many tests' stub stores overwrite a file in place, so a sampled search skips
@@ -53,7 +59,7 @@ export function armSchedule(world: World, drawn: boolean, healAt: Millis): reado
   const only = plan.faults as readonly string[] | undefined;
   const scope: FaultScope = { servers: world.servers, clients: world.clients, from: world.now, to: healAt, only };
   const draws = plan.search?.draws ?? "random";
-  if (plan.search !== undefined) followPoints(world, plan.search, scope, schedule);
+  if (plan.search !== undefined) injectAtPoints(world, plan.search, scope, schedule);
   if (typeof draws === "number") add(drawEveryday(backend.fork("everyday"), draws, scope));
   if (draws !== "nothing" && schedule.length === 0)
     drawRandom(world, scope, (faults) => add(faults.map((one) => scaledFault(one, plan))));
@@ -74,7 +80,7 @@ function drawRandom(world: World, scope: FaultScope, add: (faults: readonly Sche
   };
 }
 
-function followPoints(
+function injectAtPoints(
   world: World,
   { choose, isExhaustive = false }: RunSearch,
   scope: FaultScope,
@@ -82,11 +88,11 @@ function followPoints(
 ): void {
   const { only = CLIENT_FAULTS, to: healAt } = scope;
   world.calls.placeWith((when, passed) => {
-    const isClosed = world.now >= healAt || world.healedAt !== Infinity;
+    const isAfterFaultPeriod = world.now >= healAt || world.healedAt !== Infinity;
     const { hasFaults } = world.coverage;
     // Skip the points after the fault period of a run that had faults: there are many, and a run without faults passes
     // most of them too.
-    if ((isClosed && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
+    if ((isAfterFaultPeriod && hasFaults) || (passed.type === "truncated" && !isExhaustive)) return [];
     const site = siteOf(world, when, passed);
     const point: ProcessPoint = {
       kind: `${world.supervisorOf(when.process).role}: ${when.passes}`,
@@ -94,7 +100,7 @@ function followPoints(
       scheduleOf: (name) => faultsAt(site, name).map((fault) => ({ when, fault })),
     };
     const recovery = world.now < world.calls.placedUntil ? "recovering" : "recovered";
-    const name = choose(point, isClosed ? "closed" : hasFaults ? recovery : "fresh");
+    const name = choose(point, isAfterFaultPeriod ? "closed" : hasFaults ? recovery : "fresh");
     if (name === undefined) return [];
     const placed = point.scheduleOf(name);
     schedule.push(...placed);

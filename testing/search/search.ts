@@ -1,4 +1,8 @@
-/** Decides what each run of a test does: a random schedule, an everyday event, faults at points, or a repetition. */
+/**
+ * Chooses the faults for each run of a test: a random schedule, a routine ("everyday") event such as a rolling restart,
+ * or faults at fault points, which are places in a process such as a ZooKeeper request or a file write. The last run
+ * repeats the first, to check that the test is deterministic.
+ */
 import { Prng } from "../../core/base/prng.ts";
 import type { ScheduledFault } from "../../sim/faults/table.ts";
 import type { Coverage } from "../../sim/search/coverage.ts";
@@ -20,10 +24,10 @@ export interface SearchOptions {
   readonly needsEverySeed: boolean;
 }
 
-/** Fewer runs are all random schedules, each decided by its seed alone. */
+/** A test with fewer runs than this gets only random schedules, each decided by its seed alone. */
 const PLANNED_FROM = 10;
-/** The runs take these turns. The first `points` run of a test only records. */
-const TURNS = ["random", "points", "points", "everyday", "points", "random", "points", "points"] as const;
+/** The runs use these strategies round-robin. The first `points` run injects nothing and only records the points. */
+const STRATEGIES = ["random", "points", "points", "everyday", "points", "random", "points", "points"] as const;
 const ADVICE =
   "The code under test depends on something outside the seed, such as module state that outlives a run, so a failure may not replay. Start each process from a module to get fresh state.";
 
@@ -48,7 +52,7 @@ export class Search {
 
   /** Yields each run, and takes its outcome. */
   runs(): Generator<NextRun, void, Outcome> {
-    return this.#options.isExhaustive ? this.#exhaust() : this.#sample();
+    return this.#options.isExhaustive ? this.#exhaustive() : this.#sample();
   }
 
   *#sample(): Generator<NextRun, void, Outcome> {
@@ -56,22 +60,22 @@ export class Search {
     const repeats = count >= PLANNED_FROM && !needsEverySeed;
     let firstHash: number | undefined;
     for (let i = 0; i < (repeats ? count - 1 : count); i++) {
-      const { hash } = yield { seed: first + i * step, ...(isGenerated && { search: this.#turn(i) }) };
+      const { hash } = yield { seed: first + i * step, ...(isGenerated && { search: this.#searchForRun(i) }) };
       firstHash ??= hash;
     }
     if (repeats && (yield { seed: first }).hash !== firstHash)
       this.warnings.push(`Seed ${first} behaved differently when repeated. ${ADVICE}`);
   }
 
-  #turn(nth: number): RunSearch {
+  #searchForRun(nth: number): RunSearch {
     const planner = this.#planner;
-    const turn = this.#options.count < PLANNED_FROM ? "random" : TURNS[nth % TURNS.length]!;
-    if (turn === "random") return { draws: "random", choose: planner.observe() };
-    if (turn === "everyday") return { draws: Math.floor(nth / TURNS.length), choose: planner.observe() };
+    const strategy = this.#options.count < PLANNED_FROM ? "random" : STRATEGIES[nth % STRATEGIES.length]!;
+    if (strategy === "random") return { draws: "random", choose: planner.observe() };
+    if (strategy === "everyday") return { draws: Math.floor(nth / STRATEGIES.length), choose: planner.observe() };
     return { draws: "nothing", choose: nth === 1 ? planner.observe() : planner.aim() };
   }
 
-  *#exhaust(): Generator<NextRun, void, Outcome> {
+  *#exhaustive(): Generator<NextRun, void, Outcome> {
     const { first: seed, count } = this.#options;
     if (count === 0) return;
     const observe = this.#planner.observe();

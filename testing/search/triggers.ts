@@ -1,4 +1,8 @@
-/** Faults that wait until a process passes a point. */
+/**
+ * Injects faults when a process under test reaches a fault point: a place such as a ZooKeeper request or a file write.
+ * A trigger `{ process, passes, nth }` fires the nth time that the process reaches a point described by the text
+ * `passes`.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Fault } from "../../sim/faults/table.ts";
 import type { CallPoint } from "../../sim/faults/when.ts";
@@ -6,11 +10,11 @@ import type { Passed } from "../runtime/points.ts";
 import { kindOfText } from "../runtime/points.ts";
 import type { World } from "../world.ts";
 
-/** Returns the faults that are to strike at a point, which `when` names for a replay. */
+/** Chooses the faults to inject at a point. `when` is the trigger that identifies the point in a replay. */
 export type Placer = (when: CallPoint, passed: Passed) => readonly Fault[];
 
 const NONE: readonly Fault[] = [];
-/** How long the recovery from a fault is given, after the fault has ended. */
+/** The time allowed for recovery after a fault has ended. */
 const RECOVERY: Millis = 300;
 
 export class CallTriggers {
@@ -24,7 +28,7 @@ export class CallTriggers {
     this.#world = world;
   }
 
-  /** When the generated faults that have struck at points are over, with the recovery from them. */
+  /** When the generated faults injected so far, and the recovery from them, will be over. */
   get placedUntil(): Millis {
     return this.#placedUntil;
   }
@@ -32,7 +36,7 @@ export class CallTriggers {
   arm(when: CallPoint, fault: Fault): void {
     this.#waiting.push({ when, fault, left: when.nth });
   }
-  /** Points count from now on, as they do for a fault that is armed now. */
+  /** Asks `placer` at each point. Points are counted from now on, as for a trigger that is added now. */
   placeWith(placer: Placer): void {
     this.#placer = placer;
   }
@@ -51,7 +55,7 @@ export class CallTriggers {
       world.coverage.placed++;
     }
     const strike = (): void => due.forEach((fault) => world.strike(fault));
-    // ZooKeeper's points are passed inside an event of the host, which no fault may interrupt.
+    // A ZooKeeper call's point is reached inside an event of the host, which no fault may interrupt.
     if (passed.peer !== undefined && world.servers.includes(passed.peer)) world.testActor.later(strike);
     else strike();
     return due.some((fault) =>

@@ -120,7 +120,7 @@ function transform(file: string, source: string, format: "cjs" | "esm"): string 
   return code.replace(DYNAMIC_IMPORT, (match) => (match === "import(" ? `${HOOKS}.import(` : match));
 }
 
-/** Indirect eval compiles in the kit's own realm, which under jest is the sandbox with the patched globals. */
+/** Indirect eval compiles in the test kit's own realm, which under jest is the sandbox with the patched globals. */
 function toFunction(file: string, parameters: string, body: string): Callback {
   // oxlint-disable-next-line no-eval
   return (0, eval)(

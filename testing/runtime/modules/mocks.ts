@@ -1,4 +1,4 @@
-/** Which modules the running test has mocked. The kit's registry cannot apply a mock, and must say so. */
+/** Which modules the running test has mocked. The test kit's registry cannot apply a mock, and must say so. */
 import { readFileSync } from "node:fs";
 import { currentTest } from "../../settings.ts";
 import { resolveModule } from "./resolve.ts";

@@ -1,5 +1,5 @@
 /**
- * The modules of one start of a process. Node never frees an ES module, so the kit evaluates modules itself: compiled code is
+ * The modules of one start of a process. Node never frees an ES module, so the test kit evaluates modules itself: compiled code is
  * shared, and module state is garbage once the process has ended.
  */
 import path from "node:path";

@@ -1,6 +1,6 @@
 /**
  * Under vitest, the project's modules are compiled and evaluated by vitest, so that its aliases, plugins, mocks and coverage
- * apply. Each start of a process has a module runner of its own, and so fresh state. Packages come from the kit's registry.
+ * apply. Each start of a process has a module runner of its own, and so fresh state. Packages come from the test kit's registry.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -8,7 +8,7 @@ import type { ProcessActor } from "../process-actor.ts";
 
 type Exports = Record<string, unknown>;
 
-/** Of Vite's `ModuleRunner` and vitest's subclass. */
+/** The members of Vite's `ModuleRunner` and of vitest's subclass that this file uses. */
 interface Runner {
   readonly options: { readonly createImportMeta?: (file: string) => object };
   readonly evaluator: { readonly startOffset?: number; runInlinedModule(...args: unknown[]): Promise<void> };
@@ -25,7 +25,7 @@ interface Mocker {
   getDependencyMock?(id: string): unknown;
 }
 
-/** What the kit's registry does for the runner. */
+/** What the test kit's registry does for the runner. */
 export interface Packages {
   /** Whether all processes use the test's instance of this file. */
   isShared(file: string): boolean;
@@ -44,7 +44,9 @@ export function canVitestLoad(file: string): boolean {
   return mocker()?.moduleRunner?.fetchModule !== undefined && !file.startsWith("node:");
 }
 
-/** vitest would run it as an ES module, whose `require` it does not serve either. */
+/**
+ * Whether the file is CommonJS. vitest would run such a file as an ES module, and does not handle its `require` calls.
+ */
 export function isCommonJs(file: string): boolean {
   if (!file.endsWith(".js")) return /\.c[jt]s$/.test(file);
   if (!commonJs.has(file))
@@ -56,7 +58,7 @@ export class VitestModules {
   readonly #runner: Runner;
   readonly #process: ProcessActor;
   readonly #packages: Packages;
-  /** What the runner must not evaluate itself, by the name that it is given for it. */
+  /** Loaders for the modules that the runner must not evaluate itself, by module id. */
   readonly #externals = new Map<string, () => Promise<Exports>>();
 
   constructor(process: ProcessActor, packages: Packages, isMain: (file: string) => boolean) {
@@ -86,7 +88,9 @@ export class VitestModules {
     return this.#runner.import(file);
   }
 
-  /** Virtual time waits for vitest. A cached module takes the same turns, so that the first run is like the others. */
+  /**
+   * Virtual time waits for vitest. A cached module takes as many event loop turns as a new one, so all runs are alike.
+   */
   #fetch(url: string, importer: string | undefined): Promise<object> {
     return new Promise((resolve, reject) =>
       this.#process.awaitIo(`loading ${url}`, () =>
