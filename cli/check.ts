@@ -1,4 +1,4 @@
-/** `vivarium check <file>`: whether a history is linearizable, and why not. Any system's will do. */
+/** `vivarium check <file>`: checks whether a history from any system is linearizable, and explains a violation. */
 import { readFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -85,10 +85,10 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     const known = modelName !== undefined && Object.hasOwn(MODELS, modelName) ? MODELS[modelName] : undefined;
     if (known === undefined) {
       const what = recorded.model ?? `line ${recorded.lines[0]}, ${JSON.stringify(recorded.operations[0]!.input)}`;
-      return complain(name, `no model for ${what}; there are ${Object.keys(MODELS).join(", ")}`);
+      return printError(name, `no model for ${what}; there are ${Object.keys(MODELS).join(", ")}`);
     }
-    const complaint = findInvalidOperation(recorded, known.model);
-    if (complaint !== undefined) return complain(name, complaint);
+    const problem = findInvalidOperation(recorded, known.model);
+    if (problem !== undefined) return printError(name, problem);
     for (const warning of findIgnored(recorded, modelName!))
       process.stderr.write(`vivarium check: ${name}: warning: ${warning}\n`);
     const limits = options.steps === undefined ? {} : { steps: options.steps };
@@ -99,9 +99,9 @@ async function check(file: string, options: CheckOptions): Promise<number> {
     return code;
   } catch (error) {
     if (error instanceof HistoryError)
-      return complain(name, `line ${recorded!.lines[error.index]}: ${error.complaint}`);
-    if (error instanceof FormatError || error instanceof UsageError) return complain(name, error.message);
-    if (error instanceof Error && "code" in error) return complain(name, `cannot be read: ${error.message}`);
+      return printError(name, `line ${recorded!.lines[error.index]}: ${error.complaint}`);
+    if (error instanceof FormatError || error instanceof UsageError) return printError(name, error.message);
+    if (error instanceof Error && "code" in error) return printError(name, `cannot be read: ${error.message}`);
     throw error;
   }
 }
@@ -121,8 +121,8 @@ function report(verdict: Verdict, { operations }: Recorded, model: string): numb
   }
 }
 
-function complain(name: string, complaint: string): number {
-  process.stderr.write(`vivarium check: ${name}: ${complaint}\n`);
+function printError(name: string, problem: string): number {
+  process.stderr.write(`vivarium check: ${name}: ${problem}\n`);
   return Exit.badInput;
 }
 

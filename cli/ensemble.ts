@@ -1,6 +1,6 @@
 /**
- * `vivarium ensemble`: a whole ensemble on this machine, one process for each server, until it is told to stop. Says who
- * leads whenever that changes.
+ * `vivarium ensemble`: runs an ensemble on this machine, one process for each server, until a signal stops it. Prints
+ * each change of leader.
  */
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -66,14 +66,14 @@ To see a fail-over, kill the leader:  kill -9 PID`,
 /** Returns the exit code. */
 async function runEnsemble(options: EnsembleOptions): Promise<number> {
   const dataDir = path.resolve(options.dataDir);
-  let claim: string | undefined;
+  let lock: string | undefined;
   try {
     prepareDirectory(dataDir, "--data-dir");
-    // Before anything is written: a server of an ensemble that runs here would be started again with our ports.
-    claim = claimDirectory(dataDir, "--data-dir");
+    // Lock the directory before writing to it, or an ensemble that already runs here would restart with the new ports.
+    lock = claimDirectory(dataDir, "--data-dir");
     if (options.control !== undefined) {
       const { runControlled } = await import("./chaos/controlled-ensemble.ts");
-      return await runControlled({ ...options, dataDir }, say);
+      return await runControlled({ ...options, dataDir }, printLine);
     }
     const servers = await layOut({
       servers: options.servers,
@@ -89,16 +89,16 @@ async function runEnsemble(options: EnsembleOptions): Promise<number> {
     process.stderr.write(`vivarium: ${error.message}\n`);
     return error.exitCode;
   } finally {
-    if (claim !== undefined) releaseDirectory(claim);
+    if (lock !== undefined) releaseDirectory(lock);
   }
 }
 
-/** What a server is, as far as it has told. */
+/** The state of a server, as it last reported it. */
 interface ServerStatus {
   role: string;
   epoch: number;
   leader: number | undefined;
-  /** It has recovered its data at least once. */
+  /** The server has recovered its data at least once. */
   started: boolean;
   adminPort?: number | undefined;
 }
@@ -109,7 +109,7 @@ class LocalEnsemble {
   readonly #statuses: Map<number, ServerStatus> = new Map();
   readonly #options: EnsembleOptions;
   readonly #restarts: Set<NodeJS.Timeout> = new Set();
-  #greeted = false;
+  #hasPrintedBanner = false;
   #stopping = false;
   #finish!: (code: number) => void;
 
@@ -136,48 +136,48 @@ class LocalEnsemble {
 
   #started({ server, pid }: Member): void {
     this.#statuses.set(server.id, { role: "", epoch: 0, leader: undefined, started: false });
-    say(`server ${server.id} is starting: process ${pid}, clients on ${connectString([server])}`);
+    printLine(`server ${server.id} is starting: process ${pid}, clients on ${connectString([server])}`);
   }
 
   #reported({ server }: Member, report: Report): void {
-    // That they lose one another while they stop is nothing to tell.
+    // Servers lose their leader while they shut down, which is not worth printing.
     if (this.#stopping) return;
     const status = this.#statuses.get(server.id)!;
     if (report.kind === "started") {
       status.started = true;
       status.adminPort = report.adminPort;
       if (report.adminPort !== undefined)
-        say(`AdminServer of server ${server.id}: http://127.0.0.1:${report.adminPort}/commands`);
+        printLine(`AdminServer of server ${server.id}: http://127.0.0.1:${report.adminPort}/commands`);
       // An election can finish before the AdminServer listens.
-      if (status.role === "leading" && status.epoch > 0) this.#greet(server.id);
+      if (status.role === "leading" && status.epoch > 0) this.#printBanner(server.id);
     } else if (report.kind === "elected") status.leader = report.leader;
     else if (report.role !== status.role || report.epoch !== status.epoch) {
       const before = status.role;
       status.role = report.role;
       status.epoch = report.epoch;
-      this.#tell(server.id, status, before);
+      this.#printRole(server.id, status, before);
     }
   }
 
-  /** Who serves, and who has ceased to. */
-  #tell(id: number, { role, epoch, leader }: ServerStatus, before: string): void {
+  /** Prints a server's new role. */
+  #printRole(id: number, { role, epoch, leader }: ServerStatus, before: string): void {
     if (role === "looking") {
-      if (before !== "") say(`server ${id} looks for a leader`);
-    } else if (role === "readonly") say(`server ${id} serves reads only, without a leader`);
+      if (before !== "") printLine(`server ${id} looks for a leader`);
+    } else if (role === "readonly") printLine(`server ${id} serves reads only, without a leader`);
     else if (epoch === 0) return;
     else if (role === "leading") {
-      say(`server ${id} leads, epoch ${epoch}`);
-      this.#greet(id);
-    } else say(`server ${id} ${role === "observing" ? "observes" : "follows"} server ${leader}`);
+      printLine(`server ${id} leads, epoch ${epoch}`);
+      this.#printBanner(id);
+    } else printLine(`server ${id} ${role === "observing" ? "observes" : "follows"} server ${leader}`);
   }
 
-  #greet(leader: number): void {
-    // The leader's page is the one that knows every member's lag.
+  #printBanner(leader: number): void {
+    // Only the leader's status page shows every member's lag.
     const { adminPort, started } = this.#statuses.get(leader)!;
     if (!started) return;
     const page = adminPort === undefined ? "none, without an AdminServer" : `http://127.0.0.1:${adminPort}/`;
-    if (this.#greeted) return say(`status page: ${page}`);
-    this.#greeted = true;
+    if (this.#hasPrintedBanner) return printLine(`status page: ${page}`);
+    this.#hasPrintedBanner = true;
     const hosts = connectString(this.#servers);
     const { pid } = this.#members.find(({ server }) => server.id === leader)!;
     standardOutput().write(`
@@ -196,18 +196,20 @@ class LocalEnsemble {
     const { id, logFile } = member.server;
     const { started } = this.#statuses.get(id) ?? { started: false };
     const how = signal === null ? `exit code ${code}` : signal;
-    // What never came up will not do so by itself, unless somebody has stopped it.
+    // A server that failed during startup would fail again, unless a signal or a clean exit ended it.
     if (!started && signal === null && code !== 0) {
-      process.stderr.write(`vivarium: server ${id}: ${stderr === "" ? `${how}; see ${logFile}` : strip(stderr)}\n`);
+      process.stderr.write(
+        `vivarium: server ${id}: ${stderr === "" ? `${how}; see ${logFile}` : withoutPrefix(stderr)}\n`,
+      );
       return void this.#stop(code ?? ExitCode.unexpected);
     }
     this.#statuses.delete(id);
     if (!this.#options.restart) {
-      say(`server ${id} has ended (${how}); with --restart it would be started again`);
+      printLine(`server ${id} has ended (${how}); with --restart it would be started again`);
       if (this.#members.every(({ pid }) => pid === undefined)) void this.#stop(ExitCode.unexpected);
       return;
     }
-    say(`server ${id} has ended (${how}) and is started again`);
+    printLine(`server ${id} has ended (${how}) and is started again`);
     const timer = setTimeout(() => {
       this.#restarts.delete(timer);
       member.start();
@@ -215,7 +217,9 @@ class LocalEnsemble {
     this.#restarts.add(timer);
   }
 
-  /** The first signal asks; a second one does not wait. */
+  /**
+   * The first signal stops the servers gracefully; a second one kills them. `isEcho` detects a duplicate of one signal.
+   */
   #signalled(signal: NodeJS.Signals): void {
     if (signal === "SIGHUP" && !HAS_TERMINAL) return;
     if (this.#stopping) {
@@ -223,7 +227,7 @@ class LocalEnsemble {
       return;
     }
     isEcho();
-    say(`stopping (${signal})`);
+    printLine(`stopping (${signal})`);
     void this.#stop(0);
   }
 
@@ -231,18 +235,18 @@ class LocalEnsemble {
     this.#stopping = true;
     for (const timer of this.#restarts) clearTimeout(timer);
     await Promise.all(this.#members.map((member) => member.stop()));
-    if (code === 0) say("every server has stopped");
+    if (code === 0) printLine("every server has stopped");
     this.#finish(code);
   }
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   const now = new Date();
   const clock = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
   standardOutput().write(`${clock} ${line}\n`);
 }
 
-/** Our own prefix comes before it. */
-function strip(stderr: string): string {
+/** Removes the server's "vivarium: " prefix, because the caller prints its own. */
+function withoutPrefix(stderr: string): string {
   return stderr.replace(/^vivarium: /, "");
 }

@@ -62,7 +62,7 @@ const SUBCOMMANDS: readonly Subcommand[] = [
 ];
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  // Servers and campaigns have a listener of their own, and go on.
+  // `serve`, `explore` and others add their own listener, and keep running.
   if (process.stdout.listenerCount("error") > 1) return;
   // The reader closed the pipe, as `head` does.
   if (error.code === "EPIPE") process.exit();

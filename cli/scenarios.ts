@@ -1,4 +1,8 @@
-/** `vivarium scenarios`: the catalogue, for people or as JSON, and each of its scenarios as a file to begin from. */
+/**
+ * `vivarium scenarios`: lists the built-in simulation scenarios as text or JSON, or prints one as a file to edit. They
+ * are grouped in themes. `historic` names the ZooKeeper bug that a scenario reproduces, and `mutant` the planted bug
+ * that it detects.
+ */
 import type { Command } from "commander";
 import { SCENARIOS, findScenario, THEMES } from "../scenarios/catalogue.ts";
 import type { NamedScenario } from "../scenarios/catalogue.ts";
@@ -13,7 +17,7 @@ export interface ScenariosOptions {
   readonly json?: true;
 }
 
-/** Of a terminal that does not say how wide it is. */
+/** The width to assume if the terminal reports none. */
 const COLUMNS = 100;
 const GAP = "  ";
 
@@ -44,11 +48,11 @@ export function showScenarios(
   { print, complain }: Terminal,
 ): number {
   if (name === undefined) {
-    print(json === true ? JSON.stringify(SCENARIOS.map(describe), undefined, 2) : tellThemes(columns));
+    print(json === true ? JSON.stringify(SCENARIOS.map(describe), undefined, 2) : formatCatalogue(columns));
     return 0;
   }
-  const story = findScenario(name);
-  if (story === undefined) {
+  const entry = findScenario(name);
+  if (entry === undefined) {
     const names = nearest(
       name,
       SCENARIOS.map(({ scenario }) => scenario.name),
@@ -57,7 +61,7 @@ export function showScenarios(
     complain(`there is no scenario "${name}"; ${near}`);
     return 2;
   }
-  print(writeScenario(story.scenario).trimEnd());
+  print(writeScenario(entry.scenario).trimEnd());
   return 0;
 }
 
@@ -66,19 +70,19 @@ function describe({ scenario, historic, mutant }: NamedScenario): object {
   return { name, about, voters, observers, historic, mutant, real: differencesOf(scenario).length === 0 };
 }
 
-function tellThemes(columns: number): string {
+function formatCatalogue(columns: number): string {
   const names = SCENARIOS.map(({ scenario }) => scenario.name.length);
   const width = Math.max(...names);
   const lines = THEMES.flatMap(({ title, stories }) => [
     title,
-    ...stories.flatMap((story) => buildTimeline(story, width, columns)),
+    ...stories.flatMap((entry) => formatEntry(entry, width, columns)),
     "",
   ]);
   return [...lines, '"vivarium replay NAME" runs one of them.'].join("\n");
 }
 
-function buildTimeline(story: NamedScenario, width: number, columns: number): string[] {
-  const { scenario, historic } = story;
+function formatEntry(entry: NamedScenario, width: number, columns: number): string[] {
+  const { scenario, historic } = entry;
   const text = historic === undefined ? scenario.about : `${scenario.about} (${historic})`;
   const [first, ...rest] = wrap(text, Math.max(30, columns - width - 2 * GAP.length));
   const margin = " ".repeat(width);

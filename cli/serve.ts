@@ -1,4 +1,7 @@
-/** `vivarium serve [zoo.cfg]`: a server in the foreground, until it is told to stop. Java: zkServer.sh start-foreground. */
+/**
+ * `vivarium serve [zoo.cfg]`: runs a server in the foreground, like `zkServer.sh start-foreground`. With
+ * `--supervised`, the server reports its protocol events ("facts") to its parent process.
+ */
 import { Option } from "commander";
 import type { Command } from "commander";
 import { configFromSettings, readConfigFile } from "../net/config/file.ts";
@@ -27,9 +30,9 @@ export function register(command: Command): void {
     .addOption(new Option("--supervised", "report to the process that started this one, and end with it").hideHelp())
     .addHelpText("after", "\nWith a zoo.cfg, -D properties are also read from SERVER_JVMFLAGS and JVMFLAGS.")
     .action(async (file: string | undefined, options: ServeOptions) => {
-      const beside = (["port", "data"] as const).find((name) => command.getOptionValueSource(name) === "cli");
-      if (file !== undefined && beside !== undefined) {
-        const flag = beside === "data" ? "--data (or --data-dir)" : "--port";
+      const conflicting = (["port", "data"] as const).find((name) => command.getOptionValueSource(name) === "cli");
+      if (file !== undefined && conflicting !== undefined) {
+        const flag = conflicting === "data" ? "--data (or --data-dir)" : "--port";
         command.error(`error: ${flag} is for a server without a zoo.cfg; write it into ${file} instead`);
       }
       const { logLevel, supervised = false } = options;
@@ -52,6 +55,6 @@ function embeddedConfig({ port, data }: ServeOptions): ServeConfig {
     throw new StartError(`--port: "${port}" is not a port; write e.g. --port 2181`, ExitCode.invocation);
   }
   const settings = { clientPort: port, clientPortAddress: "127.0.0.1", dataDir: data, tickTime: 2000 };
-  const spelled: Readonly<Record<string, string>> = { clientPort: "--port", dataDir: "--data" };
-  return { ...configFromSettings(settings), where: (key) => spelled[key] ?? key };
+  const flagOfKey: Readonly<Record<string, string>> = { clientPort: "--port", dataDir: "--data" };
+  return { ...configFromSettings(settings), where: (key) => flagOfKey[key] ?? key };
 }

@@ -1,6 +1,6 @@
 /**
- * `vivarium spread`: runs a command that uses the testing kit once for each core, each with seeds of its own, until one of
- * them fails. What the command is does not matter; it finds its seeds in `VIVARIUM_RUNS`, `VIVARIUM_SEED` and `VIVARIUM_SHARD`.
+ * `vivarium spread`: runs a test command that uses `vivarium/testing` once on each core, each with its own seeds, until
+ * one fails. The command gets its seeds in `VIVARIUM_RUNS`, `VIVARIUM_SEED` and `VIVARIUM_SHARD`.
  */
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
@@ -65,7 +65,7 @@ async function spread(
   stop();
   for (const signal of SIGNALS) process.off(signal, interrupt);
   if (failed !== undefined) process.stdout.write(failed.output);
-  // A command that is told to end may call that a success.
+  // An interrupted command may exit with code 0, which must not count as a pass.
   if (isInterrupted) return INTERRUPTED;
   if (failed !== undefined) return failed.code;
   console.log(`seeds ${seed} to ${seed + runs - 1}: every test passed`);
@@ -93,7 +93,7 @@ function endOf(child: ChildProcess): Promise<Done> {
   });
 }
 
-/** Undefined when all ended well. */
+/** Undefined if all commands succeeded. */
 async function firstFailure(ends: readonly Promise<Done>[]): Promise<Done | undefined> {
   return new Promise((resolve) => {
     let left = ends.length;

@@ -12,7 +12,7 @@ import { readTextFile } from "../net/config/read-file.ts";
 import { detailOf } from "../net/host/connection.ts";
 import { StartError } from "../net/start-error.ts";
 
-/** That of Apache's FourLetterWordMain. */
+/** The timeout of Apache's FourLetterWordMain. */
 const TIMEOUT_MS = 5000;
 const ANSWER_BYTES_MAX = 64 * 1024;
 
@@ -51,13 +51,13 @@ async function printStatus(file: string | undefined): Promise<boolean> {
   try {
     const answer = await ask(target, "srvr");
     const mode = /^Mode: .*$/m.exec(answer)?.[0];
-    if (mode === undefined || mode === "Mode: read-only") await printWait(target);
+    if (mode === undefined || mode === "Mode: read-only") await printWaitReason(target);
     if (mode === undefined) throw new Error(answer.split("\n")[0] || "the server closed the connection");
     process.stdout.write(`${printable(mode)}\n`);
     return true;
   } catch (error) {
-    complain(detailOf(error as Error));
-    if (isSecure) complain("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
+    printError(detailOf(error as Error));
+    if (isSecure) printError("the TLS settings are the -Dzookeeper.ssl.* properties in CLIENT_JVMFLAGS");
     process.stdout.write("Error contacting service. It is probably not running.\n");
     return false;
   }
@@ -73,15 +73,15 @@ function targetIn(file: string): Target | undefined {
       return { host: config.clientPortAddress ?? "localhost", port: config.clientPort, isSecure: false };
     if (config?.secureClientPort !== undefined)
       return { host: config.secureClientPortAddress ?? "localhost", port: config.secureClientPort, isSecure: true };
-    findings.messages("error").forEach(complain);
+    findings.messages("error").forEach(printError);
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    complain(error.message);
+    printError(error.message);
   }
   return undefined;
 }
 
-async function printWait(target: Target): Promise<void> {
+async function printWaitReason(target: Target): Promise<void> {
   const answer = await ask(target, `srvr${ASK_WHY}`).catch(() => "");
   const [, reason, command] = /^Waiting: (.*)\nCommand: (.*)\n$/.exec(answer) ?? [];
   if (reason !== undefined) process.stderr.write(`Waiting: ${printable(reason)}.\nCommand: ${printable(command!)}\n`);
@@ -109,6 +109,6 @@ function tlsOptions(): tls.ConnectionOptions | undefined {
   }).tls;
 }
 
-function complain(message: string): void {
+function printError(message: string): void {
   process.stderr.write(`vivarium: ${printable(message)}\n`);
 }

@@ -1,5 +1,5 @@
 /**
- * What a run page draws: plain JSON that depends on nothing else, so that any source of events can produce one.
+ * The data that the HTML page of a run draws: plain JSON, so that any source of events can produce it.
  *
  * ```ts
  * const html = renderPage({

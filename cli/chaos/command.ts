@@ -26,8 +26,8 @@ interface ChaosOptions extends Partial<Settings>, Partial<Choices>, Partial<Omit
 
 const PORT_MAX = 65_535;
 const RUNS_MAX = 1_000_000;
-const DRAWN = { runs: 20, shrinkSeconds: 60, repeat: 10 };
-const REPLAYED = { runs: 1, shrinkSeconds: 0, repeat: 0 };
+const GENERATED_DEFAULTS = { runs: 20, shrinkSeconds: 60, repeat: 10 };
+const REPLAY_DEFAULTS = { runs: 1, shrinkSeconds: 0, repeat: 0 };
 
 export function register(command: Command): void {
   // Without commander's defaults, so that only given options override a schedule file.
@@ -35,7 +35,8 @@ export function register(command: Command): void {
     const name = new Option(flags).attributeName() as keyof Settings;
     return new Option(flags, `${about} (default: ${DEFAULTS[name]})`).argParser(whole(...RANGES[name]));
   };
-  const defaults = (name: keyof typeof DRAWN): string => `(default: ${DRAWN[name]}; with --schedule ${REPLAYED[name]})`;
+  const defaults = (name: keyof typeof GENERATED_DEFAULTS): string =>
+    `(default: ${GENERATED_DEFAULTS[name]}; with --schedule ${REPLAY_DEFAULTS[name]})`;
   command
     .usage("[options] -- COMMAND [ARGUMENT...]")
     .argument("[command...]", "the program and its arguments; no shell is used")
@@ -122,7 +123,12 @@ function invocationOf(command: readonly string[], options: ChaosOptions): Invoca
   if (port !== undefined && port + ports - 1 > PORT_MAX)
     throw new UsageError(`--port: ${ports} ports are needed, so the first can be ${PORT_MAX - ports + 1} at most`);
   prepareDirectory(options.out, "--out");
-  const choices = { ...(schedule === undefined ? DRAWN : REPLAYED), faults: CATEGORIES, span: Infinity, ...options };
+  const choices = {
+    ...(schedule === undefined ? GENERATED_DEFAULTS : REPLAY_DEFAULTS),
+    faults: CATEGORIES,
+    span: Infinity,
+    ...options,
+  };
   return new Invocation({ command, with: others, check, port, set, keep }, settings, choices);
 }
 
@@ -135,15 +141,15 @@ function repeated(text: string, before: readonly string[] = []): readonly string
   return [...before, notEmpty(text)];
 }
 
-/** The kinds by which `simulate` selects the same faults. */
-const BY_KIND = new Map<string, Category>([
+/** `simulate` of the test library has other names for these two faults. Both names are accepted. */
+const FAULT_ALIASES = new Map<string, Category>([
   ["cut", "lost-reply"],
   ["slow", "latency"],
 ]);
 
 function categories(text: string): Category[] {
   const names = (
-    text === "none" ? [] : text.split(",").map((name) => BY_KIND.get(name.trim()) ?? name.trim())
+    text === "none" ? [] : text.split(",").map((name) => FAULT_ALIASES.get(name.trim()) ?? name.trim())
   ) as Category[];
   if (names.every((name) => CATEGORIES.includes(name))) return names;
   throw new InvalidArgumentError(`Write none, or some of ${CATEGORIES.join(",")}.`);

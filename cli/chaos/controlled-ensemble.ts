@@ -1,4 +1,7 @@
-/** `vivarium ensemble --control`: a long-running ensemble behind the fault proxy, for tests that choose their own faults. */
+/**
+ * `vivarium ensemble --control`: a long-running ensemble behind a proxy that injects faults. Through an HTTP API, tests
+ * request faults and report entering and leaving critical sections, which are checked for mutual exclusion.
+ */
 import { once } from "node:events";
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -38,7 +41,7 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
     exited,
     launcher(options, print),
   );
-  // There is no timeline, so events need not pile up.
+  // No timeline is printed, so stop collecting the servers' events.
   ensemble.events.ordered.close();
   const injector = new Injector(ensemble);
   injector.onStruck = ({ fault }) => print(`fault: ${describeFault(fault)}`);
@@ -83,7 +86,7 @@ export async function runControlled(options: EnsembleOptions, print: Print): Pro
 `);
     await stopped;
   } catch (error) {
-    // A signal's name: it came during the start.
+    // A string is the name of a signal that arrived during startup.
     if (typeof error !== "string") throw error;
   } finally {
     control.close();

@@ -1,4 +1,8 @@
-/** One invocation of `vivarium chaos`: prints the runs, the summary and the failure, and keeps the reports up to date. */
+/**
+ * One invocation of `vivarium chaos`, which runs a client command many times against real servers under faults. Prints
+ * the runs, the summary and the failure, and keeps the reports up to date. The baseline is a first run without faults.
+ * A fault has "struck" if it was injected.
+ */
 import { appendFileSync } from "node:fs";
 import type { Ran, Summary } from "../../real/chaos/campaign.ts";
 import { Campaign } from "../../real/chaos/campaign.ts";
@@ -73,13 +77,13 @@ export class Invocation {
 
   #printRun({ name, outcome, isBaseline, struck, missed }: Ran): void {
     const { failure, lasted, schedule, outputs, recording } = outcome;
-    const rest = isBaseline ? `recorded: ${plural(recording.steps.length, "step")}` : `struck: ${tally(struck)}`;
+    const rest = isBaseline ? `recorded: ${plural(recording.steps.length, "step")}` : `struck: ${formatCounts(struck)}`;
     console.log(`${name} ${failure ? "FAILED" : "passed"} in ${(lasted / 1000).toFixed(1)} s; ${rest}`);
     const { verbose } = this.#choices;
     for (const one of verbose ? schedule.faults : "faults" in this.#given ? missed : []) {
       const wasStruck = outcome.struck.some(({ fault }) => fault === one.fault);
-      const fate = !missed.includes(one) ? "struck" : wasStruck ? "no effect" : "never struck";
-      console.log(`  ${fate}: ${describePlanned(one)}`);
+      const result = !missed.includes(one) ? "struck" : wasStruck ? "no effect" : "never struck";
+      console.log(`  ${result}: ${describePlanned(one)}`);
     }
     if (verbose) for (const [client, output] of outputs) console.log([`  ${client}:`, ...tailOf(output)].join("\n"));
   }
@@ -166,7 +170,7 @@ export class Invocation {
 
 function printSummary({ passed, struck, missed, entries, faultPoints, writes }: Summary, hasFailed: boolean): void {
   console.log(
-    `\n${plural(passed, "run")} passed${hasFailed ? ", 1 failed" : ""}. Faults struck: ${tally(struck)}.${missed > 0 ? ` Scheduled but never struck, or without effect: ${missed}.` : ""}`,
+    `\n${plural(passed, "run")} passed${hasFailed ? ", 1 failed" : ""}. Faults struck: ${formatCounts(struck)}.${missed > 0 ? ` Scheduled but never struck, or without effect: ${missed}.` : ""}`,
   );
   if (entries > 0) console.log(`Critical sections were entered ${plural(entries, "time")}.`);
   if (hasFailed) return;
@@ -179,7 +183,7 @@ function warn(warnings: readonly string[]): void {
   for (const warning of warnings) console.log(`Warning: ${warning}`);
 }
 
-function tally(counts: Readonly<Record<string, number>>): string {
+function formatCounts(counts: Readonly<Record<string, number>>): string {
   return (
     Object.entries(counts)
       .map(([name, count]) => `${count} ${name}`)

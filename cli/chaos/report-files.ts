@@ -13,7 +13,7 @@ const FORMATS: readonly (readonly [name: string, ours: RegExp, format: (report: 
   ["junit.xml", /^.*\n<testsuites>\s+<testsuite name="vivarium chaos"/, junitOf],
 ];
 
-/** Undefined if there is no such file. */
+/** Whether `vivarium chaos` wrote the file. Undefined if there is no such file. */
 function isReport(file: string, ours: RegExp): boolean | undefined {
   const stat = statSync(file, { throwIfNoEntry: false });
   return stat && stat.isFile() && ours.test(readFileSync(file, "utf8"));
@@ -28,7 +28,7 @@ export function removeReport(directory: string): void {
 
 /** Returns warnings about the files that it left alone. */
 export function writeReport(directory: string, report: ChaosReport): string[] {
-  // The command may have removed it.
+  // The command under test may have removed the directory.
   mkdirSync(directory, { recursive: true });
   return FORMATS.flatMap(([name, ours, format]) => {
     const file = path.join(directory, name);

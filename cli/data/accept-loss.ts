@@ -1,4 +1,7 @@
-/** `vivarium data accept-loss`: leaves a request in the dataDir of a running member, and waits until the member takes it. */
+/**
+ * `vivarium data accept-loss`: lets an ensemble whose quorum has lost data continue from the best remaining copy.
+ * Writes a request file into the dataDir of a running member, and waits until the member consumes (deletes) it.
+ */
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ACCEPT_LOSS_REQUEST } from "../../core/server/loss-request.ts";
@@ -15,14 +18,14 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 export async function acceptLoss(config: ServeConfig): Promise<boolean> {
   const file = pathOf(config, ACCEPT_LOSS_REQUEST);
   let deadline = performance.now() + WAIT_MS;
-  const giveUp = (): void => void (deadline = 0);
-  for (const signal of SIGNALS) process.once(signal, giveUp);
+  const stopWaiting = (): void => void (deadline = 0);
+  for (const signal of SIGNALS) process.once(signal, stopWaiting);
   fs.writeFileSync(`${file}.tmp`, `${Date.now()}`);
   // The server may be another user, whatever the umask here.
   fs.chmodSync(`${file}.tmp`, 0o644);
   fs.renameSync(`${file}.tmp`, file);
   while (fs.existsSync(file) && performance.now() < deadline) await sleep(POLL_MS);
-  for (const signal of SIGNALS) process.off(signal, giveUp);
+  for (const signal of SIGNALS) process.off(signal, stopWaiting);
   if (withdraw(file)) {
     await say(
       'Nothing was changed: no running member with this directory waits for lost data. "vivarium status" says what it does.',

@@ -33,7 +33,7 @@ they were acknowledged. No file is deleted: a member that has them sets them asi
 
 Exit code: 0 if the server has taken the request, 1 if it has not.`;
 
-interface Place {
+interface LogDirOption {
   readonly logDir?: string | undefined;
 }
 
@@ -42,15 +42,15 @@ export function register(command: Command): void {
     "after",
     "\nExit code: 0 intact or repaired, 1 damaged, 2 wrong arguments, 3 files unusable or in use.",
   );
-  const ofServer = (name: string, description: string): Command =>
+  const serverCommand = (name: string, description: string): Command =>
     command
       .command(name)
       .description(description)
       .argument("<server>", "its zoo.cfg or its data directory")
       .option("--log-dir <directory>", "with a data directory: its dataLogDir");
-  ofServer("verify", "check every log and snapshot, and whether they recover")
+  serverCommand("verify", "check every log and snapshot, and whether they recover")
     .option("--json", "print { ok, files, recovery }")
-    .action((server: string, options: Place & { json?: true }) =>
+    .action((server: string, options: LogDirOption & { json?: true }) =>
       run(() => verify(configOf(server, options), options.json ?? false)),
     );
   command
@@ -66,11 +66,11 @@ export function register(command: Command): void {
           : refuse(`${file} is not a file; name a log or snapshot in version-2`),
       ),
     );
-  ofServer("repair", "repair a stopped server: shows what would be lost, asks, and keeps a copy")
+  serverCommand("repair", "repair a stopped server: shows what would be lost, asks, and keeps a copy")
     .option("--local", "give up the damaged part even on a member of an ensemble")
     .option("-y, --yes", "do not ask")
     .addHelpText("after", REPAIR_HELP)
-    .action((server: string, options: Place & RepairOptions) =>
+    .action((server: string, options: LogDirOption & RepairOptions) =>
       run(() => {
         const config = configOf(server, options);
         return repair(config, hasPeers(config), options);
@@ -89,16 +89,16 @@ export function register(command: Command): void {
         return acceptLoss(config);
       }),
     );
-  ofServer("purge", "remove old snapshots and logs, also of a running server")
+  serverCommand("purge", "remove old snapshots and logs, also of a running server")
     .argument("[snapDir]", "as in zkCleanup.sh: the dataDir, after the dataLogDir")
     .option("-n, --count <count>", `snapshots to keep, at least ${RETAINED_MIN} (default: autopurge.snapRetainCount)`)
-    .action((server: string, snapDir: string | undefined, { logDir, count }: Place & { count?: string }) =>
+    .action((server: string, snapDir: string | undefined, { logDir, count }: LogDirOption & { count?: string }) =>
       run(() => {
         if (count !== undefined && !(/^\d+$/.test(count) && Number(count) >= RETAINED_MIN))
           refuse(`-n ${count}: expected a number of snapshots, at least ${RETAINED_MIN}`);
         if (snapDir !== undefined && (logDir !== undefined || statOf(server).isFile() || statOf(snapDir).isFile()))
           refuse("name a zoo.cfg, a data directory, or the dataLogDir and then the dataDir");
-        // Unlike the other commands, it does no harm without the logs.
+        // Unlike the other commands, purge is safe when the logs are in another directory.
         const place = statOf(server).isFile() ? { logDir } : { logDir: logDir ?? server };
         const config = configOf(snapDir ?? server, place);
         return purgeFiles(config, Number(count ?? config.server.snapRetainCount));
@@ -121,12 +121,12 @@ async function run(action: () => Promise<boolean>): Promise<void> {
   }
 }
 
-function configOf(server: string, { logDir }: Place): ServeConfig {
+function configOf(server: string, { logDir }: LogDirOption): ServeConfig {
   if (statOf(server).isFile()) {
     if (logDir !== undefined) refuse("--log-dir goes with a data directory; a zoo.cfg names its own dataLogDir");
     if (kindOfFile(server) !== undefined)
       refuse(`${server} is a data file; name its data directory, or use "vivarium data print"`);
-    return withHistory(readConfigFile(server, { env: process.env }));
+    return requireDataDirectories(readConfigFile(server, { env: process.env }));
   }
   const root = (directory: string): string =>
     path.resolve(directory, path.basename(path.resolve(directory)) === "version-2" ? ".." : ".");
@@ -136,7 +136,7 @@ function configOf(server: string, { logDir }: Place): ServeConfig {
     dataLogDir: root(logDir ?? server),
     "jute.maxbuffer": RECORD_BYTES_MAX,
   };
-  const config = withHistory(configFromSettings(settings));
+  const config = requireDataDirectories(configFromSettings(settings));
   // Without its logs a healthy history can look damaged, and a damaged one healthy.
   if (logDir === undefined && historyOf(config).logs.length === 0) {
     refuse(`${server} holds no transaction log; name the server's zoo.cfg, or give its dataLogDir as --log-dir`);
@@ -144,14 +144,14 @@ function configOf(server: string, { logDir }: Place): ServeConfig {
   return hasEpochs(config) ? { ...config, server: { ...config.server, ensemble: DEFAULT_ENSEMBLE_CONFIG } } : config;
 }
 
-function withHistory(config: ServeConfig): ServeConfig {
+function requireDataDirectories(config: ServeConfig): ServeConfig {
   const missing = [config.dataDir, config.dataLogDir].find(
     (directory) => !fs.existsSync(path.join(directory, "version-2")),
   );
   return missing === undefined ? config : refuse(`${missing} is not a data directory: it has no version-2`);
 }
 
-/** A directory does not tell who the other members are, so a member is taken to have some. */
+/** Whether the ensemble has other members. A data directory alone does not list them, so they are assumed to exist. */
 function hasPeers({ server, ensemble }: ServeConfig): boolean {
   if (ensemble === undefined) return server.ensemble !== undefined;
   const members = QuorumConfig.parse(server.ensemble!.members);

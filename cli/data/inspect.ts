@@ -18,8 +18,9 @@ export const RECORD_BYTES_MAX: number = 256 * 1024 * 1024;
 export async function verify(config: ServeConfig, json: boolean): Promise<boolean> {
   const { snapshots, logs } = historyOf(config);
   const changes = noChanges();
-  const outlook = tryStart(config, changes);
-  // What a start discards is no damage: a torn tail, and what an interrupted TRUNC or SNAP has left.
+  const dryRun = tryStart(config, changes);
+  // Data that a server would discard at startup is not damage: a torn tail, or leftovers of an interrupted TRUNC or
+  // SNAP.
   const files: DataRecord[] = [
     ...snapshots.toReversed().map(({ file }) => {
       const { damage, ...record } = verifySnapshot(pathOf(config, file), config);
@@ -31,7 +32,7 @@ export async function verify(config: ServeConfig, json: boolean): Promise<boolea
     }),
   ];
   const recovery =
-    outlook instanceof StorageError ? { error: startFailure(outlook) } : { ...outlook, zxid: hex(outlook.zxid) };
+    dryRun instanceof StorageError ? { error: startFailure(dryRun) } : { ...dryRun, zxid: hex(dryRun.zxid) };
   const ok = !("error" in recovery) && files.every((file) => file["damage"] === undefined);
   if (json) await say(JSON.stringify({ ok, files, recovery }));
   else {
@@ -54,7 +55,7 @@ function verifySnapshot(file: string, { server }: ServeConfig): DataRecord {
   };
 }
 
-/** `kept`: how many of its bytes a start would leave. */
+/** `kept` is how many bytes of the log a server would keep at startup. */
 function verifyLog(file: string, { server }: ServeConfig, kept: number, next: LogFile | undefined): DataRecord {
   const found: { transactions: number; first?: string; last?: string; damage?: string } = { transactions: 0 };
   for (const entry of readLog(file, server, next)) {

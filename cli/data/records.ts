@@ -1,4 +1,4 @@
-/** Txns, sessions and nodes as records, and as one line each. */
+/** Converts transactions, sessions and nodes to the records that `vivarium data` prints, one on each line. */
 import { isUtf8 } from "node:buffer";
 import { formatSession } from "../../core/base/ids.ts";
 import type { SessionId } from "../../core/base/ids.ts";
@@ -82,7 +82,7 @@ export function recordLine({ type, ...fields }: DataRecord): string {
   ].join(" ");
 }
 
-/** Writes one line, at the reader's pace. Control characters from a file never reach the terminal. */
+/** Prints one line, with backpressure. Control characters from a file never reach the terminal. */
 export async function say(line: string): Promise<void> {
   const safe = line.replace(/\p{Cc}/gu, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
   if (!process.stdout.write(`${safe}\n`)) await new Promise((resolve) => process.stdout.once("drain", resolve));

@@ -1,4 +1,7 @@
-/** `vivarium data repair`: says what would be lost, asks, and keeps a copy. */
+/**
+ * `vivarium data repair`: repairs the damaged files of a stopped server. Prints which writes would be lost, asks for
+ * confirmation, and keeps a copy of the original files.
+ */
 import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";
@@ -25,26 +28,26 @@ const LOST_SHOWN_MAX = 10;
 
 /** Returns whether the server can be started now. */
 export async function repair(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
-  const claims: string[] = [];
+  const locks: string[] = [];
   try {
     for (const directory of new Set([config.dataDir, config.dataLogDir]))
-      claims.push(claimDirectory(directory, "the server must be stopped"));
-    const outlook = tryStart(config);
-    if (!(outlook instanceof StorageError)) {
-      await say(`Nothing to repair: a start recovers ${outlook.nodes} nodes at zxid ${hex(outlook.zxid)}.`);
+      locks.push(claimDirectory(directory, "the server must be stopped"));
+    const dryRun = tryStart(config);
+    if (!(dryRun instanceof StorageError)) {
+      await say(`Nothing to repair: a start recovers ${dryRun.nodes} nodes at zxid ${hex(dryRun.zxid)}.`);
       return true;
     }
-    if (!(outlook instanceof DamageError)) throw outlook;
-    await say(`Recovery fails: ${outlook.message}.`);
+    if (!(dryRun instanceof DamageError)) throw dryRun;
+    await say(`Recovery fails: ${dryRun.message}.`);
     return await (hasPeers && !options.local
-      ? fromLeader(config, outlook, options)
-      : locally(config, hasPeers, options));
+      ? repairFromLeader(config, dryRun, options)
+      : repairLocally(config, hasPeers, options));
   } finally {
-    for (const claim of claims) releaseDirectory(claim);
+    for (const lock of locks) releaseDirectory(lock);
   }
 }
 
-async function fromLeader(config: ServeConfig, damage: DamageError, options: RepairOptions): Promise<boolean> {
+async function repairFromLeader(config: ServeConfig, damage: DamageError, options: RepairOptions): Promise<boolean> {
   await say("This is a member of an ensemble. A leader can repair it, and then nothing is lost.");
   await say('If too many members are damaged to elect a leader, see "vivarium data accept-loss --help".');
   if (!(damage instanceof UnfinishedRepair)) {
@@ -55,7 +58,7 @@ async function fromLeader(config: ServeConfig, damage: DamageError, options: Rep
   return true;
 }
 
-async function locally(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
+async function repairLocally(config: ServeConfig, hasPeers: boolean, options: RepairOptions): Promise<boolean> {
   const plan = planSalvage(config);
   const { after, removed, lengths } = plan;
   if (after === undefined && !hasPeers) {
@@ -69,7 +72,7 @@ async function locally(config: ServeConfig, hasPeers: boolean, options: RepairOp
     `The server would start ${after ? `with ${after.nodes} nodes at zxid ${hex(after.zxid)}` : "with no data"}.`,
   );
   for (const warning of after?.warnings ?? []) await say(`It would log: ${warning}`);
-  await sayLost(config, plan);
+  await printLostWrites(config, plan);
   if (hasPeers)
     await say(
       "It would vote without those writes. The ensemble keeps only those that its next leader has: a write that is " +
@@ -83,7 +86,7 @@ async function locally(config: ServeConfig, hasPeers: boolean, options: RepairOp
   return true;
 }
 
-async function sayLost(config: ServeConfig, { removed, lengths, after }: SalvagePlan): Promise<void> {
+async function printLostWrites(config: ServeConfig, { removed, lengths, after }: SalvagePlan): Promise<void> {
   const shown: string[] = [];
   let count = 0;
   for (const { file } of historyOf(config).logs) {

@@ -1,4 +1,7 @@
-/** Runs seeds on the worker pool and counts their outcomes in seed order, so that thread timing changes nothing. */
+/**
+ * A campaign of `vivarium explore`: runs one simulation for each seed on a pool of worker threads, and counts the
+ * outcomes in seed order, so that thread timing changes nothing.
+ */
 import type { Choices, Outcome } from "../../sim/explore/explore-seed.ts";
 import type { Failure, Seeds } from "../../sim/explore/report.ts";
 import type { Tally } from "../../sim/explore/tally.ts";
@@ -7,7 +10,7 @@ import { WorkerPool } from "../workers/pool.ts";
 import type { SeedTask } from "./worker.ts";
 
 export interface Plan {
-  /** All that are to be done, those of earlier runs included; `count` is Infinity where time decides. */
+  /** All seeds, including those done before a resume. `count` is Infinity if the campaign has a time limit instead. */
   readonly seeds: Seeds;
   /** Milliseconds that are left. */
   readonly lasts: number;
@@ -15,14 +18,14 @@ export interface Plan {
   readonly workers: number;
 }
 
-/** The scenario is that of the failing run; there is none if its worker hung. */
+/** `scenario` is the failing run's input; undefined if its worker hung. */
 type OnFailure = (failure: Failure, scenario: Outcome["scenario"]) => void;
 
-/** Thousands of times what a seed takes: beyond it, a handler is looping. */
+/** Thousands of times the usual CPU time of a seed. A seed that exceeds it is in an endless loop. */
 const SEED_CPU_MS = 60_000;
 /** Seeds queued per worker. */
-const LOAD = 2;
-/** How far the fastest may be ahead of a seed that takes long. */
+const QUEUED_PER_WORKER = 2;
+/** How many seeds the workers may run ahead of one slow seed. */
 const AHEAD_MAX = 5000;
 
 export class Campaign {
@@ -31,10 +34,10 @@ export class Campaign {
   readonly #choices: Choices;
   readonly #pool: WorkerPool<SeedTask, Outcome>;
   readonly #onFailure: OnFailure;
-  /** Done before their turn, by seed. */
-  readonly #early: Map<number, Outcome> = new Map();
+  /** Outcomes that arrived before those of earlier seeds, keyed by seed. */
+  readonly #outOfOrder: Map<number, Outcome> = new Map();
   readonly #began: number = performance.now();
-  #handedOut: number;
+  #dispatched: number;
   #running = 0;
   #stopping = false;
   #finish: () => void = () => {};
@@ -44,7 +47,7 @@ export class Campaign {
     this.#plan = plan;
     this.#tally = tally;
     this.#onFailure = onFailure;
-    this.#handedOut = tally.count;
+    this.#dispatched = tally.count;
     this.#choices = choices;
     this.#pool = new WorkerPool(new URL("./worker.js", import.meta.url), {
       workers: plan.workers,
@@ -52,16 +55,16 @@ export class Campaign {
     });
   }
 
-  /** Milliseconds of this run. */
+  /** Milliseconds since this process started or resumed the campaign. */
   get lasted(): number {
     return performance.now() - this.#began;
   }
-  /** Nothing of what was asked for is left to do. */
+  /** All seeds have run, or the time limit has passed. */
   get isFinished(): boolean {
     return this.#tally.count >= this.#plan.seeds.count || this.lasted >= this.#plan.lasts;
   }
 
-  /** Resolves when it is over: finished, stopped, or ended by a failure. */
+  /** Resolves when the campaign has finished, was stopped, or was ended by a failure. */
   async run(): Promise<void> {
     const over = new Promise<void>((resolve) => (this.#finish = resolve));
     this.#dispatch();
@@ -81,35 +84,35 @@ export class Campaign {
   }
 
   #dispatch(): void {
-    while (this.#running < LOAD * Math.max(1, this.#plan.workers) && this.#hasMore()) {
-      const seed = this.#seedAt(this.#handedOut++);
+    while (this.#running < QUEUED_PER_WORKER * Math.max(1, this.#plan.workers) && this.#hasMore()) {
+      const seed = this.#seedAt(this.#dispatched++);
       this.#running++;
       void this.#pool
         .run([seed, this.#choices])
         .catch((error: unknown) => abortedOutcome(seed, String(error)))
-        .then((outcome) => this.#take(outcome));
+        .then((outcome) => this.#onOutcome(outcome));
     }
     if (this.#running === 0) this.#finish();
   }
 
   #hasMore(): boolean {
-    if (this.#stopping || this.#handedOut - this.#tally.count >= AHEAD_MAX) return false;
-    return this.#handedOut < this.#plan.seeds.count && this.lasted < this.#plan.lasts;
+    if (this.#stopping || this.#dispatched - this.#tally.count >= AHEAD_MAX) return false;
+    return this.#dispatched < this.#plan.seeds.count && this.lasted < this.#plan.lasts;
   }
 
-  #take(outcome: Outcome): void {
+  #onOutcome(outcome: Outcome): void {
     this.#running--;
-    this.#early.set(outcome.seed, outcome);
+    this.#outOfOrder.set(outcome.seed, outcome);
     for (;;) {
       const seed = this.#seedAt(this.#tally.count);
-      const next = this.#early.get(seed);
+      const next = this.#outOfOrder.get(seed);
       if (next === undefined) return this.#dispatch();
-      this.#early.delete(seed);
+      this.#outOfOrder.delete(seed);
       const failure = this.#tally.add(next);
       if (failure === undefined) continue;
       const isLast = !this.#plan.keepGoing || this.#tally.isFull;
       if (isLast || failure.times === 1) this.#onFailure(failure, next.scenario);
-      // What others have found meanwhile belongs to seeds that come later.
+      // Discard the outcomes that other workers have delivered meanwhile: they belong to later seeds.
       if (isLast) return this.#finish();
     }
   }

@@ -1,4 +1,7 @@
-/** `vivarium explore`: a campaign over many seeds on all cores, until one fails, and `explore merge`, which joins reports. */
+/**
+ * `vivarium explore` runs a campaign: one simulation for each of many seeds, on all cores, until one fails. `explore
+ * merge` joins the reports of several campaigns.
+ */
 import type { Command } from "commander";
 import { Option } from "commander";
 import { ExitCode, StartError } from "../../net/start-error.ts";
@@ -17,7 +20,7 @@ import { Exploration } from "./run.ts";
 
 export function register(command: Command): void {
   addOptions(command).action(async (options: ExploreOptions) => {
-    process.exitCode = await orComplain(() => explore(options));
+    process.exitCode = await withErrorExit(() => explore(options));
   });
   command
     .command("merge")
@@ -25,12 +28,12 @@ export function register(command: Command): void {
     .argument("<directory...>", "the --out directory of each shard")
     .addOption(new Option("-o, --out <directory>", "write the merged report.json and junit.xml there"))
     .action(async (directories: readonly string[], { out }: { readonly out?: string }) => {
-      process.exitCode = await orComplain(() => merge(directories, out));
+      process.exitCode = await withErrorExit(() => merge(directories, out));
     });
 }
 
-/** Returns the exit code: 1 when something went wrong in a simulation, 2 when nothing could be explored as it was asked. */
-async function orComplain(run: () => number | Promise<number>): Promise<number> {
+/** Returns the exit code of `run`, or prints the error and returns 2 if the options or the directory are unusable. */
+async function withErrorExit(run: () => number | Promise<number>): Promise<number> {
   try {
     return await run();
   } catch (error) {
@@ -46,7 +49,7 @@ function merge(directories: readonly string[], out: string | undefined): number 
   if (out !== undefined) {
     const directory = new CampaignDirectory(out);
     try {
-      // One that was joined can be joined again; a campaign that ran there would be lost.
+      // A merged report may be overwritten, but the report of a campaign that ran in this directory may not.
       if (directory.report?.seeds.length === 1) {
         throw new StartError(
           `--out: ${out} holds a campaign of its own; choose another directory`,

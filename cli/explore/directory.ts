@@ -1,4 +1,7 @@
-/** A campaign's `--out` directory: its report and failures, from which it resumes. */
+/**
+ * The `--out` directory of a campaign (a `vivarium explore` over many seeds). It holds the failures, and the report
+ * from which the campaign resumes.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import { claimDirectory, makeDirectories, prepareDirectory, REASONS, releaseDirectory } from "../../net/directories.ts";
@@ -9,23 +12,23 @@ import { writeJunit } from "../../sim/explore/format-campaign.ts";
 
 const REPORT = "report.json";
 const JUNIT = "junit.xml";
-const DRAFT = ".tmp";
+const TEMP_SUFFIX = ".tmp";
 
 export class CampaignDirectory {
   readonly #directory: string;
-  readonly #claim: string;
+  readonly #lockFile: string;
   /** Undefined in a new directory. */
   readonly report: CampaignReport | undefined;
 
-  /** Makes it if need be. Throws a {@link StartError} when it cannot be used, or holds something else. */
+  /** Creates and locks the directory. Throws a {@link StartError} if it is unusable or holds other files. */
   constructor(directory: string) {
     this.#directory = directory;
     prepareDirectory(directory, "--out");
-    this.#claim = claimDirectory(directory, "--out");
+    this.#lockFile = claimDirectory(directory, "--out");
     try {
-      // A draft is what an end at a bad moment leaves of the first report.
-      const nothing = [path.basename(this.#claim), `${REPORT}${DRAFT}`];
-      const isNew = fs.readdirSync(directory).every((name) => nothing.includes(name));
+      // A crash while the first report was being written leaves its temporary file.
+      const ignored = [path.basename(this.#lockFile), `${REPORT}${TEMP_SUFFIX}`];
+      const isNew = fs.readdirSync(directory).every((name) => ignored.includes(name));
       if (!isNew && !fs.existsSync(path.join(directory, REPORT))) {
         refuse(`--out: ${directory} is not empty and holds no campaign; choose another directory`);
       }
@@ -43,7 +46,7 @@ export class CampaignDirectory {
   }
 
   release(): void {
-    releaseDirectory(this.#claim);
+    releaseDirectory(this.#lockFile);
   }
 }
 
@@ -68,13 +71,13 @@ export function saveScenario(directory: string, name: string, text: string): str
   return file;
 }
 
-/** Writes all of a file or, when that fails, leaves what was there. */
-export function replace(file: string, text: string, draft: string = `${file}${DRAFT}`): void {
+/** Replaces a file atomically. On failure, the old content stays. */
+export function replace(file: string, text: string, temporary: string = `${file}${TEMP_SUFFIX}`): void {
   try {
-    fs.writeFileSync(draft, text, { flush: true });
-    fs.renameSync(draft, file);
+    fs.writeFileSync(temporary, text, { flush: true });
+    fs.renameSync(temporary, file);
   } catch (error) {
-    fs.rmSync(draft, { force: true });
+    fs.rmSync(temporary, { force: true });
     throw error;
   }
 }

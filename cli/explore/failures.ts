@@ -1,4 +1,7 @@
-/** What `explore` does with a failure: saves it at once, and after the campaign shrinks it, prints it and draws it. */
+/**
+ * Handles a failing seed of `vivarium explore`: saves its scenario at once, and after the last seed shrinks it, prints
+ * its timeline and writes its HTML page. A mutant is a bug that was planted on purpose.
+ */
 import path from "node:path";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Failure } from "../../sim/explore/report.ts";
@@ -20,7 +23,9 @@ const DEFAULT_DIRECTORY = "data/failures";
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** Prints and saves a failure as it was found. Returns the slow rest of the work, which shrinks only if `mayShrink`. */
+/**
+ * Prints and saves a failure as it was found. Returns a function for the slow steps, which shrinks only if `mayShrink`.
+ */
 export function reportFailure(
   failure: Failure,
   found: Scenario | undefined,
@@ -58,12 +63,12 @@ export function reportFailure(
       print(`Shrinking seed ${seed} for up to ${seconds} s of CPU time (Ctrl-C keeps the smallest so far)\n`);
     const shrunk = shrinks ? await shrinkInThread({ scenario: found, mutants, seconds }) : undefined;
     const scenario = shrunk?.scenario ?? found;
-    const story = timelineOf(scenario, { mutants });
-    if (options.timeline) print(`${formatTimeline(story)}\n`);
+    const timeline = timelineOf(scenario, { mutants });
+    if (options.timeline) print(`${formatTimeline(timeline)}\n`);
     if (shrunk !== undefined) {
       print(describeShrinking(found, shrunk));
       if (!shrunk.done) print('"vivarium shrink FILE" continues the search.');
-      save(`${name}.shrunk`, writeFailure(scenario, mutants, story.report, VERSION));
+      save(`${name}.shrunk`, writeFailure(scenario, mutants, timeline.report, VERSION));
     }
     if (options.html)
       await writePage({ html: path.join(out, `${name}.html`), open }, () => recordScenario(scenario, mutants), print);

@@ -1,4 +1,4 @@
-/** The options of `vivarium explore`. */
+/** The options of `vivarium explore`, which simulates one generated scenario for each of many seeds. */
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
@@ -42,11 +42,11 @@ const SEEDS = 5000;
 const VOTERS_MAX = 9;
 /** Half of the safe integers, so that a campaign cannot run past them. */
 const FROM_MAX = 2 ** 52;
-/** Others strike only in scenarios that are written by hand. */
-const DRAWN = FAULT_KINDS.filter((row) => row.draw !== undefined).map(({ kind }) => kind);
+/** The kinds of fault that a seed can generate. The others occur only in hand-written scenarios. */
+const GENERATED_KINDS = FAULT_KINDS.filter((row) => row.draw !== undefined).map(({ kind }) => kind);
 
 /** Refuses `--seed` with a hint. commander would suggest `--seeds`, which is a count. */
-function seedIsNoOption(): Option {
+function rejectedSeedOption(): Option {
   return new Option("--seed <seed>").hideHelp().argParser((seed) => {
     throw new InvalidArgumentError(`To run one seed: vivarium replay ${/^\d+$/.test(seed) ? seed : "--seed TEXT"}`);
   });
@@ -62,7 +62,7 @@ export function plannerOption(): Option {
 
 export function addOptions(command: Command): Command {
   return command
-    .addOption(seedIsNoOption())
+    .addOption(rejectedSeedOption())
     .addOption(standaloneOption())
     .addOption(new Option("-n, --seeds <n>", "how many seeds").argParser(whole(1)).default(SEEDS))
     .addOption(
@@ -79,7 +79,9 @@ export function addOptions(command: Command): Command {
         servers,
       ),
     )
-    .addOption(new Option("--only <kinds>", `comma-separated fault kinds: ${DRAWN.join(", ")}`).argParser(faultKinds))
+    .addOption(
+      new Option("--only <kinds>", `comma-separated fault kinds: ${GENERATED_KINDS.join(", ")}`).argParser(faultKinds),
+    )
     .addOption(
       new Option(
         "--set <settings>",
@@ -134,7 +136,7 @@ export function choicesOf({ servers, only, set, mutant, standalone, planner }: E
   };
 }
 
-/** Shards of n seeds have n seeds together. */
+/** The seeds of this shard. `--seeds` counts the seeds of all shards together. */
 export function seedsOf({ seeds, minutes, from, shard }: ExploreOptions): Seeds {
   const count = minutes === undefined ? Math.max(0, Math.ceil((seeds - shard.number + 1) / shard.of)) : Infinity;
   return { first: from + shard.number - 1, every: shard.of, count };
@@ -162,9 +164,9 @@ export function servers(text: string): readonly [number, number] {
 
 export function faultKinds(text: string): readonly string[] {
   const kinds = text.split(",").map((kind) => kind.trim());
-  const unknown = kinds.find((kind) => !DRAWN.includes(kind));
-  if (unknown === undefined) return DRAWN.filter((kind) => kinds.includes(kind));
-  throw new InvalidArgumentError(`Unknown fault kind "${unknown}"; there are ${DRAWN.join(", ")}.`);
+  const unknown = kinds.find((kind) => !GENERATED_KINDS.includes(kind));
+  if (unknown === undefined) return GENERATED_KINDS.filter((kind) => kinds.includes(kind));
+  throw new InvalidArgumentError(`Unknown fault kind "${unknown}"; there are ${GENERATED_KINDS.join(", ")}.`);
 }
 
 export function settings(text: string): Settings {

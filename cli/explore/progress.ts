@@ -1,25 +1,28 @@
-/** How far a campaign is: one line that is drawn again and again on a terminal, and elsewhere a line now and then. */
+/**
+ * Shows the progress of `vivarium explore`: one line that is redrawn on a terminal, or else a new line every 10
+ * seconds.
+ */
 import { clearLine, cursorTo } from "node:readline";
 import type { Tally } from "../../sim/explore/tally.ts";
 
 import { grouped, plural } from "../../sim/base/text.ts";
 
 const REDRAW_MS = 200;
-const TELL_MS = 10_000;
+const PRINT_MS = 10_000;
 const BAR_COLUMNS = 20;
 
 export interface Progress {
   readonly tally: Tally;
   /** From 0 to 1. */
   readonly done: number;
-  /** Of this run. */
+  /** Time since this process started or resumed the exploration. */
   readonly milliseconds: number;
 }
 
-/** Writes to stderr, so that what stdout has can be kept. */
+/** Writes to stderr, so that stdout holds only the results. */
 export class ProgressLine {
   readonly #progress: () => Progress;
-  /** What earlier runs had done. */
+  /** The counts at the time of resuming, which the rates exclude. */
   readonly #before: Pick<Tally, "count" | "events" | "simulated"> & Pick<Progress, "done">;
   readonly #timer: NodeJS.Timeout;
 
@@ -27,10 +30,10 @@ export class ProgressLine {
     this.#progress = progress;
     const { tally, done } = progress();
     this.#before = { count: tally.count, events: tally.events, simulated: tally.simulated, done };
-    this.#timer = setInterval(() => this.#draw(), process.stderr.isTTY ? REDRAW_MS : TELL_MS);
+    this.#timer = setInterval(() => this.#draw(), process.stderr.isTTY ? REDRAW_MS : PRINT_MS);
   }
 
-  /** Makes room for something else to be written; the next line comes by itself. */
+  /** Erases the line before other output. The timer draws it again. */
   clear(): void {
     if (!process.stderr.isTTY) return;
     clearLine(process.stderr, 0);

@@ -1,4 +1,7 @@
-/** One run of `vivarium explore`: a campaign with a progress line, signals, and a report that is kept up to date. */
+/**
+ * Drives a campaign of `vivarium explore` (one simulation for each of many seeds): shows progress, handles signals, and
+ * saves the report periodically.
+ */
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
@@ -13,7 +16,7 @@ import { ProgressLine } from "./progress.ts";
 import { HAS_TERMINAL, isEcho } from "../../real/servers/signals.ts";
 
 const SAVE_MS = 2000;
-/** What a shell makes of a process that a signal ended. */
+/** The shell's exit code for a process that each signal ended. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 export class Exploration {
@@ -21,13 +24,13 @@ export class Exploration {
   readonly #choices: Choices;
   readonly #seeds: Seeds;
   readonly #directory: CampaignDirectory | undefined;
-  /** What earlier runs took. */
+  /** The time spent before the campaign was resumed. */
   readonly #secondsBefore: number;
   readonly #tally: Tally;
   readonly #campaign: Campaign;
   readonly #line: ProgressLine;
   readonly #followUps: ReturnType<typeof reportFailure>[] = [];
-  #complaint: string | undefined;
+  #saveError: string | undefined;
   #stopping = false;
 
   constructor(options: ExploreOptions, seeds: Seeds, before: CampaignReport, directory: CampaignDirectory | undefined) {
@@ -41,7 +44,7 @@ export class Exploration {
     const lasts = minutes * 60_000 - before.seconds * 1000;
     const plan = { seeds, lasts, keepGoing, workers };
     this.#campaign = new Campaign(plan, before.choices, this.#tally, (failure, scenario) =>
-      this.#tell(failure, scenario),
+      this.#onFailure(failure, scenario),
     );
     this.#line = new ProgressLine(() => {
       const { lasted } = this.#campaign;
@@ -65,10 +68,10 @@ export class Exploration {
     this.#save();
     const report = this.#report();
     await this.#explainFailures();
-    if (hadNothingToDo) say(["this campaign is already complete; ask for more seeds to extend it"]);
-    say(formatCampaign(report));
-    if (this.#stopping && !report.finished) say([this.#tellRest()]);
-    if (this.#complaint !== undefined) throw new StartError(this.#complaint, ExitCode.invocation);
+    if (hadNothingToDo) printLines(["this campaign is already complete; ask for more seeds to extend it"]);
+    printLines(formatCampaign(report));
+    if (this.#stopping && !report.finished) printLines([this.#formatResumeHint()]);
+    if (this.#saveError !== undefined) throw new StartError(this.#saveError, ExitCode.invocation);
     return report.failures.length === 0 ? 0 : 1;
   }
 
@@ -82,7 +85,7 @@ export class Exploration {
     process.off("SIGINT", onInterrupt);
   }
 
-  /** The first signal lets seeds end; a second one does not wait. */
+  /** The first signal lets the running seeds finish; a second one exits. `isEcho` detects a duplicate of one signal. */
   readonly #onSignal = (signal: keyof typeof SIGNALS): void => {
     if (signal === "SIGHUP" && !HAS_TERMINAL) return;
     const again = !isEcho();
@@ -94,8 +97,8 @@ export class Exploration {
     this.#campaign.stop();
   };
 
-  /** How to go on after Ctrl-C. */
-  #tellRest(): string {
+  /** Says how to resume after Ctrl-C. */
+  #formatResumeHint(): string {
     const { from, shard } = this.#options;
     const { count } = this.#tally;
     const all = this.#seeds.count === Infinity ? "" : ` of ${this.#seeds.count}`;
@@ -110,20 +113,20 @@ export class Exploration {
 
   /** A failed save keeps the old report and is retried later. */
   #save(): void {
-    this.#complaint = undefined;
+    this.#saveError = undefined;
     try {
       this.#directory?.save(this.#report());
     } catch (error) {
-      this.#complaint = `--out: the report cannot be written: ${(error as Error).message}`;
+      this.#saveError = `--out: the report cannot be written: ${(error as Error).message}`;
     }
   }
 
-  #tell(failure: Failure, scenario: Scenario | undefined): void {
+  #onFailure(failure: Failure, scenario: Scenario | undefined): void {
     this.#line.clear();
     this.#followUps.push(reportFailure(failure, scenario, this.#choices, this.#options));
   }
 }
 
-function say(lines: readonly string[]): void {
+function printLines(lines: readonly string[]): void {
   process.stdout.write(`${lines.join("\n")}\n`);
 }

@@ -1,4 +1,4 @@
-/** The task of a campaign's workers: one seed. */
+/** The worker module of `vivarium explore`: generates and simulates the scenario of one seed. */
 import type { Choices, Outcome } from "../../sim/explore/explore-seed.ts";
 import { exploreSeed } from "../../sim/explore/explore-seed.ts";
 

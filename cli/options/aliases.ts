@@ -1,4 +1,4 @@
-/** Commands that were released with different flags for the same thing accept each other's. */
+/** Some commands were released with different flags for the same option. This lets each accept both flags. */
 import type { Command } from "commander";
 import { Option } from "commander";
 
@@ -7,7 +7,7 @@ const FAULT_KINDS = ["--only", "--faults"];
 const DATA_DIRECTORY = ["--data", "--data-dir"];
 const FIRST_SEED = ["--from", "--seed"];
 
-/** By command: pairs of flags, of which it defines one. */
+/** For each command, pairs of equivalent flags. The command itself defines one flag of each pair. */
 const SAME_FLAGS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   chaos: [SEED_COUNT, FIRST_SEED, FAULT_KINDS],
   ensemble: [DATA_DIRECTORY, ["--base-port", "--port"]],

@@ -2,11 +2,11 @@
 import { InvalidArgumentError } from "commander";
 import { withoutPrefix } from "../../net/config/system-properties.ts";
 
-/** Collects the lines. `example` is shown for a wrong one. */
+/** An option parser that collects the lines. Its error message shows `example`. */
 export function configLines(example: string): (text: string, before?: readonly string[]) => readonly string[] {
   return (text, before = []) => {
     if (!/^[^=\s]+=/.test(text)) throw new InvalidArgumentError(`Write e.g. --set ${example}.`);
-    // With the prefix, Apache would ignore the line.
+    // Apache ZooKeeper would ignore a zoo.cfg key that starts with "zookeeper.".
     return [...before, withoutPrefix(text)];
   };
 }

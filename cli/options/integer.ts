@@ -1,7 +1,7 @@
 /** Whole numbers on the command line. */
 import { InvalidArgumentError } from "commander";
 
-/** Reads an option's value, or says what would be right. */
+/** An option parser for an integer from `min` to `max`. */
 export function whole(min: number, max: number = Infinity): (text: string) => number {
   return (text) => {
     const value = Number(text);

@@ -3,7 +3,7 @@ import { editDistance } from "../../net/edit-distance.ts";
 
 const SHOWN = 3;
 
-/** The nearest first; none if all are far away. */
+/** The names most similar to `wanted`, best first. Empty if none is similar. */
 export function nearest(wanted: string, names: readonly string[]): string[] {
   const near = names.map((name) => ({ name, distance: distanceOf(wanted, name) }));
   near.sort((a, b) => a.distance - b.distance);
@@ -13,7 +13,7 @@ export function nearest(wanted: string, names: readonly string[]): string[] {
     .map(({ name }) => name);
 }
 
-/** A word that is part of the other is near. */
+/** The edit distance, or 1 if one word contains the other. */
 function distanceOf(a: string, b: string): number {
   return a.length > 2 && (b.includes(a) || a.includes(b)) ? 1 : editDistance(a, b);
 }

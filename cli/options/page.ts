@@ -1,4 +1,4 @@
-/** `--html` and `--open`, for every command that writes a run page. */
+/** `--html` and `--open`, for every command that can draw a run as an HTML page. */
 import { existsSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";

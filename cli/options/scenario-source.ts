@@ -1,4 +1,7 @@
-/** The input of `replay` and `shrink`: a seed, a scenario file, a run page, or a name from the catalogue. */
+/**
+ * Loads the scenario (the servers, requests and faults of a simulation) for `replay` and `shrink`: from a seed, a file,
+ * the HTML page of a run, or the name of a built-in scenario. A mutant is a bug that is planted on purpose.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import type { MutantName } from "../../core/pipeline/state.ts";
 import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
@@ -22,7 +25,7 @@ import { quoted, UsageError } from "./usage.ts";
 
 export interface Source {
   readonly scenario: Scenario;
-  /** What a failure file recorded. */
+  /** The failure that the file recorded, if any. */
   readonly failure?: RecordedFailure | undefined;
   /** The planted bugs of a run page, which has them even if its run passed. */
   readonly mutants?: readonly MutantName[];
@@ -76,7 +79,7 @@ async function fromFile(file: string): Promise<Source> {
     return { ...readFailure(text), warnings: repeatedKeys(text).map((warning) => `${file}: warning: ${warning}`) };
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
-    // As testing/report/saved-run.ts writes it.
+    // Recognize a saved run of testing/report/saved-run.ts.
     if (/"test":[^]*"property":/.test(text)) {
       const how = `set VIVARIUM_REPLAY=${quoted(file)} and run that test`;
       throw new UsageError(`${file} is a run of a test that uses vivarium/testing: ${how}`, { cause: error });

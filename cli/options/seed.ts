@@ -17,7 +17,7 @@ export function seedUpTo(max: number = Infinity): (text: string) => number {
   };
 }
 
-/** Text needs this option: as an argument, a misspelled scenario name would pass for a seed. */
+/** A text seed needs this option: as a positional argument, a misspelled scenario name would be taken for a seed. */
 export function seedOption(): Option {
   return new Option("--seed <seed>", "a number, or text such as a commit hash, instead of the argument").argParser(
     seedUpTo(),

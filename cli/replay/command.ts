@@ -1,4 +1,7 @@
-/** `vivarium replay`: runs a seed or scenario and prints its timeline. Exit code 1 on a violation. */
+/**
+ * `vivarium replay`: simulates a seed or a scenario (servers, requests and faults) and prints its timeline. Exit code 1
+ * on a violation. A mutant is a bug that is planted on purpose.
+ */
 import { writeFileSync } from "node:fs";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -55,16 +58,16 @@ export interface ReplayOptions extends PageOptions {
   readonly step?: true;
   readonly save?: string;
   readonly history?: string;
-  /** With processes in place of the simulator. */
+  /** Use real server processes instead of the simulator. */
   readonly real?: true;
   readonly slower?: number;
   readonly keep?: true;
 }
 
-/** Where a command writes to, a line or several at a time. */
+/** A command's output streams. */
 export interface Terminal {
   readonly print: (text: string) => void;
-  /** On standard error. */
+  /** Prints an error or warning on standard error. */
   readonly complain: (text: string) => void;
 }
 export const TERMINAL: Terminal = {
@@ -134,7 +137,7 @@ Exit code: 0 all invariants held or were waived, 1 one was violated or a step go
 /** Returns the exit code. */
 export async function replay(what: string, options: ReplayOptions, terminal: Terminal): Promise<number> {
   try {
-    const { hosts, kinds } = sortOut(options.only ?? []);
+    const { hosts, kinds } = splitOnly(options.only ?? []);
     const source = await scenarioFrom(
       what,
       {
@@ -150,11 +153,11 @@ export async function replay(what: string, options: ReplayOptions, terminal: Ter
     for (const warning of source.warnings ?? []) terminal.complain(warning);
     const scenario = options.strict ? { ...source.scenario, strict: true } : source.scenario;
     requireHosts(scenario, hosts);
-    requireSense(options, hosts);
+    rejectUnusedOptions(options, hosts);
     if (options.save !== undefined) save(options.save, writeScenario(scenario));
     if (options.real === true && options.mutant !== false && (source.failure ?? source).mutants?.length)
       terminal.print("The recorded planted bug is left out: real servers have none.");
-    if (options.real === true) return await playWithProcesses(scenario, hosts, findScenario(what), options, terminal);
+    if (options.real === true) return await replayOnRealServers(scenario, hosts, findScenario(what), options, terminal);
     return await simulate({ ...source, scenario }, hosts, options, terminal);
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof StartError)) throw error;
@@ -176,7 +179,7 @@ async function simulate(
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ transcript, packets, from, until, ...(hosts.length > 0 && { hosts }) });
   let clientHistory: ClientHistory | undefined;
-  const story = timelineOf(scenario, {
+  const timeline = timelineOf(scenario, {
     mutants,
     full: options.full === true || options.step === true,
     attach(world, history) {
@@ -185,13 +188,13 @@ async function simulate(
     },
   });
   if (options.history !== undefined) save(options.history, historyAs(options.history, clientHistory!));
-  await show(story, transcript || packets ? recorded.lines : undefined, options, print);
-  const passed = story.report.violation === undefined;
-  const notes = failure === undefined ? [] : compareWithRecord(failure, scenario, mutants, story.report, VERSION);
+  await printRun(timeline, transcript || packets ? recorded.lines : undefined, options, print);
+  const passed = timeline.report.violation === undefined;
+  const notes = failure === undefined ? [] : compareWithRecord(failure, scenario, mutants, timeline.report, VERSION);
   // Version 1 recorded a failure only in its description.
   const [, invariant, bug] = /^Breaks (\w+|data model)(?: with --mutant ([a-z-]+))?: /.exec(scenario.about) ?? [];
   if (invariant !== undefined && failure === undefined) {
-    const outcome = story.report.violation?.invariant === invariant ? "reproduced" : "did NOT reproduce";
+    const outcome = timeline.report.violation?.invariant === invariant ? "reproduced" : "did NOT reproduce";
     notes.push(`The recorded failure ${outcome}: ${invariant}. This version 1 file has no trace hash to compare.`);
   }
   if (scenario !== given)
@@ -204,19 +207,19 @@ async function simulate(
   else if (passed && notes.length + mutants.size > 0)
     notes.push("To try the schedule under other latencies, add --latencies 100.");
   if (notes.length > 0) print(`\n${notes.join("\n")}`);
-  if (options.save !== undefined) save(options.save, writeFailure(scenario, mutants, story.report, VERSION));
+  if (options.save !== undefined) save(options.save, writeFailure(scenario, mutants, timeline.report, VERSION));
   await writePage(options, () => recordScenario(scenario, mutants), print);
   return passed ? 0 : 1;
 }
 
-/** In the form that the file's name asks for. Throws a {@link UsageError}. */
+/** Formats the history as EDN or JSON, by the file's extension. Throws a {@link UsageError}. */
 function historyAs(file: string, clientHistory: ClientHistory): string {
   const writes = writesOf(clientHistory);
   if (writes !== undefined) return file.endsWith(".edn") ? writeEdn(writes) : writeJson(writes, "zookeeper");
   throw new UsageError("--history: this run has container or TTL nodes, whose removal is not part of a client history");
 }
 
-async function playWithProcesses(
+async function replayOnRealServers(
   scenario: Scenario,
   hosts: readonly string[],
   entry: RealReplay["entry"],
@@ -236,38 +239,39 @@ async function playWithProcesses(
     throw new UsageError("--mutant is for the simulator: real servers have no planted bugs");
   const [from, until] = spanOf(options);
   const recorded = new Transcript({ packets, from, until, ...(hosts.length > 0 && { hosts }) });
-  const attach = (stage: TranscriptSource): void => recorded.attach(stage);
+  const attach = (source: TranscriptSource): void => recorded.attach(source);
   const full = options.full ?? options.step ?? false;
   const { replayForReal } = await import("./real.ts");
-  return replayForReal({ scenario, entry, slower, keep, full, attach, page: options }, print, (story) =>
-    show(story, packets ? recorded.lines : undefined, options, print),
+  return replayForReal({ scenario, entry, slower, keep, full, attach, page: options }, print, (timeline) =>
+    printRun(timeline, packets ? recorded.lines : undefined, options, print),
   );
 }
 
-/** `wordByWord`: a transcript to show in place of the timeline. */
-async function show(
-  told: Omit<Timeline, "report">,
-  wordByWord: readonly Stop[] | undefined,
+/** Prints the timeline, or `transcriptLines` instead if given. */
+async function printRun(
+  fullTimeline: Omit<Timeline, "report">,
+  transcriptLines: readonly Stop[] | undefined,
   options: ReplayOptions,
   print: Terminal["print"],
 ): Promise<void> {
   const [from, until] = spanOf(options);
-  const story = { ...told, lines: told.lines.filter(({ at }) => at >= from && at <= until) };
-  const stops = wordByWord ?? story.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
+  const timeline = { ...fullTimeline, lines: fullTimeline.lines.filter(({ at }) => at >= from && at <= until) };
+  const stops = transcriptLines ?? timeline.lines.map((line) => ({ at: line.at, text: formatLine(line) }));
   if (options.step === true) {
-    print(story.opening.join("\n"));
-    await walk(stops, (at) => story.standingsAt(at).lines(), process.stdin, process.stdout);
-    print(`\n${story.verdict.join("\n")}`);
-  } else if (wordByWord !== undefined) print([...stops.map(({ text }) => text), "", ...story.verdict].join("\n"));
-  else print(formatTimeline(story));
+    print(timeline.opening.join("\n"));
+    await walk(stops, (at) => timeline.standingsAt(at).lines(), process.stdin, process.stdout);
+    print(`\n${timeline.verdict.join("\n")}`);
+  } else if (transcriptLines !== undefined)
+    print([...stops.map(({ text }) => text), "", ...timeline.verdict].join("\n"));
+  else print(formatTimeline(timeline));
 }
 
 function spanOf({ from = 0, until = Infinity }: ReplayOptions): readonly [Micros, Micros] {
   return [from * 1000 * MICROS_PER_MILLI, until * 1000 * MICROS_PER_MILLI];
 }
 
-/** `--only` takes hosts and kinds of fault, which have no name in common. */
-function sortOut(only: readonly string[]): { readonly hosts: string[]; readonly kinds: string[] } {
+/** Splits the words of `--only` into hosts and kinds of fault. */
+function splitOnly(only: readonly string[]): { readonly hosts: string[]; readonly kinds: string[] } {
   const hosts = only.filter((word) => /^(server|client)\d+$/.test(word));
   const kinds = only.filter((word) => !hosts.includes(word));
   const known = FAULT_KINDS.filter((row) => row.draw !== undefined).map(({ kind }) => kind);
@@ -282,8 +286,8 @@ function requireHosts(scenario: Scenario, hosts: readonly string[]): void {
   if (unknown !== undefined) throw new UsageError(`--only: there is no ${unknown}; there are ${known.join(", ")}`);
 }
 
-/** What would be ignored is refused. */
-function requireSense(options: ReplayOptions, hosts: readonly string[]): void {
+/** Rejects options that would have no effect. */
+function rejectUnusedOptions(options: ReplayOptions, hosts: readonly string[]): void {
   const { transcript, packets, real, slower, keep, from = 0, until = Infinity } = options;
   if (hosts.length > 0 && transcript !== true && packets !== true) {
     throw new UsageError(`--only ${hosts.join(",")} is for --transcript and --packets: the timeline covers all hosts`);
@@ -314,7 +318,7 @@ function times(text: string): number {
 function words(text: string): string[] {
   return text.split(",").filter((word) => word !== "");
 }
-/** Of an option that can be repeated. */
+/** The parser of an option that can be repeated. */
 export function oneMore(text: string, before: readonly string[] | false): string[] {
   return [...(before || []), text];
 }

@@ -1,6 +1,6 @@
 /**
- * `vivarium replay --real`: prints the unsupported faults, the timeline, and how it differed from the scenario's
- * intent.
+ * `vivarium replay --real`: runs a scenario (requests and faults) on real server processes. Prints the faults that they
+ * do not support, the timeline, and how the run differed from what the scenario expects.
  */
 import type { NamedScenario as CatalogueEntry } from "../../scenarios/catalogue.ts";
 import { missingOf, missingResultOf } from "../../scenarios/named-scenario.ts";
@@ -17,7 +17,7 @@ import { writePage } from "../options/page.ts";
 
 export interface RealReplay extends Pick<RealOptions, "attach"> {
   readonly scenario: Scenario;
-  /** Where the scenario is from, if it is one of the catalogue's. */
+  /** Set if the scenario is built in. The entry says what is expected to happen. */
   readonly entry: CatalogueEntry | undefined;
   readonly slower: number;
   readonly keep: boolean;
@@ -26,9 +26,9 @@ export interface RealReplay extends Pick<RealOptions, "attach"> {
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** What shells report of a command that Ctrl-C ended. */
+/** The shell's exit code after Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
-/** Milliseconds after which servers with short ticks take each other for dead. */
+/** With more event loop lag than this, in milliseconds, servers with short ticks time each other out. */
 const LATENESS_MAX = 100;
 
 class Interrupted extends Error {}

@@ -2,44 +2,44 @@
 import * as readline from "node:readline";
 
 export interface Stop {
-  /** Microseconds since the world began. */
+  /** Microseconds since the simulation began. */
   readonly at: number;
   readonly text: string;
 }
 
 const HELP = "enter: next, a number: so many, q: end";
 
-/** Until the last stop, `q`, or the end of `input`. `standing`: what each server is at an instant, a line for each. */
+/** Prints lines until the last one, `q`, or the end of `input`. `serverStates` describes each server at an instant. */
 export async function walk(
   stops: readonly Stop[],
-  standing: (at: number) => readonly string[],
+  serverStates: (at: number) => readonly string[],
   input: NodeJS.ReadableStream & { readonly isTTY?: boolean },
   output: NodeJS.WritableStream,
 ): Promise<void> {
   const lines = readline.createInterface({ input, output, prompt: input.isTTY === true ? `(${HELP}) ` : "" });
   let next = 0;
   let shown = "";
-  // What was typed before the input ended is still to be read then.
+  // Buffered lines are still read after the input has closed.
   let ended = false;
   lines.once("close", () => (ended = true));
-  const go = (count: number): void => {
+  const advance = (count: number): void => {
     const end = Math.min(next + count, stops.length);
     for (; next < end; next++) output.write(`${stops[next]!.text}\n`);
-    // As things stand when the next thing is about to happen.
+    // Show the servers' state just before the next line.
     const at = next < stops.length ? Math.max(stops[next]!.at - 1, stops[next - 1]!.at) : Infinity;
-    const servers = standing(at)
+    const servers = serverStates(at)
       .map((line) => `          | ${line}\n`)
       .join("");
     if (servers !== shown) output.write(servers);
     shown = servers;
   };
-  if (stops.length > 0) go(1);
+  if (stops.length > 0) advance(1);
   if (next >= stops.length) return lines.close();
   lines.prompt();
   for await (const line of lines) {
     const word = line.trim();
     if (word === "q") break;
-    if (word === "" || /^[1-9]\d*$/.test(word)) go(word === "" ? 1 : Number(word));
+    if (word === "" || /^[1-9]\d*$/.test(word)) advance(word === "" ? 1 : Number(word));
     else output.write(`${HELP}\n`);
     if (next >= stops.length) break;
     if (!ended) lines.prompt();

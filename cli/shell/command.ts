@@ -72,7 +72,7 @@ export async function shell(given: readonly string[]): Promise<number> {
     return Exit.failed;
   }
   if (options.command.length > 0) await session.run(options.command);
-  else if (repl !== undefined) await repl.hold(session);
+  else if (repl !== undefined) await repl.readCommands(session);
   else await readPipe(session);
   await session.close();
   return session.exitCode;
@@ -131,7 +131,7 @@ function packageVersion(): string {
 
 // ---- a pipe ----
 
-/** One after the other; the exit code is that of the last command which failed. */
+/** Runs the lines in order. The exit code is that of the last command that failed. */
 async function readPipe(session: Shell): Promise<void> {
   let failed: number = Exit.ok;
   for await (const line of readline.createInterface({ input: process.stdin, crlfDelay: Infinity })) {
@@ -144,12 +144,12 @@ async function readPipe(session: Shell): Promise<void> {
 
 // ---- a terminal ----
 
-/** Prompts, and keeps what happens apart from what is being typed. */
+/** The interactive prompt. It keeps watch events from mixing with the line that is being typed. */
 class Repl {
   readonly #lines: readline.Interface;
   #session: Shell | undefined;
-  /** The prompt is shown, and perhaps half a line behind it. */
-  #asking = false;
+  /** The prompt is shown, perhaps with a partly typed line. */
+  #isPrompting = false;
   /** The input has ended, perhaps while a command runs. */
   #closed = false;
 
@@ -166,48 +166,48 @@ class Repl {
     });
   }
 
-  /** Until `quit` or the end of the input. */
-  async hold(session: Shell): Promise<void> {
+  /** Runs commands until `quit` or the end of the input. */
+  async readCommands(session: Shell): Promise<void> {
     this.#session = session;
     this.#lines.once("close", () => (this.#closed = true));
     process.stdout.write("Welcome to ZooKeeper!\n");
-    this.#ask(false);
+    this.#prompt(false);
     this.#lines.on("SIGINT", () => {
-      // As in every shell: throws the line away.
+      // As in other shells, Ctrl-C discards the line.
       process.stdout.write("^C\n");
       this.#lines.write(null, { ctrl: true, name: "u" });
-      this.#ask(false);
+      this.#prompt(false);
     });
     for await (const line of this.#lines) {
-      this.#asking = false;
+      this.#isPrompting = false;
       await session.runLine(line);
       writeHistory(line);
       if (session.finished) break;
-      this.#ask(false);
+      this.#prompt(false);
     }
     this.end();
     // An interactive user has already seen any errors.
     session.exitCode = Exit.ok;
   }
 
-  /** Events come whenever they like: they go above the line that is being typed. */
+  /** Prints an event above the line that is being typed. */
   interrupt(text: string): void {
-    if (this.#asking) {
+    if (this.#isPrompting) {
       readline.cursorTo(process.stdout, 0);
       readline.clearLine(process.stdout, 0);
     }
     process.stdout.write(`${text}\n`);
-    if (this.#asking) this.#ask(true);
+    if (this.#isPrompting) this.#prompt(true);
   }
 
   end(): void {
-    this.#asking = false;
+    this.#isPrompting = false;
     this.#lines.close();
   }
 
-  #ask(again: boolean): void {
+  #prompt(again: boolean): void {
     if (this.#closed) return;
-    this.#asking = true;
+    this.#isPrompting = true;
     this.#lines.setPrompt(this.#session!.prompt);
     this.#lines.prompt(again);
   }
@@ -226,12 +226,12 @@ function readHistory(): string[] {
   }
 }
 
-/** Credentials do not belong in a file. */
+/** Appends a line to the history file, unless it holds credentials. */
 function writeHistory(line: string): void {
   if (line.trim() === "" || /^\s*addauth\b/.test(line)) return;
   try {
     appendFileSync(historyFile(), `${line}\n`, { mode: 0o600 });
   } catch {
-    // A home that cannot be written to is no reason to stop.
+    // The shell works without a writable history file.
   }
 }

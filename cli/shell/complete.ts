@@ -1,8 +1,8 @@
-/** What the Tab key offers: commands first, then the options of the command, and paths (Java: JLineZNodeCompleter). */
+/** Tab completion for the shell: command names, options and paths (Java: JLineZNodeCompleter). */
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import { COMMAND_NAMES, optionsOf } from "./session.ts";
 
-/** The candidates, and the part of the line that they would replace: as readline's completers answer. */
+/** The result of a readline completer: the candidates, and the part of the line that they would replace. */
 export type Completion = [candidates: string[], replaced: string];
 
 export async function complete(zk: ZooKeeper | undefined, line: string): Promise<Completion> {
@@ -24,7 +24,7 @@ export async function complete(zk: ZooKeeper | undefined, line: string): Promise
   return [await completePath(zk, last), last];
 }
 
-/** A node with children could go on, so it is offered without a space; an only candidate shows what it goes on with. */
+/** Paths get no trailing space, because the user may continue with a child. */
 async function completePath(zk: ZooKeeper, path: string): Promise<string[]> {
   const slash = path.lastIndexOf("/");
   const parent = slash === 0 ? "/" : path.slice(0, slash);

@@ -36,10 +36,10 @@ async function config({ zk, watch }: CommandContext, call: Arguments): Promise<R
   const { data, stat } = await zk.getConfig({ watch: call.flags.has("w") ? watch : undefined });
   const text = Buffer.from(data ?? "").toString();
   const shown = call.flags.has("c") ? clientConfig(text) : text;
-  const asked = call.flags.has("s");
+  const wantsStat = call.flags.has("s");
   return {
-    text: withStat(shown, asked ? formatStat(stat) : undefined),
-    json: { config: shown, ...(asked ? { stat: statJson(stat) } : {}) },
+    text: withStat(shown, wantsStat ? formatStat(stat) : undefined),
+    json: { config: shown, ...(wantsStat ? { stat: statJson(stat) } : {}) },
   };
 }
 
@@ -54,7 +54,7 @@ export function clientConfig(text: string): string {
     if (key === "version") version = value;
     if (!key.startsWith("server.")) continue;
     const client = value.split(";")[1]?.trim();
-    // Without a host of its own a client port is that of every address.
+    // A client port without a host listens on every address.
     if (client !== undefined && client !== "") servers.push(client.includes(":") ? client : `0.0.0.0:${client}`);
   }
   return `${version} ${servers.join(",")}`;
@@ -80,10 +80,10 @@ async function reconfig({ zk }: CommandContext, call: Arguments): Promise<Result
     version: version === undefined ? undefined : Number.parseInt(version, 16),
   });
   const text = Buffer.from(data ?? "").toString();
-  const asked = call.flags.has("s");
+  const wantsStat = call.flags.has("s");
   return {
-    text: withStat(`Committed new configuration:\n${text}`, asked ? formatStat(stat) : undefined),
-    json: { ...dataJson(data), ...(asked ? { stat: statJson(stat) } : {}) },
+    text: withStat(`Committed new configuration:\n${text}`, wantsStat ? formatStat(stat) : undefined),
+    json: { ...dataJson(data), ...(wantsStat ? { stat: statJson(stat) } : {}) },
   };
 }
 

@@ -1,4 +1,4 @@
-/** How the shell shows things: as zkCli does for people, and as records for `--json`. */
+/** Formats the shell's output: as zkCli's text, or as records for `--json`. */
 import type { Acl, Stat } from "../../core/protocol/data.ts";
 import { Perms } from "../../core/protocol/data.ts";
 import { formatSession } from "../../core/base/ids.ts";
@@ -25,7 +25,7 @@ export function formatStat(stat: Stat): string {
   ].join("\n");
 }
 
-/** Zxids and session ids as everywhere in ZooKeeper, in hexadecimal: no reader of JSON loses bits of them. */
+/** Zxids and session ids are hexadecimal strings, so that JSON parsers lose no precision. */
 export function statJson(stat: Stat): Record<string, unknown> {
   return {
     ...stat,
@@ -68,8 +68,8 @@ export function aclJson(acl: readonly Acl[]): Record<string, unknown>[] {
 }
 
 /**
- * A comma list of `scheme:id:perms`, where the first and the last colon count. An id may hold commas (x509's do): an
- * entry ends with the first comma behind permissions. What is no entry is reported through `warn` and left out.
+ * Parses a comma-separated list of `scheme:id:perms`. An id may contain colons and commas (x509 ids do), so an entry
+ * ends at the first comma after its permissions. A malformed entry is reported through `warn` and left out.
  */
 export function parseAcl(text: string, warn: (message: string) => void): Acl[] {
   const entries: string[] = [];
@@ -124,7 +124,7 @@ export function hexDump(bytes: Uint8Array): string {
   return lines.join("\n");
 }
 
-/** Text if the bytes are UTF-8, otherwise base64: a reader of JSON can tell and loses nothing. */
+/** Text if the bytes are UTF-8, otherwise base64 with an `encoding` field. */
 export function dataJson(data: Uint8Array | null): Record<string, unknown> {
   if (data === null) return { data: null };
   try {
@@ -143,7 +143,7 @@ const STATE_NAMES: Readonly<Record<ClientState, string>> = {
   closed: "Closed",
 };
 
-/** Java: WatchedEvent.toString; the zxid where the server tells it. */
+/** Java: WatchedEvent.toString. Includes the zxid if the server sent one. */
 export function formatEvent(event: WatchEvent): string {
   const type = event.type.charAt(0).toUpperCase() + event.type.slice(1);
   const zxid = event.zxid === undefined ? "" : ` zxid: ${event.zxid}`;
@@ -161,7 +161,7 @@ export function formatState(state: ClientState): string {
   return state === "expired" ? "CLOSED" : state.toUpperCase();
 }
 
-/** zkCli's own words for what often goes wrong (Java: CliWrapperException). */
+/** zkCli's messages for common errors (Java: CliWrapperException). */
 const CLI_MESSAGES: Readonly<Partial<Record<CodeName, string>>> = {
   NODEEXISTS: "Node already exists: ",
   NOCHILDRENFOREPHEMERALS: "Ephemerals cannot have children: ",
@@ -203,7 +203,7 @@ const CODE_MESSAGES: Readonly<Partial<Record<CodeName, string>>> = {
 
 export function formatError(error: ZooKeeperError): string {
   const code = error.code as CodeName;
-  // Found here, before anything was sent.
+  // The client rejected the arguments before sending anything.
   if (code === "BADARGUMENTS" && error.detail !== undefined) {
     return error.path === undefined ? error.detail : `${error.detail}: ${error.path}`;
   }

@@ -121,7 +121,7 @@ async function deleteAll({ zk }: CommandContext, call: Arguments): Promise<Resul
   const batch = batchText === undefined ? DELETE_BATCH : numberOf(batchText, "batch size");
   if (batch < 1) throw new UsageError("the batch size is at least 1");
   const paths = await subtree(zk, call.words[0]!);
-  // Children before their parents; the batches arrive, and are done, in the order in which they are sent.
+  // Delete children before their parents. The server executes the batches in the order in which they are sent.
   paths.reverse();
   const inFlight = new Set<Promise<void>>();
   let failed: unknown;
@@ -153,9 +153,9 @@ async function subtree(zk: ZooKeeper, path: string, visited?: (path: string) => 
   const paths = [path];
   const visit = async (parent: string, children: readonly string[]): Promise<void> => {
     const below = [...children].sort(compare).map((name) => (parent === "/" ? `/${name}` : `${parent}/${name}`));
-    // One by one: a call takes some hundred thousand arguments at most, and a node may have more children.
+    // Not `push(...below)`: a node may have more children than a call can take arguments.
     for (const each of below) paths.push(each);
-    // Asked for at once and listed in order; what has gone in the meantime has no children.
+    // Read concurrently and list in order. A node that was deleted meanwhile counts as having no children.
     const all = await Promise.all(below.map((each) => read(each).catch(noneIfGone)));
     for (const [i, each] of below.entries()) await visit(each, all[i]!);
   };
@@ -229,7 +229,7 @@ async function removeWatches({ zk }: CommandContext, call: Arguments): Promise<R
     r: "persistentRecursive",
     a: "any",
   };
-  // -l, "even without a connection", is how this client does it anyway.
+  // Ignore -l (remove locally even without a connection), because this client always does that.
   const asked = [...call.flags].filter((flag) => flag !== "l");
   if (asked.length > 1) throw new UsageError("one type of watch at a time");
   await zk.removeAllWatches(call.words[0]!, asked.length === 0 ? "any" : types[asked[0]!]!);

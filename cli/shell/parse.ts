@@ -1,6 +1,6 @@
 /**
- * From a line to a command's arguments: words with quotes, then options among them (Java: ZooKeeperMain.MyCommandOptions
- * and commons-cli's PosixParser, whose habits users of zkCli have).
+ * Splits a shell line into words, and the words into options and arguments, as zkCli does (Java:
+ * ZooKeeperMain.MyCommandOptions and commons-cli's PosixParser).
  */
 
 /** `-s` is a flag, `-v 3` has a value. */
@@ -13,14 +13,14 @@ export interface Arguments {
   readonly values: ReadonlyMap<string, string>;
 }
 
-/** A command was not given what it takes; the shell then shows its usage. */
+/** A command got wrong arguments. The shell then prints its usage. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
 /**
- * Whitespace separates. `'` and `"` at the beginning of a word hold it together, and one left open ends with the line;
- * inside a word they belong to it, so that `set /a {"colour":"blue"}` writes what it says.
+ * Splits at whitespace. `'` or `"` at the start of a word quotes it, up to the closing quote or the end of the line.
+ * Inside a word, quotes are literal, so that `set /a {"colour":"blue"}` stores valid JSON.
  */
 export function splitWords(line: string): string[] {
   const words = line.matchAll(/"([^"]*)"?|'([^']*)'?|(\S+)/g);
@@ -49,7 +49,7 @@ export function parseArguments(given: readonly string[], kinds: OptionKinds): Ar
     else if (kind === "value") {
       const value = given[++i];
       if (value === undefined) throw new UsageError(`Missing argument for option: ${name}`);
-      // Lists may come in parts: `reconfig -add … -add …`. Whatever is no list is then not understood.
+      // Join the values of a repeated option, as in `reconfig -add … -add …`. An option that takes no list fails later.
       values.set(name, values.has(name) ? `${values.get(name)},${value}` : value);
     } else {
       for (const letter of name) {

@@ -1,6 +1,6 @@
 /**
  * The shell's commands on quotas (Java: SetQuotaCommand, DelQuotaCommand, ListQuotaCommand). A quota is two nodes under
- * /zookeeper/quota: the limits, which we write, and the usage, which the server does.
+ * /zookeeper/quota: the limits, which the client writes, and the usage, which the server writes.
  */
 import { isZooKeeperError } from "../../core/client/errors.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
@@ -39,7 +39,7 @@ async function setQuota({ zk }: CommandContext, call: Arguments): Promise<Result
   if (flag === undefined || text === undefined) throw new UsageError("one limit is needed");
   if (second !== undefined) throw new UsageError("one limit at a time");
   if (!/^-?[0-9]+$/.test(text)) throw new CommandError("NumberFormatException happens when parsing the option value");
-  // A limit of no nodes would be exceeded by the node itself, and -1 is how "none" is written: that is delquota's.
+  // The node itself would exceed a count of 0. And -1 means no limit, which is set with delquota.
   const least = flag === "n" || flag === "N" ? 1 : 0;
   if (Number(text) < least) throw new CommandError(`the quota must be at least ${least}; use delquota to remove it`);
   if (path === ROOT || path.startsWith(`${ROOT}/`)) {
@@ -57,7 +57,7 @@ async function setQuota({ zk }: CommandContext, call: Arguments): Promise<Result
   let at = ROOT;
   for (const part of path.slice(1).split("/")) {
     at += `/${part}`;
-    await zk.create(at).catch(nothingIfThere);
+    await zk.create(at).catch(ignoreNodeExists);
   }
   const none = Object.values(QUOTA_FLAGS).map((key) => [key, -1] as const);
   await zk.create(`${at}/${LIMITS}`, formatQuota(new Map([...none, limit])));
@@ -65,7 +65,7 @@ async function setQuota({ zk }: CommandContext, call: Arguments): Promise<Result
   return DONE;
 }
 
-/** The server counts for one quota per branch only. */
+/** The server tracks only one quota on any path from the root. */
 async function refuseNesting(zk: ZooKeeper, path: string): Promise<void> {
   for (let slash = path.lastIndexOf("/"); slash > 0; slash = path.lastIndexOf("/", slash - 1)) {
     const parent = path.slice(0, slash);
@@ -97,7 +97,7 @@ async function deleteQuota({ zk }: CommandContext, call: Arguments): Promise<Res
   for (const name of await zk.getChildren(node)) {
     if (name === LIMITS || name === STATS) await zk.delete(`${node}/${name}`);
   }
-  // Up to the first node that still leads to another quota.
+  // Delete the empty ancestors, up to the first that still leads to another quota.
   for (let at = node; at !== ROOT; at = at.slice(0, at.lastIndexOf("/"))) {
     const gone = await zk.delete(at).then(
       () => true,
@@ -135,7 +135,7 @@ async function readQuota(zk: ZooKeeper, path: string): Promise<Map<string, numbe
   }
 }
 
-function nothingIfThere(error: unknown): void {
+function ignoreNodeExists(error: unknown): void {
   if (!isZooKeeperError(error, "NODEEXISTS")) throw error;
 }
 function noneIfGone(error: unknown): string[] {

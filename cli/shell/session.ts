@@ -23,14 +23,14 @@ export interface ShellSettings {
   /** What `version` prints. */
   readonly version: string;
   readonly open: (hosts: string, options: ClientOptions) => ZooKeeper;
-  /** Whole lines, without the line's end. */
+  /** Prints text and adds the newline. */
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
-  /** What happened, as opposed to what was asked. */
+  /** Prints a watch event or a change of the connection's state. */
   readonly printEvent: (text: string) => void;
 }
 
-/** Those that are about the shell, not about nodes. */
+/** The usage of the commands that control the shell itself. */
 const SHELL_USAGES: Readonly<Record<string, string>> = {
   close: "",
   connect: "host:port",
@@ -48,27 +48,27 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map(
   [...NODE_COMMANDS, ...ENSEMBLE_COMMANDS, ...QUOTA_COMMANDS].map((command) => [command.name, command]),
 );
 
-/** All of them, in the order of `help`. */
+/** All command names, in the order of `help`. */
 export const COMMAND_NAMES: readonly string[] = [...COMMANDS.keys(), ...Object.keys(SHELL_USAGES)].sort((a, b) =>
   a < b ? -1 : 1,
 );
 
-/** What may follow a dash. */
+/** The options of a command, for completion. */
 export function optionsOf(name: string): readonly string[] {
   return Object.keys(COMMANDS.get(name)?.options ?? {}).map((option) => `-${option}`);
 }
 
 export class Shell {
-  /** Of the last command. */
+  /** The exit code of the last command. */
   exitCode: number = Exit.ok;
-  /** `quit` was said. */
+  /** The user has entered `quit`. */
   finished = false;
   readonly #settings: ShellSettings;
   readonly #history: string[] = [];
   #server: string;
   #zk: ZooKeeper | undefined;
   #printWatches = true;
-  /** One listener for all, so that a node watched twice is told of once. */
+  /** All watches share one listener, so that a node that is watched twice prints one event. */
   readonly #watch = (event: WatchEvent): void => this.#showEvent(event);
 
   constructor(settings: ShellSettings) {
@@ -88,7 +88,7 @@ export class Shell {
   connect(server: string = this.#server): ZooKeeper {
     this.#server = server;
     const onState = (state: ClientState): void => {
-      // Only the present connection's: a `connect` has closed the former one.
+      // Ignore an earlier connection, which the `connect` command has closed.
       if (zk === this.#zk) this.#showEvent({ type: "none", state, path: undefined, zxid: undefined });
     };
     const zk = this.#settings.open(server, { ...this.#settings.client, onState });
@@ -203,21 +203,21 @@ export class Shell {
     if (json) return printError(JSON.stringify(jsonOf(name, error)));
     if (error instanceof ZooKeeperError) return printError(formatError(error));
     if (error instanceof UsageError) {
-      // zkCli shows the usage; what exactly was wrong helps too.
+      // zkCli prints only the usage. Print the reason too.
       return printError(`${error.message}\n${usageOf(name)}`);
     }
     printError(error instanceof Error ? error.message : String(error));
   }
 
   #showEvent(event: WatchEvent): void {
-    if (event.type === "none" && event.path === undefined && event.state === this.#toldState) return;
-    this.#toldState = event.type === "none" ? event.state : this.#toldState;
+    if (event.type === "none" && event.path === undefined && event.state === this.#printedState) return;
+    this.#printedState = event.type === "none" ? event.state : this.#printedState;
     if (!this.#printWatches) return;
     const { json, printEvent } = this.#settings;
     printEvent(json ? JSON.stringify(eventJson(event)) : formatEvent(event));
   }
-  /** Watches are told of states too; once is enough. */
-  #toldState: ClientState | undefined;
+  /** The last state printed. Watches also receive state changes, which would otherwise be printed twice. */
+  #printedState: ClientState | undefined;
 }
 
 function jsonOf(name: string, error: unknown): Record<string, unknown> {

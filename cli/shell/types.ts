@@ -1,22 +1,22 @@
-/** What a command of the shell is, has and gives. The commands themselves are in nodes.ts and its neighbours. */
+/** The types of the shell's commands. The commands themselves are in nodes.ts, ensemble.ts and quotas.ts. */
 import type { WatchListener } from "../../core/client/events.ts";
 import type { ZooKeeper } from "../../core/client/zookeeper.ts";
 import type { Arguments, OptionKinds } from "./parse.ts";
 
 export interface CommandContext {
   readonly zk: ZooKeeper;
-  /** Shows what the watches that a command sets have to tell. */
+  /** The listener for any watch that the command sets. It prints the events. */
   readonly watch: WatchListener;
-  /** For people, beside the result. */
+  /** Prints a warning on standard error. */
   readonly warn: (message: string) => void;
 }
 
 export interface Result {
   /** On standard output. */
   readonly text?: string | undefined;
-  /** On standard error, as zkCli does with what is not the answer. */
+  /** Printed on standard error, where zkCli prints messages such as "Created /a". */
   readonly note?: string | undefined;
-  /** Instead of both, with `--json`. */
+  /** With `--json`, printed instead of `text` and `note`. */
   readonly json: unknown;
   /** Exit code 1, although there is a result. */
   readonly failed?: boolean | undefined;
@@ -24,23 +24,23 @@ export interface Result {
 
 export interface Command {
   readonly name: string;
-  /** Behind the name. */
+  /** The usage text after the command's name. */
   readonly usage: string;
   readonly options: OptionKinds;
-  /** How many words it takes, at least and at most. */
+  /** The minimum and maximum number of arguments. */
   readonly words: readonly [least: number, most: number];
   readonly run: (context: CommandContext, call: Arguments) => Promise<Result>;
 }
 
-/** There is nothing to show. */
+/** The result of a command that prints nothing. */
 export const DONE: Result = { json: { ok: true } };
 
-/** A command that went wrong on its own account, with a message for people. */
+/** A failure that the command itself detected, with a message for the user. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
 }
 
-/** With `-s` a Stat follows what is shown. */
+/** Appends the formatted Stat, if `-s` asked for one. */
 export function withStat(text: string, stat: string | undefined): string {
   return stat === undefined ? text : text === "" ? stat : `${text}\n${stat}`;
 }

@@ -1,4 +1,7 @@
-/** `vivarium shrink`: makes a failing scenario small enough to be read, and keeps it as a file and as a test. */
+/**
+ * `vivarium shrink`: minimizes a failing scenario (the servers, requests and faults of a simulation), and saves it as a
+ * file and as a test. A mutant is a bug that is planted on purpose.
+ */
 import path from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -29,7 +32,7 @@ export interface ShrinkCommandOptions {
   readonly only?: readonly string[];
   readonly set?: Settings;
   readonly mutant: readonly string[];
-  /** Of the processor's time: other work on the machine does not make a result worse. */
+  /** CPU time, so that a busy machine does not make the result worse. */
   readonly seconds: number;
   readonly standalone?: true;
   readonly planner?: boolean;
@@ -37,7 +40,7 @@ export interface ShrinkCommandOptions {
 }
 
 const SECONDS = 25;
-/** Without its ending; letters may take three bytes, of 255 that there are. */
+/** In characters, without the extension. A character may take three bytes, and a file name at most 255. */
 const FILE_NAME_MAX = 80;
 
 export function register(command: Command): void {
@@ -98,7 +101,7 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
       const hint = mutants.size === 0 ? "; was it found with --mutant?" : "";
       throw new UsageError(`all invariants hold in ${scenario.name}: there is no failure to shrink${hint}`);
     }
-    tell(scenario, named(shrunk, scenario.name), mutants, out, terminal);
+    saveAndPrint(scenario, renamed(shrunk, scenario.name), mutants, out, terminal);
     return 0;
   } catch (error) {
     if (!(error instanceof UsageError || error instanceof StartError)) throw error;
@@ -107,7 +110,7 @@ export async function shrinkFailure(what: string, options: ShrinkCommandOptions,
   }
 }
 
-function tell(
+function saveAndPrint(
   before: Scenario,
   shrunk: Shrunk,
   mutants: ReadonlySet<MutantName>,
@@ -119,29 +122,29 @@ function tell(
   const test = path.join(out, `${fileNameOf(scenario.name)}.test.ts`);
   const run = timelineOf(scenario, { mutants });
   const written = writeFailure(scenario, mutants, run.report, VERSION);
-  const story = formatTimeline(run);
+  const timelineText = formatTimeline(run);
   try {
     replace(file, written);
     replace(test, writeTest(scenario, violation, { mutants: [...mutants], seeds }));
   } catch (error) {
-    // It took long to find.
-    print(`${story}\n\n${written}`);
+    // Print the result, which took long to find, so that it is not lost.
+    print(`${timelineText}\n\n${written}`);
     throw new UsageError(`this scenario cannot be saved: ${(error as Error).message}`, { cause: error });
   }
-  print(`${story}
+  print(`${timelineText}
 
 ${describeShrinking(before, shrunk)}
   ${file}   npx vivarium replay ${quoted(file)}
   ${test}   npx vitest run ${quoted(test)}`);
 }
 
-/** Scenarios may be called anything. */
+/** A scenario's name may contain any character. */
 function fileNameOf(name: string): string {
   return name.replace(/[^\p{L}\p{N}._-]+/gu, "-").slice(0, FILE_NAME_MAX);
 }
 
-/** After what fails, and where it came from. */
-function named(shrunk: Shrunk, from: string): Shrunk {
+/** Names the scenario after the violated invariant and the original scenario. */
+function renamed(shrunk: Shrunk, from: string): Shrunk {
   const { scenario, violation } = shrunk;
   const id = violation.invariant.toLowerCase().replace(/\W+/g, "-");
   const name = from.startsWith(`${id}-`) ? from : `${id}-${from}`;

@@ -1,4 +1,7 @@
-/** The search of `shrink`, in a thread so that the main one can handle Ctrl-C. */
+/**
+ * The worker module of `vivarium shrink`, which minimizes a failing scenario. It runs in a thread so that the main
+ * thread can handle Ctrl-C. Mutants are bugs that are planted on purpose.
+ */
 import type { Mutants } from "../../core/mutants.ts";
 import type { Scenario } from "../../sim/scenario/scenario.ts";
 import type { Shrunk } from "../../sim/shrink/shrink.ts";

@@ -1,4 +1,8 @@
-/** `vivarium torture`: tests a client library against known failure modes. */
+/**
+ * `vivarium torture`: tests a client library against known failure modes, which are numbered simulations such as a lost
+ * reply to a create. Each runs with naive code, which should violate the property that the mode `breaks`, and with the
+ * library's own ("careful") code, which should not.
+ */
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
@@ -16,7 +20,7 @@ import { reworded } from "../../torture/properties.ts";
 
 export interface TortureOptions extends Trials {
   readonly only?: readonly Mode[];
-  /** Threads; 0: all in this one. */
+  /** The number of worker threads. With 0, everything runs in the main thread. */
   readonly workers: number;
 }
 

@@ -1,4 +1,8 @@
-/** The worker module of `vivarium torture`: tests a client against one failure mode. */
+/**
+ * The worker module of `vivarium torture`: tests a client library against one failure mode, a simulation such as a lost
+ * reply to a create. It runs with naive code, which should violate the property that the mode `breaks`, and with the
+ * library's own ("careful") code, which should not.
+ */
 import path from "node:path";
 import { importUserModule } from "../options/user-module.ts";
 import type { Adapter, Failure } from "../../torture/index.ts";
@@ -15,7 +19,7 @@ export interface Trials {
 }
 
 export interface Trial extends Trials {
-  /** The failure mode. */
+  /** The number of the failure mode. */
   readonly number: number;
 }
 

@@ -1,5 +1,6 @@
 /**
- * The worker pool of every campaign. Each thread loads one module and calls its exported `work` for one task at a time.
+ * The pool of worker threads for commands that run many simulations. Each thread loads one module and calls its
+ * exported `work` for one task at a time.
  *
  * ```ts
  * const pool = new WorkerPool<number, Outcome>(new URL("./worker.js", import.meta.url), { workers: 2 });
@@ -43,7 +44,7 @@ export class WorkerPool<Task, Result, Progress = never> {
   #running = 0;
   #closed = false;
 
-  /** `module` has the name that it is built under; where only its TypeScript source exists, tsx loads that. */
+  /** `module` is the URL of the built .js file. If only its TypeScript source exists, tsx loads that. */
   constructor(module: URL, options: PoolOptions) {
     this.#module = module;
     this.#options = options;

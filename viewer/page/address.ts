@@ -1,4 +1,6 @@
-/** The page's state lives in the address fragment, so that a link or a reload restores it. Its values are untrusted text. */
+/**
+ * Keeps the page's state in the URL fragment, so that a link or a reload restores it. The values are untrusted text.
+ */
 import { useEffect, useState } from "preact/hooks";
 
 export type Address = {
@@ -21,7 +23,7 @@ export function useAddress(): readonly [Address, Update] {
     const before = location.hash;
     const timer = setTimeout(() => {
       if (location.hash !== before) return;
-      // Back undoes a rerun, but not a pan.
+      // The Back button undoes a rerun of the simulation, but not a pan.
       const isRerun = read().scenario !== address.scenario || read().bugs !== address.bugs;
       history[isRerun ? "pushState" : "replaceState"](null, "", format(address));
     }, WRITE_DELAY_MS);

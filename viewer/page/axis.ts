@@ -1,6 +1,7 @@
 /**
- * Maps time to horizontal position. A run is bursts of microseconds between idle seconds, so by default every instant with
- * an event gets about the same room, and the causes of a violation get more.
+ * Maps time to horizontal position in the diagram of a run. A run has bursts of events within microseconds, between
+ * idle seconds. So by default every instant with an event gets about the same room, and the events that caused a
+ * violation (`cause: "step"`) get more.
  */
 import type { Item } from "../recording.ts";
 import { firstIndex } from "../recording.ts";

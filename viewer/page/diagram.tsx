@@ -1,4 +1,7 @@
-/** The canvas and its pointer input: drag pans, the wheel zooms, a click selects, hovering describes. */
+/**
+ * The space-time diagram of a run, a canvas with one horizontal lane for each host. Dragging pans, the wheel zooms, a
+ * click selects an event, and hovering describes it.
+ */
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Item } from "../recording.ts";
@@ -40,7 +43,7 @@ export function Diagram(props: Props): VNode {
     frame.current = new Frame(g, props, width, height);
     frame.current.paint(scroll);
   }, [props, viewport]);
-  // With many lanes, bring the selection or the last cause into view.
+  // With many lanes, scroll to the selected event, or else to the last event that caused the violation.
   useEffect(() => {
     if (selected !== undefined && selected === clicked.current) return;
     const item = selected ?? layout.shapes.findLast(({ step }) => step > 0)?.item;
@@ -49,14 +52,14 @@ export function Diagram(props: Props): VNode {
       outer.current!.scrollTop = top - 80;
   }, [selected ?? recording, width > 0]);
 
-  const share = (x: number): number => (x - GUTTER) / (width - GUTTER);
+  const fractionAt = (x: number): number => (x - GUTTER) / (width - GUTTER);
   const onMove = ({ clientX, clientY, offsetX, offsetY }: PointerEvent): void => {
     const start = drag.current;
     const item = start ? undefined : frame.current?.itemAt(offsetX, offsetY);
     setHover(item && { item, x: clientX, y: clientY });
     if (start === undefined || !(start.moved ||= Math.hypot(clientX - start.x, clientY - start.y) > 3)) return;
     outer.current!.scrollTop = start.scroll + start.y - clientY;
-    onSpan(panned(start.span, share(start.x) - share(clientX)));
+    onSpan(panned(start.span, fractionAt(start.x) - fractionAt(clientX)));
   };
   const onUp = ({ offsetX, offsetY }: PointerEvent): void => {
     const wasClick = drag.current?.moved === false;
@@ -64,7 +67,7 @@ export function Diagram(props: Props): VNode {
     if (!wasClick) return;
     const item = frame.current?.itemAt(offsetX, offsetY);
     clicked.current = item;
-    const time = layout.axis.time(panned(span, share(offsetX))[0]);
+    const time = layout.axis.time(panned(span, fractionAt(offsetX))[0]);
     onSelect(item ? Math.max(item.at, Math.min(time, item.end ?? item.at)) : time, item);
   };
   const onWheel = (event: WheelEvent): void => {
@@ -75,7 +78,7 @@ export function Diagram(props: Props): VNode {
     onSpan(
       Math.abs(deltaX) > Math.abs(deltaY)
         ? panned(span, deltaX / width)
-        : zoomed(span, Math.exp(deltaY / 400), share(event.offsetX)),
+        : zoomed(span, Math.exp(deltaY / 400), fractionAt(event.offsetX)),
     );
   };
   return (

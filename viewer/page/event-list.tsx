@@ -1,4 +1,7 @@
-/** A clickable list of causes, timeline lines or search results. Of a long one, the part around the cursor is shown. */
+/**
+ * A clickable list of a run's events: the causes of a violation, timeline lines or search results. A long list shows
+ * only the part around the cursor, which is the selected instant.
+ */
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Item, Recording } from "../recording.ts";

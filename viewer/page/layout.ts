@@ -1,4 +1,7 @@
-/** Places items in lanes and rows. It depends on the filters but not on zoom or pan, so a frame only has to paint. */
+/**
+ * Lays out the diagram of a run. Each host has a horizontal lane: a main bar for its role, and rows below for its other
+ * items (events and intervals). The layout depends on the filters but not on zoom or pan, so a frame only has to paint.
+ */
 import type { Item, Kind, Recording } from "../recording.ts";
 import type { Axis } from "./axis.ts";
 import { compressedAxis, LINEAR } from "./axis.ts";
@@ -18,7 +21,7 @@ export interface Shape {
   readonly target: number;
   /** -1 is the main bar. */
   row: number;
-  /** Its number among the causes, or 0. */
+  /** The item's number in the list of the violation's causes, or 0. */
   readonly step: number;
 }
 export interface Layout {

@@ -1,4 +1,7 @@
-/** The run page: shows the embedded recording, or reruns the scenario in the address. */
+/**
+ * The entry point of the HTML page that shows one run. Shows the recording embedded in the page, or simulates the
+ * scenario in the URL fragment. Mutants are bugs that are planted on purpose.
+ */
 import type { VNode } from "preact";
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";

@@ -1,4 +1,8 @@
-/** Paints one frame of the diagram on a canvas, and remembers where each item went for hit testing. */
+/**
+ * Paints one frame of a run's space-time diagram on a canvas, and remembers where each item went for hit testing. Each
+ * host has a horizontal lane, and messages are arrows between lanes. The events that caused a violation ("steps") are
+ * numbered.
+ */
 import type { Item, Kind, Recording } from "../recording.ts";
 import { formatTime } from "../recording.ts";
 import type { Layout, Shape, Span } from "./layout.ts";
@@ -72,7 +76,7 @@ export class Frame {
     const visible = layout.shapes.filter((shape) => shape.until >= from && shape.from <= until);
     const shapes = (this.#drawn = visible.length > DETAILED_MAX ? this.#density(visible) : visible);
     const layer = (shape: Shape): number =>
-      shape.item.kind === "fault" ? 0 : shape.item.kind === "role" ? 1 : this.#isStrong(shape) ? 3 : 2;
+      shape.item.kind === "fault" ? 0 : shape.item.kind === "role" ? 1 : this.#isHighlighted(shape) ? 3 : 2;
     shapes.sort((a, b) => layer(a) - layer(b));
     for (const shape of shapes) this.#shape(shape);
     const marks: [number, string, string][] = [[cursor, "follower", ""]];
@@ -127,7 +131,7 @@ export class Frame {
     return row < 0 ? [left, y - 9, right, y + 9] : [left, y - 7, right, y + 7];
   }
 
-  #isStrong({ item }: Shape): boolean {
+  #isHighlighted({ item }: Shape): boolean {
     const { matches, selected } = this.#scene;
     return item === selected || (matches ? matches.has(item) : item.cause !== undefined);
   }
@@ -141,8 +145,8 @@ export class Frame {
       const { item, lane, target, row } = shape;
       const x = Math.max(GUTTER, this.#x(shape.from));
       const isMessage = lane !== target;
-      const strong = this.#isStrong(shape);
-      const matters = strong || (!isMessage && (row < 0 || this.#x(shape.until) - x > 40));
+      const highlighted = this.#isHighlighted(shape);
+      const matters = highlighted || (!isMessage && (row < 0 || this.#x(shape.until) - x > 40));
       if (shape.step > 0 || (matters && full.length < DETAILED_MAX / 3)) {
         full.push(shape);
         continue;
@@ -152,13 +156,13 @@ export class Frame {
           (isMessage
             ? Math.min(lane, target) * (lanes + 16) + Math.max(lane, target)
             : lane * (lanes + 16) + lanes + row + 1) +
-        Number(strong);
+        Number(highlighted);
       if (x < reached[slot]!) continue;
       reached[slot] = x + 4;
       const [, y1, x2, y2] = this.#box(shape);
       this.#rect(
         colorOf(item),
-        strong ? 1 : isMessage ? 0.2 : 0.5,
+        highlighted ? 1 : isMessage ? 0.2 : 0.5,
         Math.round(x),
         Math.round(y1),
         isMessage ? 1 : Math.round(x2 - x),
@@ -172,15 +176,15 @@ export class Frame {
     const g = this.#g;
     const { item } = shape;
     const [x1, y1, x2, y2] = this.#box(shape);
-    const strong = this.#isStrong(shape);
-    const dim = !strong && (this.#scene.matches ?? this.#scene.recording.violation) !== undefined;
+    const highlighted = this.#isHighlighted(shape);
+    const dim = !highlighted && (this.#scene.matches ?? this.#scene.recording.violation) !== undefined;
     const color = colorOf(item);
     g.beginPath();
-    g.lineWidth = item === this.#scene.selected ? 3 : strong ? 1.5 : 1;
+    g.lineWidth = item === this.#scene.selected ? 3 : highlighted ? 1.5 : 1;
     if (item.to !== undefined) {
       this.#pen(
-        item.end === undefined ? "bad" : strong ? "text" : color,
-        strong ? 0.8 : (dim ? 0.22 : 0.55) * (this.#drawn.length > 300 ? 0.6 : 1),
+        item.end === undefined ? "bad" : highlighted ? "text" : color,
+        highlighted ? 0.8 : (dim ? 0.22 : 0.55) * (this.#drawn.length > 300 ? 0.6 : 1),
       );
       const angle = Math.atan2(y2 - y1, x2 - x1);
       g.moveTo(x1, y1);
@@ -196,17 +200,17 @@ export class Frame {
       this.#rect(color, 0.8, x1, y1, 2, y2 - y1);
     } else if (item.end === undefined) {
       this.#pen(color, dim ? 0.35 : 1);
-      g.arc(x1, (y1 + y2) / 2, strong ? 4.5 : 3, 0, 2 * Math.PI);
+      g.arc(x1, (y1 + y2) / 2, highlighted ? 4.5 : 3, 0, 2 * Math.PI);
       g.fill();
     } else {
       g.roundRect(x1, y1, Math.max(2, x2 - x1 - 1), y2 - y1, 3);
       // An opaque base keeps overlapping bars readable.
       this.#pen("back", 1);
       g.fill();
-      this.#pen(color, strong ? 0.4 : 0.22);
+      this.#pen(color, highlighted ? 0.4 : 0.22);
       g.fill();
       this.#pen(color, 1);
-      if (strong) g.stroke();
+      if (highlighted) g.stroke();
     }
   }
 
@@ -247,11 +251,11 @@ export class Frame {
   #label(shape: Shape): void {
     const { item } = shape;
     const [x1, y1, x2, y2] = this.#box(shape);
-    const strong = this.#isStrong(shape);
+    const highlighted = this.#isHighlighted(shape);
     const isBar = item.to === undefined && item.end !== undefined && (item.end > item.at || item.kind === "role");
     if (x1 - (this.#labelled.get(item.label) ?? -Infinity) < 120) return;
     // Minor labels appear on zooming in.
-    if (isBar ? x2 - x1 < 45 : !strong && this.#drawn.length > (item.to === undefined ? 120 : 70)) return;
+    if (isBar ? x2 - x1 < 45 : !highlighted && this.#drawn.length > (item.to === undefined ? 120 : 70)) return;
     this.#g.font = `11px ${FONT}`;
     const text = this.#fit(item.label, isBar ? x2 - x1 - 8 : 340);
     const width = this.#g.measureText(text).width;
@@ -267,7 +271,7 @@ export class Frame {
     if (x === undefined || y === undefined) return;
     if (item.to !== undefined) this.#labelled.set(item.label, x1);
     if (!isBar) this.#rect("back", 0.85, x - 1, y - 7, width + 2, 14);
-    this.#text(text, x, y, item.kind === "fault" ? colorOf(item) : strong || isBar ? "text" : "muted");
+    this.#text(text, x, y, item.kind === "fault" ? colorOf(item) : highlighted || isBar ? "text" : "muted");
   }
 
   #gutter(): void {

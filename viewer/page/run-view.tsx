@@ -1,4 +1,7 @@
-/** One recording: toolbar, diagram, panels and keyboard. */
+/**
+ * The view of one recorded run: toolbar, space-time diagram, panels and keyboard shortcuts. `address` is the page's
+ * state in the URL fragment, `cursor` is the selected instant, and `steps` are the events that caused the violation.
+ */
 import type { VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Item, Kind, Recording } from "../recording.ts";

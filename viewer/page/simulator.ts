@@ -1,4 +1,6 @@
-/** Calls worker.ts. The worker starts on first use, and is replaced when a call takes too long. */
+/**
+ * Calls the simulator in a web worker (worker.ts), which starts on first use and is replaced if a call takes too long.
+ */
 import type { Api } from "./worker.ts";
 
 export type Simulator = <Method extends keyof Api>(

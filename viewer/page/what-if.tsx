@@ -1,4 +1,7 @@
-/** Edits the scenario and its planted bug. Every change reruns it. */
+/**
+ * The "what if" panel: edits the simulated scenario and its planted bug (mutant), and reruns it after every change. A
+ * scenario's `calmAt` is the time at which all faults heal.
+ */
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Experiment } from "../recording.ts";
@@ -13,7 +16,7 @@ interface ScenarioFile {
   readonly faults?: readonly { readonly when: Fields; readonly fault: Fields }[];
 }
 interface Props {
-  /** The last one that was valid. */
+  /** The last scenario and planted bugs that were valid. */
   readonly experiment: Experiment;
   readonly simulator: Simulator;
   readonly cursor: number;

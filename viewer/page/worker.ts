@@ -1,4 +1,7 @@
-/** The simulator in a web worker. It validates every scenario, since one may come from the address. */
+/**
+ * Runs the simulator in a web worker of the page. Validates every scenario, since one may come from the URL. An
+ * experiment is a scenario with its mutants (bugs planted on purpose), and the catalogue lists the built-in scenarios.
+ */
 import { MUTANT_NAMES, MUTANTS } from "../../core/mutants.ts";
 import type { MutantRow } from "../../core/mutants.ts";
 import { THEMES } from "../../scenarios/catalogue.ts";
@@ -25,7 +28,7 @@ export interface Api {
   run(experiment: Experiment): Required<PageData>;
   /** The scenario with the first of `count` other seeds that fails. */
   findFailure(experiment: Experiment, count: number): string | undefined;
-  /** What `vivarium replay` reads. */
+  /** The scenario as a file for `vivarium replay`. */
   file(experiment: Experiment): string;
 }
 

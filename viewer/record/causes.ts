@@ -1,6 +1,7 @@
 /**
- * Picks the items that explain a violation. It is a heuristic: it starts from the hosts, transactions and watches that the
- * violation names, and adds what last happened to them.
+ * Marks the items (events and intervals) in a run's diagram that explain a violation: a `step` is listed as a cause,
+ * and a `related` item is only highlighted. Each host has one lane. The heuristic starts from the hosts, transactions
+ * and watches that the violation names, and adds what last happened to them.
  */
 import type { Item, RecordedViolation } from "../recording.ts";
 
@@ -59,7 +60,7 @@ export function markCauses(
       step(own, isUnseen);
       relate(isUnseen);
     }
-    // The write that let it into the section, or else the last reply that it got.
+    // The write that let the client into its critical section, or else the last reply that it got.
     const operation =
       (section &&
         step(own, ({ kind, zxid, tone, end }) => kind === "operation" && !!zxid && !tone && end! <= section.at)) ??
@@ -76,7 +77,7 @@ export function markCauses(
     step(past, (item) => item.kind === "event" && item.at >= since && item.label.includes(`: ${lane}'s session`));
   }
 
-  // A fault on several lanes is one step. Of many faults, those on the named hosts matter most.
+  // A fault is drawn as a band on each of its hosts, but counts once. Of many faults, prefer those on the named hosts.
   const bands = past.filter(({ kind }) => kind === "fault");
   const key = (band: Item): string => `${band.at} ${band.label}`;
   const direct = bands.filter(({ lane }) => named.includes(lane));

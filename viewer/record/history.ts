@@ -1,4 +1,6 @@
-/** Makes the recording of a history that `vivarium check` has checked: a lane for each process. */
+/**
+ * Converts a history that `vivarium check` has checked to the data of an HTML diagram, with one lane for each process.
+ */
 import type { AnyModel, History, Operation, Verdict } from "../../check/index.ts";
 import { summarize } from "../../check/verdict.ts";
 import type { Item, Recording } from "../recording.ts";

@@ -1,4 +1,8 @@
-/** Turns an event log into roles, fault bands, critical sections and protocol events. Open intervals end at Infinity. */
+/**
+ * Converts a run's event log to diagram items, one lane for each host: roles, faults (drawn as bands), critical
+ * sections and protocol events. In the log, a `fact` is a protocol event with two numbers `a` and `b`, such as a zxid
+ * and an epoch, and `said` is a line that a process logged. Open intervals end at Infinity.
+ */
 import { formatSession, formatZxid } from "../../sim/base/names.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Fault } from "../../sim/faults/table.ts";
@@ -18,14 +22,14 @@ export class HostItems {
   readonly items: Item[] = [];
   readonly #operations: Operations;
   readonly #standalone: boolean;
-  /** By host: its current role or connection, and the band that ends with its restart. */
+  /** For each host, its current role or connection, and (in `#down`) the fault band that ends with its restart. */
   readonly #roles = new Map<string, Item>();
   readonly #down = new Map<string, Item>();
   readonly #sections = new Set<Item>();
   readonly #epochs = new Map<string, number>();
   readonly #committed = new Set<number>();
   readonly #sessions = new Map<string, bigint>();
-  /** Bands that a heal ends. */
+  /** The fault bands that end when all faults heal. */
   readonly #lasting: Item[] = [];
 
   constructor(operations: Operations, standalone: boolean) {

@@ -17,12 +17,15 @@ interface Stream {
 export function recordMessages(world: Simulator, items: Item[]): void {
   const streams = new Map<Pipe, Stream>();
   let stream: Stream;
-  const decoder = (hear: OnPacket): PacketLog => new PacketLog(["election", "quorum", "client"], hear, { pings: true });
-  const sending = decoder((lane, to, says) => {
-    const label = says.replace(/^event (\d) at/, (_, type) => eventName(Number(type))).replace(": done, ", ": OK, ");
-    const zxid = /^(?:PROPOSAL|ACK|COMMIT|INFORM)\w* (\w+:\w+)/.exec(says)?.[1];
+  const decoder = (onPacket: OnPacket): PacketLog =>
+    new PacketLog(["election", "quorum", "client"], onPacket, { pings: true });
+  const sending = decoder((lane, to, description) => {
+    const label = description
+      .replace(/^event (\d) at/, (_, type) => eventName(Number(type)))
+      .replace(": done, ", ": OK, ");
+    const zxid = /^(?:PROPOSAL|ACK|COMMIT|INFORM)\w* (\w+:\w+)/.exec(description)?.[1];
     const item: Item = {
-      kind: /^ping/i.test(says) ? "heartbeat" : "message",
+      kind: /^ping/i.test(description) ? "heartbeat" : "message",
       lane,
       to,
       at: world.now,

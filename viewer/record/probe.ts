@@ -1,6 +1,8 @@
 /**
- * Records what only a simulation can show: packets, and each server's memory and disk. It reads the servers' own trees,
- * so that a bug which makes them diverge is visible, and takes durability from the disks, not from the servers' claims.
+ * Records, for the diagram of a simulated run, what only a simulation can show: packets, and each server's memory and
+ * disk. It reads the servers' own trees, so that a bug which makes them diverge is visible, and takes durability from
+ * the simulated disks (`DiskTruth`), not from the servers' claims. The simulator calls `fact` for each protocol event,
+ * with two numbers such as a zxid and an epoch, and `did` after each disk operation.
  */
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -43,12 +45,12 @@ export class Probe implements FactListener {
   /** Servers whose memory changed in the current event, with the txns applied. 0 stands for any other change. */
   readonly #changed = new Map<Server, number[]>();
   readonly #world: Simulator;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
 
   /** Call it before the run starts. It changes nothing in the run. */
   constructor(world: Simulator, truth: DiskTruth) {
     this.#world = world;
-    this.#truth = truth;
+    this.#disks = truth;
     recordMessages(world, this.items);
     world.hear(this);
     world.trace.listen(() => {
@@ -95,7 +97,7 @@ export class Probe implements FactListener {
   did(host: string): void {
     const server = this.#server(host);
     for (const [zxid, item] of server.pending) {
-      if (!this.#truth.holds(host, zxid)) break;
+      if (!this.#disks.holds(host, zxid)) break;
       server.pending.delete(zxid);
       this.#set(server, "log", String(zxid), "durable");
       if (item.end !== Infinity) continue;
@@ -103,10 +105,10 @@ export class Probe implements FactListener {
       delete item.tone;
     }
     for (const file of ["acceptedEpoch", "currentEpoch"] as const) {
-      const epoch = this.#truth.epochOf(host, file);
+      const epoch = this.#disks.epochOf(host, file);
       if (epoch >= 0) this.#set(server, "status", file, String(epoch));
     }
-    const snapshot = this.#truth.snapshotOf(host);
+    const snapshot = this.#disks.snapshotOf(host);
     this.#set(server, "status", "snapshot", snapshot > 0 ? formatZxid(snapshot) : null);
   }
 
@@ -165,7 +167,7 @@ export class Probe implements FactListener {
   #pathsOf(zxids: readonly number[]): string[] | undefined {
     const paths: string[] = [];
     for (const zxid of zxids) {
-      const payload = this.#truth.payloads.get(zxid);
+      const payload = this.#disks.payloads.get(zxid);
       const txn = payload && readTxnEntry(new Reader(payload))?.txn;
       if (txn === undefined || txn.type === OpCode.closeSession) return undefined;
       for (const part of txn.type === OpCode.multi ? txn.txns : [txn]) if ("path" in part) paths.push(part.path);

@@ -1,4 +1,7 @@
-/** Makes the recording of a run, simulated or real, from its event log. */
+/**
+ * Converts the event log of a simulated or real run to a recording, the data that the HTML page draws: items (events
+ * and intervals) in one lane for each host. In the log, a `fact` is a protocol event with two numbers `a` and `b`.
+ */
 import { EventType } from "../../core/protocol/headers.ts";
 import { formatZxid } from "../../sim/base/names.ts";
 import { labelOf } from "../../sim/checkers/invariants.ts";
@@ -23,7 +26,7 @@ export interface Run {
   readonly log: EventLog;
   readonly timeline: Omit<Timeline, "report">;
   readonly violation: Violation | undefined;
-  /** Without it the recording has no packets and no server state. */
+  /** Observes a simulation. Without it the recording has no packets and no server state. */
   readonly probe?: Probe | undefined;
 }
 
@@ -63,8 +66,10 @@ export function recordRun({ servers, clients, standalone = false, log, timeline,
   const owners = (what.match(/(?<=session )\d+\.\d+/g) ?? []).map((session) => operations.ownerOf(session) ?? "");
   const named = lanesIn([invariant, what, ...owners].join(" "), lanes);
   // A violation has a time in milliseconds. Within that one, take the end of the run or else the last reply or event.
-  const isThen = (at: number): boolean => Math.floor(at / 1000) === violation.at;
-  const at = isThen(last) ? last : (events.findLast((event) => isThen(event.at))?.at ?? violation.at * 1000);
+  const isInViolationMs = (at: number): boolean => Math.floor(at / 1000) === violation.at;
+  const at = isInViolationMs(last)
+    ? last
+    : (events.findLast((event) => isInViolationMs(event.at))?.at ?? violation.at * 1000);
   const shown = { at, title: labelOf(invariant), what };
   markCauses(items, shown, named.length > 0 ? named : clients.slice(0, 3), servers);
   return { ...recording, violation: shown };

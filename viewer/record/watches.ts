@@ -1,4 +1,7 @@
-/** Each watch from its registration to its event, and the changes for which its client got no event. */
+/**
+ * Makes the diagram items for watches: an interval from each registration to its event, and a mark for each change for
+ * which the client got no event.
+ */
 import { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
@@ -26,7 +29,7 @@ export interface Changes {
 
 interface Registration extends Watch {
   readonly item: Item;
-  /** The client's interest: from the zxid of its read to that of its next registration, removal or closeSession. */
+  /** The zxids in which the client is interested: from its read to its next registration, removal or closeSession. */
   readonly from: number;
   until: number;
   armed: boolean;
