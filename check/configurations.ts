@@ -1,16 +1,17 @@
 /**
- * The search's visited set: pairs of placed operations and resulting state (Lowe, 2017, section 4.2). Operations are
- * numbered in call order, so the placed ones are nearly a prefix, and an entry stores only the words that are neither
- * full nor empty: about twenty bytes.
+ * The visited set of the linearizability search: pairs of the operations already placed in the order and the resulting
+ * state (Lowe, 2017, section 4.2). Operations are numbered in call order, so the placed ones are nearly a prefix, and
+ * an entry stores only the words of the bit set that are neither full nor empty: about twenty bytes. An operation is
+ * "definite" if it got a reply, and "unknown" if not.
  */
 const FULL = -1;
 const SLOTS_FIRST = 64;
 const WORDS_FIRST = 512;
-/** Hash, state, first and last word that is kept, unknown outcomes in a row. */
+/** An entry's header: hash, state, indices of the first and last stored word, and unknown operations in a row. */
 const HEAD_WORDS = 5;
 
 export class Configurations {
-  /** One bit for an operation; those with unknown outcomes begin at a word of their own. */
+  /** One bit for each operation. The unknown operations start at a new word. */
   readonly #placed: Int32Array;
   readonly #definiteWords: number;
   /** All words before this one are full. */
@@ -55,7 +56,7 @@ export class Configurations {
     if (word < this.#low) this.#low = word;
   }
 
-  /** Records a visit, after that many unknown outcomes in a row. False if an earlier visit already covers it. */
+  /** Records a visit whose last `inRow` operations are unknown. False if an earlier visit already covers it. */
   enter(state: number, inRow: number): boolean {
     const placed = this.#placed;
     const last = this.#definiteWords - 1;
@@ -66,7 +67,7 @@ export class Configurations {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     for (let at = this.#slots[slot]!; at !== 0; at = this.#slots[slot]!) {
-      if (this.#isHere(at - 1, hash, state, inRow)) return false;
+      if (this.#covers(at - 1, hash, state, inRow)) return false;
       slot = (slot + 1) & mask;
     }
     this.#slots[slot] = this.#used + 1;
@@ -75,7 +76,7 @@ export class Configurations {
     return true;
   }
 
-  #isHere(at: number, hash: number, state: number, inRow: number): boolean {
+  #covers(at: number, hash: number, state: number, inRow: number): boolean {
     const words = this.#words;
     if (words[at] !== hash || words[at + 1] !== state) return false;
     if (words[at + 2] !== this.#low || words[at + 3] !== this.#high || words[at + 4]! > inRow) return false;

@@ -1,3 +1,4 @@
+/** Checks linearizability by search. The model may split a history into independent parts, such as one for each key. */
 import type { History, Operation } from "./history.ts";
 import { assertWellFormed } from "./history.ts";
 import type { Model, Part } from "./model.ts";
@@ -32,18 +33,18 @@ export function findOrder<State, Input, Output>(
   const orders: Operation<Input, Output>[][] = [];
   let open: PartSearch<State, Input, Output>[] = parts.map((part) => new PartSearch(model, part));
   let used = 0;
-  for (let share = STEPS_FIRST; open.length > 0; share *= STEPS_GROWTH) {
-    const hard: PartSearch<State, Input, Output>[] = [];
+  for (let stepsPerPart = STEPS_FIRST; open.length > 0; stepsPerPart *= STEPS_GROWTH) {
+    const unfinished: PartSearch<State, Input, Output>[] = [];
     for (const search of open) {
       if (used >= steps) return { kind: "undecided", steps: used };
       const before = search.steps;
-      const found = search.run(Math.min(share, steps - used));
+      const found = search.run(Math.min(stepsPerPart, steps - used));
       used += search.steps - before;
       if (found === false) return search.violation();
-      if (found === undefined) hard.push(search);
+      if (found === undefined) unfinished.push(search);
       else orders.push(search.order());
     }
-    open = hard;
+    open = unfinished;
   }
   return { kind: "linearizable", order: merged(orders) };
 }

@@ -1,4 +1,4 @@
-/** Histories: the input of both checkers. */
+/** A history of calls and their results: the input of the linearizability checkers `findOrder` and `verifyOrder`. */
 
 /** Names one sequential client. */
 export type Process = number | string;

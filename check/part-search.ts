@@ -1,7 +1,7 @@
 /**
- * Searches for a linearization of one part's operations (Wing and Gong; Lowe): it places one candidate at a time,
- * backtracks at a dead end, and never visits the same set of operations in the same state twice. It is iterative, so no
- * history overflows the stack, and it can be suspended and resumed.
+ * Searches for a linearization of one independent part of a history (Wing and Gong; Lowe): it places one candidate at
+ * a time in the order, backtracks at a dead end, and never visits the same set of operations in the same state twice.
+ * It is iterative, so no history overflows the stack, and it can be suspended and resumed.
  *
  * The candidates are the operations that were called before the first unplaced one returned. Three rules prune them
  * without losing an order:
@@ -54,12 +54,12 @@ export class PartSearch<State, Input, Output> {
   #state = 0;
   /** The deadline: the unplaced operation that returns first. No operation called after that may come next. */
   #deadline = 0;
-  /** The entry to go on from. */
+  /** The entry in the list of calls and returns at which the search continues. */
   #from = NEW;
 
   /** The limit on unknown outcomes in a row, and whether it has pruned anything. */
   #inRowMax = IN_ROW_FIRST;
-  #wasCutShort = false;
+  #hitLimit = false;
 
   /**
    * The latest deadline that any order reached, and the first such order, stored as a depth until the search
@@ -102,13 +102,13 @@ export class PartSearch<State, Input, Output> {
         if (first === START) return true;
         this.#from = first;
         if (!this.#configurations.enter(this.#state, this.#inRow())) {
-          if (!this.#goBack() && !this.#tryHarder()) return false;
+          if (!this.#goBack() && !this.#restartWithHigherLimit()) return false;
           continue;
         }
         this.#noteProgress();
       }
       if (this.#placeAnswered() || this.#placeUnanswered()) continue;
-      if (!this.#goBack() && !this.#tryHarder()) return false;
+      if (!this.#goBack() && !this.#restartWithHigherLimit()) return false;
     }
     return undefined;
   }
@@ -124,9 +124,9 @@ export class PartSearch<State, Input, Output> {
     const line = (i: number): string => `  ${describe(this.#operations[i]!, this.#model)}`;
     const longest = this.#longest!;
     const placed = new Set(longest);
-    const isRival = (i: number): boolean =>
+    const isConcurrent = (i: number): boolean =>
       !placed.has(i) && i !== this.#furthest && this.#operations[i]!.called <= culprit.returned;
-    const rivals = [...this.#operations.keys()].filter(isRival);
+    const concurrentIndices = [...this.#operations.keys()].filter(isConcurrent);
     const where = this.#name === "" ? "" : ` (${this.#name})`;
     const lines = [`No order of the operations explains this answer${where}:`, line(this.#furthest)];
     if (placed.size > 0) {
@@ -137,12 +137,15 @@ export class PartSearch<State, Input, Output> {
       const when = placed.size > 0 ? "Then" : "At the beginning";
       lines.push(`${when} ${this.#model.describeState(this.#states[this.#furthestState]!)}.`);
     }
-    if (rivals.length > 0) {
-      lines.push("None of these concurrent operations makes it possible:", ...rivals.slice(0, LINES).map(line));
-      if (rivals.length > LINES) lines.push(`  and ${rivals.length - LINES} more`);
+    if (concurrentIndices.length > 0) {
+      lines.push(
+        "None of these concurrent operations makes it possible:",
+        ...concurrentIndices.slice(0, LINES).map(line),
+      );
+      if (concurrentIndices.length > LINES) lines.push(`  and ${concurrentIndices.length - LINES} more`);
     }
     const prefix = Array.from(longest, (i) => this.#operations[i]!);
-    const concurrent = rivals.map((i) => this.#operations[i]!);
+    const concurrent = concurrentIndices.map((i) => this.#operations[i]!);
     return { kind: "violation", operation: culprit, prefix, concurrent, explanation: lines.join("\n") };
   }
 
@@ -183,7 +186,7 @@ export class PartSearch<State, Input, Output> {
       const i = timeline.unansweredAt(at);
       if (this.#operations[i]!.called > returned) break;
       if (this.#inRow() === this.#inRowMax) {
-        this.#wasCutShort = true;
+        this.#hitLimit = true;
         return false;
       }
       if (this.#yieldsToTwin(i)) continue;
@@ -210,7 +213,7 @@ export class PartSearch<State, Input, Output> {
       if (without === IMPOSSIBLE) continue;
       if (without === state) return true;
       const moved = this.#placed[at]!;
-      // Of two unknown ones that can change places, the first to be called comes first.
+      // If two unknown operations commute, only the order in which they were called is tried.
       const mayMove = i < this.#answered || (at === this.#depth - 1 && i < moved);
       if (mayMove && this.#after(without, moved) === state) return true;
     }
@@ -226,7 +229,7 @@ export class PartSearch<State, Input, Output> {
     return i < this.#answered || twin >= this.#answered || this.#step(this.#state, twin) !== undefined;
   }
 
-  /** How many of those placed last are of unknown outcome. */
+  /** The number of unanswered operations at the end of the current order. */
   #inRow(): number {
     let at = this.#depth;
     while (at > 0 && this.#placed[at - 1]! >= this.#answered) at--;
@@ -234,9 +237,9 @@ export class PartSearch<State, Input, Output> {
   }
 
   /** The search is exhausted. Repeat it if the limit on unknown outcomes pruned anything. */
-  #tryHarder(): boolean {
-    if (!this.#wasCutShort) return false;
-    this.#wasCutShort = false;
+  #restartWithHigherLimit(): boolean {
+    if (!this.#hitLimit) return false;
+    this.#hitLimit = false;
     this.#inRowMax *= IN_ROW_GROWTH;
     this.#configurations = new Configurations(this.#answered, this.#operations.length - this.#answered);
     this.#from = NEW;
@@ -254,7 +257,7 @@ export class PartSearch<State, Input, Output> {
     return this.#timeline.lift(i);
   }
 
-  /** Takes back the last choice. False: there was none, everything has been tried. */
+  /** Undoes the last choice. False if there was none, so that everything has been tried. */
   #goBack(): boolean {
     this.#longest ??= this.#placed.slice(0, this.#furthestDepth);
     // Most histories succeed without backtracking, so this is computed lazily.

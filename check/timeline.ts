@@ -1,21 +1,21 @@
 /**
- * The calls and returns of unplaced operations in time order: a linked list with LIFO removal and reinsertion (Wing and
- * Gong, 1993, section 4; Lowe, 2017, section 3). Answered operations are numbered first, by call. Unanswered ones have
- * their own list, so that scans skip them.
+ * For the linearizability search: the calls and returns of the operations that are not yet placed in the order, sorted
+ * by time. A linked list with LIFO removal and reinsertion (Wing and Gong, 1993, section 4; Lowe, 2017, section 3).
+ * Answered operations are numbered first, by call. Unanswered ones have their own list, so that scans skip them.
  */
 import type { Operation } from "./history.ts";
 
-/** Before the first entry and behind the last. */
+/** The sentinel of the circular list of answered operations. */
 export const START = 0;
 
 export class Timeline {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #answered: number;
-  /** As {@link START}, of the calls that were never answered. */
+  /** The sentinel of the list of unanswered calls. */
   readonly unanswered: number;
 
-  /** `answered`: how many of the operations were. */
+  /** The first `answered` of the `operations` got a reply. */
   constructor(operations: readonly Operation[], answered: number) {
     this.#answered = answered;
     this.unanswered = 2 * answered + 1;
@@ -50,7 +50,7 @@ export class Timeline {
   isReturn(entry: number): boolean {
     return (entry & 1) === 0;
   }
-  /** Of an entry of the main list. */
+  /** The operation that an entry of the answered list belongs to. */
   operationAt(entry: number): number {
     return (entry - 1) >> 1;
   }
@@ -62,7 +62,7 @@ export class Timeline {
     return this.#next[entry]!;
   }
 
-  /** Takes the operation out. Returns what followed its call, which is not its return. */
+  /** Removes the operation's call and return. Returns the entry that now follows the place of its call. */
   lift(operation: number): number {
     const call = this.callOf(operation);
     const before = this.#previous[call]!;
@@ -71,7 +71,7 @@ export class Timeline {
     return this.#next[before]!;
   }
 
-  /** Puts back the one that was lifted last. Returns what follows its call. */
+  /** Restores the operation that was removed last. Returns the entry after its call. */
   unlift(operation: number): number {
     const call = this.callOf(operation);
     if (operation < this.#answered) this.#relink(call + 1);

@@ -1,7 +1,7 @@
 /**
- * Operations with the same input (twins) are interchangeable, so only one order of them is tried. Among the candidates,
- * the one that returns first goes first; the other can still take any later position. Without this, ten writes of
- * unknown outcome multiply the search by a thousand.
+ * Prunes the linearizability search. Operations with the same input (twins) are interchangeable, so only one order of
+ * them is tried. When several could come next (are candidates), the one that returns first goes first; the others can
+ * still take any later position. Without this, ten writes of unknown outcome multiply the search by a thousand.
  */
 import type { Operation } from "./history.ts";
 import { textOf } from "./values.ts";

@@ -1,3 +1,4 @@
+/** Deep equality and a canonical text form for the values in a history. */
 /** A JSON value. */
 export type Value = null | boolean | number | string | readonly Value[] | { readonly [name: string]: Value };
 
@@ -16,24 +17,24 @@ export function textOf(value: unknown): string {
   if (typeof value !== "object" || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(textOf).join(",")}]`;
   const entries = Object.entries(value).filter(([, field]) => field !== undefined);
-  if (entries.length === 0) return textOfClosed(value);
+  if (entries.length === 0) return textOfFieldless(value);
   entries.sort(([a], [b]) => byUnit(a, b));
   return `{${entries.map(([name, field]) => `${JSON.stringify(name)}:${textOf(field)}`).join(",")}}`;
 }
 
-const numbers: WeakMap<object, number> = new WeakMap();
-let count = 0;
+const objectIds: WeakMap<object, number> = new WeakMap();
+let lastObjectId = 0;
 
-/** For an object without enumerable fields, which may be empty or have private state. */
-function textOfClosed(value: object): string {
+/** Formats an object without enumerable fields, which may be empty or have private state. */
+function textOfFieldless(value: object): string {
   const prototype = Object.getPrototypeOf(value) as object | null;
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   if (isPlain || ArrayBuffer.isView(value)) return "{}";
   if (value instanceof Map || value instanceof Set) return `#{${Array.from(value, textOf).sort(byUnit).join(",")}}`;
   if ("toJSON" in value && typeof value.toJSON === "function") return textOf(value.toJSON());
   // An opaque object is equal only to itself.
-  let number = numbers.get(value);
-  if (number === undefined) numbers.set(value, (number = ++count));
+  let number = objectIds.get(value);
+  if (number === undefined) objectIds.set(value, (number = ++lastObjectId));
   return `#${prototype.constructor.name} ${number}`;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Checks the order that a system claims. It takes a sort and two passes, cheap enough for every simulated run, and
- * searches only where unanswered operations could explain the results.
+ * Checks linearizability against the order that the system itself claims, such as its zxids. That takes a sort and two
+ * passes, cheap enough for every simulated run. It searches only where unanswered operations could explain the results.
  */
 import type { SearchLimits } from "./find-order.ts";
 import { findOrder } from "./find-order.ts";
@@ -33,11 +33,11 @@ export function verifyOrder<State, Input, Output>(
   }
   const isRead = ({ input, output }: Operation<Input, Output>): boolean => model.isRead?.(input, output) ?? false;
   order.sort((a, b) => a.order! - b.order! || Number(isRead(a)) - Number(isRead(b)) || a.called - b.called);
-  const untimely = againstTime(order, model, isRead);
-  if (untimely !== undefined) return untimely;
-  const impossible = againstModel(order, model);
-  if (impossible === undefined) return { kind: "linearizable", order };
-  return unplaced.length === 0 ? impossible : findPlaces(order, unplaced, model, limits);
+  const realTimeViolation = checkRealTime(order, model, isRead);
+  if (realTimeViolation !== undefined) return realTimeViolation;
+  const modelViolation = checkModel(order, model);
+  if (modelViolation === undefined) return { kind: "linearizable", order };
+  return unplaced.length === 0 ? modelViolation : findPlaces(order, unplaced, model, limits);
 }
 
 /**
@@ -67,7 +67,7 @@ function findPlaces<State, Input, Output>(
 }
 
 /** An operation that returned before another was called must precede it. */
-function againstTime<State, Input, Output>(
+function checkRealTime<State, Input, Output>(
   order: readonly Operation<Input, Output>[],
   model: Model<State, Input, Output>,
   isRead: (operation: Operation<Input, Output>) => boolean,
@@ -91,7 +91,7 @@ function againstTime<State, Input, Output>(
   return undefined;
 }
 
-function againstModel<State, Input, Output>(
+function checkModel<State, Input, Output>(
   order: readonly Operation<Input, Output>[],
   model: Model<State, Input, Output>,
 ): Violation<Input, Output> | undefined {

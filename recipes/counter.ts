@@ -7,9 +7,9 @@ import { requireClient } from "./require.ts";
 /**
  * A shared integer, compatible with Curator's DistributedAtomicLong.
  *
- * Each `add` is applied exactly once, despite lost replies and concurrent writers (failure modes 17, 18, 31). If the
- * session ends before the reply arrives, the error has `outcomeUnknown` set. Writers must be allowed to create
- * `<path>-receipts` and to create and write its children, or changes reject with `NOAUTH`.
+ * Each `add` is applied exactly once, despite lost replies and concurrent writers. If the session ends before the reply
+ * arrives, the error has `outcomeUnknown` set. Writers must be allowed to create `<path>-receipts` and to create and
+ * write its children, or changes reject with `NOAUTH`.
  */
 export class Counter {
   readonly #zk: ZooKeeper;

@@ -14,9 +14,9 @@ const READY = "ready";
  * Lets `count` processes start and finish together. Compatible with Curator's DistributedDoubleBarrier. A member must
  * leave before it enters again.
  *
- * The barrier opens on the zxid of its `ready` node, never on a watch event, so neither a spurious event (failure mode
- * 26) nor a `ready` node left by dead members opens it; Curator's members do pass a stale one. A lost reply or an abort
- * leaves no orphan or duplicate (1, 15, 32). A member whose node is deleted while it enters creates another.
+ * The barrier opens on the zxid of its `ready` node, never on a watch event, so neither a spurious event nor a `ready`
+ * node left by dead members opens it; Curator's members do pass a stale one. A lost reply or an abort leaves no orphan
+ * or duplicate. A member whose node is deleted while it enters creates another.
  */
 export class DoubleBarrier {
   readonly #zk: ZooKeeper;

@@ -12,14 +12,14 @@ export function now(): Instant {
   return { monotonic: performance.now(), wall: Date.now() };
 }
 
-/** Milliseconds. */
+/** The milliseconds from `instant` to `until`. */
 export function since(instant: Instant, until: Instant = now()): number {
   return Math.max(until.monotonic - instant.monotonic, until.wall - instant.wall);
 }
 
 /**
- * A process of the testing kit. Simulated processes share their memory but not their clocks, so a recipe that is read
- * from outside its process must ask the owner for the time.
+ * A simulated process of `vivarium/testing`. Such processes share their memory but not their clocks, so a recipe that
+ * is read from outside the process that created it (its owner) must use the owner's clocks.
  */
 export interface Owner {
   readonly isRunning: boolean;

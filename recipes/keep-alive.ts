@@ -47,7 +47,7 @@ export class KeepAlive {
     });
   }
 
-  /** Waits for `wakeup`. Rejects with the signal's reason, and when this or the sessions are closed. */
+  /** Waits for `wakeup`. Rejects with the signal's reason, and when this object or its `Sessions` is closed. */
   async until(wakeup: Signal, signal: AbortSignal | undefined): Promise<void> {
     await unlessAborted(wakeup.wait(signal), this.#closing.signal);
   }

@@ -17,9 +17,9 @@ export interface CandidateOptions extends Pick<NodeOptions, "acl"> {
  * Runs a task in one process at a time. Compatible with Curator's LeaderSelector.
  *
  * Two leaders never have `term.held` true at once, and tokens increase from term to term, under the assumptions of
- * {@link Mutex}. A leader is elected whenever a candidate can reach a quorum. A candidate rejoins in each new session
- * (failure modes 4, 14, 15). A partitioned or paused leader has its signal aborted and is fenced by its token (16, 35).
- * A term starts only on a quorum's confirmation (18, 19).
+ * {@link Mutex}. A leader is elected whenever a candidate can reach a quorum. A candidate rejoins in each new session.
+ * A partitioned or paused leader has its signal aborted and is fenced by its token. A term starts only on a quorum's
+ * confirmation.
  */
 export class LeaderElection {
   readonly #sessions: Sessions;

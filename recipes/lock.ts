@@ -95,9 +95,9 @@ export class Lock implements AsyncDisposable {
 /** A lock's wait queue, and this contender's rule for waiting in it. */
 export interface WaitQueue {
   readonly parent: string;
-  /** Of this contender's node. */
+  /** The name prefix of this contender's node. */
   readonly prefix: string;
-  /** Of all contenders' nodes. */
+  /** The name prefixes of all contenders' nodes. */
   readonly prefixes: readonly string[];
   readonly blocker: Blocker;
 }

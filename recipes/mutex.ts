@@ -12,9 +12,8 @@ const PREFIX = "lock-";
  * Two holders never have `held` true at once, and tokens increase from holder to holder. This assumes that clocks run
  * at nearly the same rate (see docs/recipes.md) and that no other client deletes the lock's nodes.
  *
- * A lost reply or an abort leaves no orphan (failure modes 1, 2, 32). A holder learns of the loss before the session
- * expires (3, 27, 35). Releasing and waiting survive reconnects (5, 7, 8), a deleted parent (20) and sequence overflow
- * (33). A release wakes one contender (34).
+ * A lost reply or an abort leaves no orphan. A holder learns of the loss before the session expires. Releasing and
+ * waiting survive reconnects, a deleted parent and sequence overflow. A release wakes one contender.
  */
 export class Mutex extends QueuedLock {
   /** `path` is the parent of the contenders' nodes, created if missing. A held lock ends with the session of `zk`. */

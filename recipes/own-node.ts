@@ -2,8 +2,8 @@
  * Ephemeral sequential nodes that are created exactly once and always deleted (Curator: withProtection, guaranteed
  * deletes). Names are Curator's: `_c_<uuid>-<prefix><sequence>`.
  *
- * After a lost reply, the node is looked up by its UUID before the create is repeated (failure mode 1). Each create has
- * its own UUID, so a match is never left over from an earlier session (2).
+ * After a lost reply, the node is looked up by its UUID before the create is repeated. Each create has its own UUID, so
+ * a match is never left over from an earlier session.
  */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, Data, WriteOperation, ZooKeeper } from "../core/client/index.ts";
@@ -63,7 +63,7 @@ export async function createOwnNode(
   }
 }
 
-/** Deletes a node whose name is never reused, retrying until the node or the session is gone (5, 17). */
+/** Deletes a node whose name is never reused, retrying until the node or the session is gone. */
 export async function removeOwnNode(zk: ZooKeeper, path: string): Promise<void> {
   try {
     await retry(() => zk.delete(path));
@@ -72,7 +72,7 @@ export async function removeOwnNode(zk: ZooKeeper, path: string): Promise<void> 
   }
 }
 
-/** Treats a missing parent as having no children: the server deletes empty containers (20). */
+/** Treats a missing parent as having no children: the server deletes empty containers. */
 export async function orNone(names: Promise<string[]>): Promise<string[]> {
   try {
     return await names;

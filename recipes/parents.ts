@@ -1,7 +1,7 @@
 /**
  * Creates missing parents as containers (Curator: creatingParentContainersIfNeeded), in one transaction with their
- * first child: a container that never had a child is never deleted (failure mode 21). The server deletes an emptied
- * one, so a parent can vanish at any time (20).
+ * first child: a container that never had a child is never deleted. The server deletes an emptied one, so a parent can
+ * vanish at any time.
  */
 import { isZooKeeperError } from "../core/client/index.ts";
 import type { Acl, WriteOperation, ZooKeeper } from "../core/client/index.ts";

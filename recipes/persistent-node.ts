@@ -20,10 +20,10 @@ export interface PersistentNodeOptions extends KeepAliveOptions {
 /**
  * Keeps an ephemeral node in place while this process runs, like Curator's PersistentNode.
  *
- * The node is created again in each session and after a deletion (failure modes 14, 28), and is never duplicated (1,
- * 36). A node left by this object's previous session is replaced atomically (15); another session's node is waited for.
- * One race remains, because a transaction cannot check ownership: if the previous session ends and another client takes
- * the name between the read and the replacement, that client's node is replaced.
+ * The node is created again in each session and after a deletion, and is never duplicated. A node left by this object's
+ * previous session is replaced atomically; another session's node is waited for. One race remains, because a
+ * transaction cannot check ownership: if the previous session ends and another client takes the name between the read
+ * and the replacement, that client's node is replaced.
  */
 export class PersistentNode implements AsyncDisposable {
   /** The node's path. */
@@ -89,7 +89,7 @@ export class PersistentNode implements AsyncDisposable {
     try {
       await this.#keepAlive.close();
     } finally {
-      if (this.#owners.size > 0) await this.#removeAnywhere();
+      if (this.#owners.size > 0) await this.#removeInAnySession();
     }
   }
 
@@ -145,7 +145,7 @@ export class PersistentNode implements AsyncDisposable {
   }
 
   /** A session can outlive its client on the server. The next session then deletes the node. */
-  async #removeAnywhere(): Promise<void> {
+  async #removeInAnySession(): Promise<void> {
     try {
       await acrossSessions(this.#sessions, undefined, (zk) => this.#remove(zk));
     } catch (error) {

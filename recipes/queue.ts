@@ -18,10 +18,10 @@ const LISTING_TTL = 1000;
 /**
  * A FIFO queue, compatible with Curator's SimpleDistributedQueue, but not with its DistributedQueue.
  *
- * Each offered element is added exactly once and returned by exactly one `take`, despite lost replies (failure modes 1,
- * 17, 31). If the session ends before the reply arrives, the error has `outcomeUnknown` set. A taken element is lost if
- * its consumer dies: to avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every
- * waiting consumer (34), so use tens of consumers, not thousands.
+ * Each offered element is added exactly once and returned by exactly one `take`, despite lost replies. If the session
+ * ends before the reply arrives, the error has `outcomeUnknown` set. A taken element is lost if its consumer dies: to
+ * avoid that, `peek` under a {@link Mutex} and take it after the work. A new element wakes every waiting consumer, so
+ * use tens of consumers, not thousands.
  *
  * Clients must be allowed to create `<path>-receipts` and to create and write its children, or offers and takes reject
  * with `NOAUTH`.

@@ -1,5 +1,5 @@
 /**
- * Exactly-once transactions, despite lost replies (failure modes 17, 31).
+ * Exactly-once transactions, despite lost replies.
  *
  * Each transaction also bumps the version of a receipt, an ephemeral node of this session. A retry that finds the
  * version changed proves that an earlier attempt was applied. The outcome is unknown only if the session ends first.
@@ -12,7 +12,7 @@ import { unlessAborted } from "./waiting.ts";
 
 interface Receipt {
   readonly path: string;
-  /** The path and ACL that it serves. */
+  /** The recipe path and ACL for which the receipt can be reused. */
   readonly purpose: string;
   version: number;
 }

@@ -3,12 +3,12 @@ import { requireOptions } from "../core/client/errors.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
 import type { AcquireOptions } from "./lock.ts";
 
-/** Throws a RangeError for what cannot be a number of permits or members. */
+/** Throws a RangeError unless `value` is a positive integer. */
 export function requireCount(name: string, value: number): void {
   if (!Number.isInteger(value) || value < 1) throw new RangeError(`${name} must be a positive integer, not ${value}`);
 }
 
-/** Throws a TypeError for anything else, such as sessions. */
+/** Throws a TypeError unless `zk` is a client. A common mistake is to pass a `Sessions` object. */
 export function requireClient(zk: ZooKeeper): void {
   if (typeof (zk as Partial<ZooKeeper> | undefined)?.multi === "function") return;
   throw new TypeError(

@@ -14,8 +14,8 @@ import { Signal, unlessAborted } from "./waiting.ts";
  * A fair counting semaphore, compatible with Curator's InterProcessSemaphoreV2.
  *
  * At most `permits` holders have `held` true at once, if all clients use the same number, and tokens increase in grant
- * order. The assumptions are those of {@link Mutex}. A permit is a node under `leases` and ends with its session
- * (failure mode 6). Contenders queue on a mutex under `locks`, so a release wakes only one (34).
+ * order. The assumptions are those of {@link Mutex}. A permit is a node under `leases` and ends with its session.
+ * Contenders queue on a mutex under `locks`, so a release wakes only one.
  */
 export class Semaphore {
   readonly #zk: ZooKeeper;

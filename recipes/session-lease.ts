@@ -1,6 +1,5 @@
 /**
- * A lower bound on the session's lifetime, so that a holder gives up before another can take over (failure modes 3, 4,
- * 35).
+ * A lower bound on the session's lifetime, so that a lock's holder stops before another client can take over.
  *
  * A reply from one server proves nothing: a partitioned server keeps answering while the leader expires the session. A
  * committed transaction does. So while anything is held, a heartbeat transaction checks the held nodes every sixth of
@@ -12,8 +11,8 @@
  * two ticks, and three tenths with the defaults. A new leader restarts every timeout. A Vivarium leader restarts it on
  * the transaction itself.
  *
- * After a longer pause, a client may find its session alive just before it expires. Commits then prove nothing until
- * the leader has heard from the client again.
+ * After a "silence", a longer time in which the client sent nothing, it may find its session alive just before it
+ * expires. Commits then prove nothing until the leader has heard from the client again.
  */
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";
 import type { ZooKeeper } from "../core/client/index.ts";
@@ -53,7 +52,7 @@ export class SessionLease {
   readonly #held: Map<string, (error: LostError) => void> = new Map();
   /** When the latest committed transaction was sent. */
   #confirmedAt: Instant | undefined;
-  /** The client's silences at the last check, and when the latest was noticed. */
+  /** The client's count of silences at the last check, and when the latest silence was noticed. */
   #silences = 0;
   #silentUntil: Instant | undefined;
   #inFlight = false;
@@ -99,7 +98,8 @@ export class SessionLease {
   /** Checks the clock, because the timer may not have run during a pause. */
   isHeld(path: string): boolean {
     const owner = this.#owner;
-    // A test's condition must not end the lease, or run the owner's listeners.
+    // A simulated test reads the lock from outside the process that owns it. That must not end the lease or run
+    // listeners.
     if (owner?.isRunning === false) return owner.alive && this.#held.has(path) && this.#age(owner.instant) < LEASE;
     this.#expire();
     return this.#held.has(path);

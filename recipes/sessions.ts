@@ -20,15 +20,15 @@ const CLOSED = "the sessions are closed";
 /**
  * Opens a new session when the previous one ends, for recipes that outlive a session. Share one per process.
  *
- * It has one client at a time (failure modes 28, 29). It carries `addAuth` credentials over, and `lastZxidSeen` so that
- * reads do not go back in time (18). If no server accepts that zxid, as after a restore, it starts afresh (30).
+ * It has one client at a time. It carries `addAuth` credentials over, and `lastZxidSeen` so that reads do not go back
+ * in time. If no server accepts that zxid, as after a restore, it starts afresh.
  */
 export class Sessions implements AsyncDisposable {
   readonly #open: OpenSession;
   #current: Promise<ZooKeeper> | undefined;
-  /** Of the current session, once there is one. */
+  /** The client of the current session, once there is one. */
   #client: ZooKeeper | undefined;
-  /** Of the session before that. */
+  /** The client of the previous session. */
   #last: ZooKeeper | undefined;
   #carried: Carried = {};
   /** From `addAuth` on earlier sessions. Not part of `Carried`, where it would replace the `auth` option of `open`. */
@@ -86,7 +86,7 @@ export class Sessions implements AsyncDisposable {
         // The same error object again means that `open` returns one client, which has given up.
         if (!isConnectionLost(error) || this.closed || error === failure) throw error;
         failure = error;
-        // An ensemble that was restored from a backup is behind for good (30).
+        // An ensemble that was restored from a backup may never reach that zxid.
         afresh = this.#carried.lastZxidSeen !== undefined;
       }
     }
@@ -107,7 +107,7 @@ export class Sessions implements AsyncDisposable {
     return true;
   }
 
-  /** `open` gave the client again whose session is over. */
+  /** The error for an `open` that returned the client whose session is over. */
   #sameClientError({ state }: ZooKeeper): Error {
     if (state === "closed") this.#closing.abort(new Error(CLOSED));
     return new Error(this.closed ? CLOSED : `the session ended (${state}), and \`open\` returned the same client`);
@@ -119,7 +119,7 @@ export class Sessions implements AsyncDisposable {
     return zk;
   }
 
-  /** The session is over. */
+  /** Forgets a client whose session is over, and keeps what the next session needs. */
   #leave(zk: ZooKeeper): void {
     this.#last = zk;
     this.#credentials = zk.addedAuth();
@@ -130,7 +130,7 @@ export class Sessions implements AsyncDisposable {
   }
 }
 
-/** Throws a TypeError for anything else, such as a client. */
+/** Throws a TypeError unless given a `Sessions` object. A common mistake is to pass a client. */
 export function requireSessions(sessions: Sessions): void {
   if (typeof (sessions as Partial<Sessions> | undefined)?.current === "function") return;
   throw new TypeError("expected sessions, like new Sessions(() => connect(hosts)): this recipe outlives a session");

@@ -25,9 +25,9 @@ const EMPTY = new Uint8Array(0);
  * A watched value that any client can change, compatible with Curator's SharedValue. (A SharedCount is four bytes,
  * big-endian.)
  *
- * Each reader converges on the latest value and never goes back, across reconnects and re-creation of the node (failure
- * modes 8 to 11). Each update is applied exactly once (17, 31). Writers must be allowed to create `<path>-receipts` and
- * to create and write its children, or changes reject with `NOAUTH`.
+ * Each reader converges on the latest value and never goes back, across reconnects and re-creation of the node. Each
+ * update is applied exactly once. Writers must be allowed to create `<path>-receipts` and to create and write its
+ * children, or changes reject with `NOAUTH`.
  */
 export class SharedValue implements AsyncDisposable {
   /** The node that holds the value. */

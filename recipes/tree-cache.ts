@@ -19,7 +19,7 @@ export interface TreeCacheOptions extends KeepAliveOptions {
 const READS_MAX = 64;
 
 /** Paths to read: whole subtrees, and single nodes. */
-interface Due {
+interface PendingReads {
   readonly trees: Set<string>;
   readonly nodes: Set<string>;
 }
@@ -29,7 +29,7 @@ interface Due {
  *
  * The cache converges on the servers' state, except for unreadable nodes and their descendants; ACL changes fire no
  * watch. It may lag and skip states, but a node never goes back to an older one. It reads everything again after a
- * reconnect (failure modes 8 to 11), and keeps its contents while there is no session.
+ * reconnect, and keeps its contents while there is no session.
  */
 export class TreeCache implements AsyncDisposable {
   /** The root of the cached subtree. */
@@ -85,7 +85,7 @@ export class TreeCache implements AsyncDisposable {
   }
 
   async #follow(zk: ZooKeeper, signal: AbortSignal): Promise<void> {
-    const due: Due = { trees: new Set(), nodes: new Set() };
+    const due: PendingReads = { trees: new Set(), nodes: new Set() };
     let wakeup = new Signal();
     let watched = false;
     const onEvent = ({ type, path = this.path }: WatchEvent): void => {
@@ -126,7 +126,7 @@ export class TreeCache implements AsyncDisposable {
     }
   }
 
-  async #readSome(zk: ZooKeeper, { trees, nodes }: Due, signal: AbortSignal): Promise<void> {
+  async #readSome(zk: ZooKeeper, { trees, nodes }: PendingReads, signal: AbortSignal): Promise<void> {
     const deep = trees.size > 0;
     const due = deep ? trees : nodes;
     const batch: string[] = [];

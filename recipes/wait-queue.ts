@@ -1,6 +1,6 @@
 /**
  * The wait queue of a lock: sequential nodes under one parent (Curator: LockInternals). Each waiter watches only the
- * nearest node that blocks it, which avoids the herd effect (failure mode 34).
+ * nearest node that blocks it, which avoids the herd effect.
  */
 import type { ZooKeeper } from "../core/client/index.ts";
 import { retry } from "./retry.ts";
@@ -28,7 +28,7 @@ function contender(name: string, prefixes: readonly string[]): Contender | undef
   return undefined;
 }
 
-/** Compares modulo 2^32, because some servers wrap from 2147483647 to -2147483648 (33). */
+/** Compares modulo 2^32, because some servers wrap from 2147483647 to -2147483648. */
 function bySequence(a: Contender, b: Contender): number {
   return (a.sequence - b.sequence) | 0 || (a.name < b.name ? -1 : 1);
 }
@@ -64,8 +64,8 @@ export async function turnOf(
 const SEQUENCE_MAX = 2 ** 31 - 1;
 
 /**
- * Orders by czxid once the sequence has overflowed (33), and drops deleted nodes. Some servers stay at 2147483647;
- * Apache's also hand out -2147483648 while an earlier create is in flight.
+ * Orders by czxid once the sequence has overflowed, and drops deleted nodes. Some servers stay at 2147483647; Apache's
+ * also hand out -2147483648 while an earlier create is in flight.
  */
 async function byCreation(
   zk: ZooKeeper,

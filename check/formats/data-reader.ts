@@ -10,8 +10,8 @@ import { byUnit, textOf } from "../values.ts";
 export class FormatError extends Error {
   override readonly name = "FormatError";
 
-  constructor(line: number, complaint: string, column?: number) {
-    super(`line ${line}${column === undefined ? "" : `, column ${column}`}: ${complaint}`);
+  constructor(line: number, problem: string, column?: number) {
+    super(`line ${line}${column === undefined ? "" : `, column ${column}`}: ${problem}`);
   }
 }
 
@@ -39,7 +39,7 @@ export class DataReader {
   readonly #notation: Notation;
   #at = 0;
   #depth = 0;
-  /** Counted lazily. */
+  /** The current line number, which is counted lazily. */
   #line = 1;
   #counted = 0;
 
@@ -48,7 +48,7 @@ export class DataReader {
     this.#notation = notation;
   }
 
-  /** Every value of the text, or of the one list that is all of it. */
+  /** Yields the top-level values of the text, or the elements if the whole text is one list. */
   *items(): Generator<{ readonly value: Value; readonly line: number }> {
     const opening = this.peek();
     const closing = opening === "[" || opening === "(" ? CLOSING[opening]! : "";
@@ -104,9 +104,9 @@ export class DataReader {
     return this.#notation === "json" ? this.#jsonAtom(token) : ednAtom(token);
   }
 
-  error(complaint: string): FormatError {
+  error(problem: string): FormatError {
     const column = this.#at - this.#text.slice(0, this.#at).lastIndexOf("\n");
-    return new FormatError(this.line, complaint, column);
+    return new FormatError(this.line, problem, column);
   }
 
   #match(pattern: RegExp): string {
@@ -182,7 +182,7 @@ export class DataReader {
   #jsonAtom(token: string): Value {
     if (token === "null") return null;
     if (token === "true" || token === "false") return token === "true";
-    if (/^-?\d+(\.\d+)?([eE][+-]?\d+)?$/.test(token)) return exactly(token);
+    if (/^-?\d+(\.\d+)?([eE][+-]?\d+)?$/.test(token)) return numberOrDigits(token);
     this.#at -= token.length;
     throw this.error(`${token} is no value in JSON`);
   }
@@ -200,10 +200,10 @@ function ednAtom(token: string): Value {
   if (token === "true" || token === "false") return token === "true";
   if (token.startsWith("\\")) return CHARACTERS[token.slice(1)] ?? token.slice(1);
   const [, digits] = /^\+?(-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)[NM]?$/.exec(token) ?? [];
-  return digits === undefined ? token : exactly(digits);
+  return digits === undefined ? token : numberOrDigits(digits);
 }
 
-function exactly(digits: string): Value {
+function numberOrDigits(digits: string): Value {
   const number = Number(digits);
   return Number.isSafeInteger(number) || !/^-?\d+$/.test(digits) ? number : digits;
 }

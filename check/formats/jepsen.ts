@@ -31,11 +31,18 @@ export function readEdn(text: string): Recorded {
   for (const { value, line } of new DataReader(text, "edn").items()) {
     if (!isRecord(value)) throw new FormatError(line, `an operation is a map, not ${textOf(value)}`);
     const fields = value as Readonly<Record<string, Value | undefined>>;
-    const { ":process": process, ":type": type, ":f": f, ":key": key, ":value": told = null, ":order": order } = fields;
+    const {
+      ":process": process,
+      ":type": type,
+      ":f": f,
+      ":key": key,
+      ":value": opValue = null,
+      ":order": order,
+    } = fields;
     const isRefused = fields[":refused"] === true;
     if (process === undefined) throw new FormatError(line, "an operation needs a :process");
     if (typeof type !== "string") throw new FormatError(line, "an operation needs a :type");
-    events.push({ line, process, type, f: nameOf(f), key, value: told, order, isRefused });
+    events.push({ line, process, type, f: nameOf(f), key, value: opValue, order, isRefused });
   }
   return pairUp(events);
 }
@@ -112,8 +119,8 @@ function pairUp(events: readonly Event[]): Recorded {
   }
   const happened = calls.filter(({ call }) => !failed.has(call));
   if (calls.length > 0 && happened.length === 0) {
-    const complaint = `every operation failed (${calls.length} with :fail), so there is nothing to check`;
-    throw new FormatError(calls[0]!.call.line, complaint);
+    const problem = `every operation failed (${calls.length} with :fail), so there is nothing to check`;
+    throw new FormatError(calls[0]!.call.line, problem);
   }
   return {
     operations: happened.map(({ operation }) => operation),
@@ -123,7 +130,7 @@ function pairUp(events: readonly Event[]): Recorded {
   };
 }
 
-/** Whether every value is a pair of key and value, as jepsen.independent makes them. */
+/** Whether every value is a [key, value] pair, as in the histories of jepsen.independent. */
 function haveTuples(events: readonly Event[]): boolean {
   const calls = events.filter(({ type }) => type === ":invoke");
   const isPair = (value: Value | undefined): boolean => Array.isArray(value) && value.length === 2;
@@ -132,7 +139,7 @@ function haveTuples(events: readonly Event[]): boolean {
     calls.every(({ f, key, value }) => {
       if (key !== undefined || !isPair(value)) return false;
       const [first, second] = value as readonly Value[];
-      // A txn may have two parts.
+      // A txn with two accesses also looks like a pair.
       return f === "txn" ? !Array.isArray(first) : f !== "cas" || isPair(second);
     })
   );

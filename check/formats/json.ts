@@ -14,8 +14,8 @@ const HEADER_FIELDS = ["model", "pipelined"];
 
 /** @throws {FormatError} */
 export function readJson(text: string): Recorded {
-  const instants = new Numbers();
-  const places = new Numbers();
+  const instants = new RelativeNumbers();
+  const orders = new RelativeNumbers();
   const operations: MutableOperation[] = [];
   const lines: number[] = [];
   let header: Pick<Recorded, "model" | "pipelined"> = { model: undefined, pipelined: false };
@@ -27,7 +27,7 @@ export function readJson(text: string): Recorded {
     if (unknown !== undefined) throw new FormatError(line, `"${unknown}" is none of ${fields.join(", ")}`);
     if (isHeader) header = readHeader(value, line);
     else {
-      operations.push(readOperation(value, line, instants, places));
+      operations.push(readOperation(value, line, instants, orders));
       lines.push(line);
     }
   }
@@ -55,8 +55,8 @@ function readHeader(header: Readonly<Record<string, unknown>>, line: number): Pi
 function readOperation(
   fields: Readonly<Record<string, unknown>>,
   line: number,
-  instants: Numbers,
-  places: Numbers,
+  instants: RelativeNumbers,
+  orders: RelativeNumbers,
 ): MutableOperation {
   const { process, called, returned, input, output, order } = fields as Readonly<Record<string, Value | undefined>>;
   if (typeof process !== "string" && typeof process !== "number") {
@@ -67,7 +67,7 @@ function readOperation(
   const until = returned === undefined || returned === null ? Infinity : instants.from(returned);
   if (until === undefined) throw new FormatError(line, `it cannot have returned at ${textOf(returned)}`);
   if (input === undefined) throw new FormatError(line, "an operation needs an input");
-  const place = places.from(order);
+  const place = orders.from(order);
   if (place === undefined && order !== undefined)
     throw new FormatError(line, `its order is no number: ${textOf(order)}`);
   // Many programs write null for an absent value.
@@ -76,7 +76,7 @@ function readOperation(
 }
 
 /** Nanoseconds since 1970 exceed a number's precision, so such times are made relative to the first. */
-class Numbers {
+class RelativeNumbers {
   #first: bigint | undefined;
 
   from(value: Value | undefined): number | undefined {

@@ -9,9 +9,9 @@ import type { Recorded } from "./recorded.ts";
  * @throws {FormatError} if the text is in none of these, is truncated or inconsistent, or has no operations.
  */
 export function readHistory(text: string): Recorded {
-  // A byte order mark.
-  const marked = text.startsWith("\uFEFF") ? text.slice(1) : text;
-  const recorded = readerOf(marked)(marked);
+  // Strip a byte order mark.
+  const content = text.startsWith("\uFEFF") ? text.slice(1) : text;
+  const recorded = readerOf(content)(content);
   if (recorded.operations.length === 0) throw new FormatError(1, "there is no operation in it");
   return recorded;
 }

@@ -1,4 +1,4 @@
-/** Histories for Jepsen's own tools, in the form that jepsen.ts reads. */
+/** Writes histories for Jepsen's own tools, in the form that jepsen.ts reads. */
 import type { History, Operation, Process } from "../history.ts";
 import { isRecord } from "../values.ts";
 import { ASKING, STORING } from "./jepsen.ts";
@@ -6,8 +6,8 @@ import { ASKING, STORING } from "./jepsen.ts";
 const KEYWORD = /^:[\w.*+!?<>=-]+$/;
 
 /**
- * Serializes a history as Jepsen's EDN, one map per call and completion. A Jepsen process is a number, is sequential
- * and ends at an unanswered call, so a process that is not becomes several.
+ * Serializes a history as Jepsen's EDN, one map per call and completion. A Jepsen process is a number, makes one call
+ * at a time and ends at an unanswered call. A process that breaks these rules is written as several.
  */
 export function writeEdn({ operations }: History): string {
   const events = operations.flatMap((operation) => [
@@ -23,11 +23,11 @@ export function writeEdn({ operations }: History): string {
       const { f = "call", key, ...given } = isRecord(input) ? input : { value: input };
       const isRefused = !isCall && returned !== Infinity && f === "cas" && output === false;
       const answer = returned === Infinity ? ":info" : isRefused ? ":fail" : ":ok";
-      const isNews = !isCall && returned !== Infinity && output !== undefined && !STORING.includes(String(f));
+      const hasResult = !isCall && returned !== Infinity && output !== undefined && !STORING.includes(String(f));
       const fields = [`:process ${processes.numberOf(operation, isCall)}`, `:type ${isCall ? ":invoke" : answer}`];
       fields.push(`:f :${String(f)}`);
       if (key !== undefined) fields.push(`:key ${ednOf(key)}`);
-      fields.push(`:value ${ednOf(isNews ? named(String(f), output) : argument(given))}`, `:index ${index}`);
+      fields.push(`:value ${ednOf(hasResult ? resultOf(String(f), output) : argument(given))}`, `:index ${index}`);
       if (instant !== Infinity) fields.push(`:time ${instant}`);
       if (isRefused) fields.push(":refused true");
       if (!isCall && order !== undefined) fields.push(`:order ${order}`);
@@ -51,14 +51,14 @@ class Processes {
   }
 }
 
-/** A single value as it is, and named ones as a map. */
+/** A lone `value` argument is written bare, and named arguments as a map. */
 function argument(given: Readonly<Record<string, unknown>>): unknown {
   const names = Object.keys(given);
   if (names.length === 0) return null;
   return names.length === 1 && "value" in given ? given["value"] : withColons(given);
 }
 
-function named(f: string, output: unknown): unknown {
+function resultOf(f: string, output: unknown): unknown {
   return ASKING.includes(f) ? output : withColons(output);
 }
 

@@ -1,4 +1,7 @@
-/** Helpers for the inputs of the small models, which have a function name and an optional key. */
+/**
+ * Helpers for the register, map, queue and mutex models, whose inputs have a function name `f` and an optional key.
+ * `named` formats the two, and `keyComplaint` returns an error message for an invalid key.
+ */
 import { textOf } from "../values.ts";
 
 export function named({ f, key }: { readonly f: string; readonly key?: unknown }): string {

@@ -16,7 +16,7 @@ export interface MultiRegisterInput {
   readonly value: readonly RegisterAccess[];
 }
 
-/** By the text of a register's name. One that holds null is absent, so that equal states have equal keys. */
+/** Values by register name. A register that holds null is left out, so that equal states have equal keys. */
 type Registers = ReadonlyMap<string, Value>;
 
 const VERB = /^:?(r|read|w|write)$/;
@@ -53,7 +53,7 @@ export const multiRegister: Model<Registers, MultiRegisterInput, readonly Regist
     const { f, value } = input;
     if (f !== "txn") return `a multi-register knows txn, not ${textOf(f)}`;
     if (!isTxn(value)) return `a txn needs a value that is ${FORM}`;
-    if (output !== undefined && !answers(output, value))
+    if (output !== undefined && !isReplyTo(output, value))
       return `a txn answers with its own list, with the result of each read filled in, not ${textOf(output)}`;
     return keyComplaint(input);
   },
@@ -82,7 +82,7 @@ function isAccess(access: unknown): boolean {
   return access.length === 3 || (access.length === 2 && !isWrite([verb, name]));
 }
 
-function answers(output: unknown, asked: readonly RegisterAccess[]): boolean {
+function isReplyTo(output: unknown, asked: readonly RegisterAccess[]): boolean {
   if (!isTxn(output) || output.length !== asked.length) return false;
   return asked.every((access, i) => {
     const answer = output[i]!;

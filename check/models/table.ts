@@ -27,15 +27,18 @@ export const MODELS: Readonly<Record<string, { readonly model: AnyModel; readonl
   },
 };
 
-/** The model that accepts the first operation, or else one that knows its name and can say what is wrong with it. */
+/**
+ * Picks the model that accepts the first operation (`complaint` returns no error message), or else one that has an
+ * operation of that name and can say what is wrong with it.
+ */
 export function guessModel({ operations: [first] }: Recorded): string | undefined {
   const names = Object.keys(MODELS);
   const { f, path } = isRecord(first?.input) ? first.input : {};
-  const knowing = names.filter((name) => MODELS[name]!.summary.split(/[,;] /).includes(String(f)));
+  const candidates = names.filter((name) => MODELS[name]!.summary.split(/[,;] /).includes(String(f)));
   return (
     names.find((name) => MODELS[name]!.model.complaint!(first?.input, first?.output) === undefined) ??
     // Both a map and ZooKeeper know delete.
-    knowing.at(path === undefined ? 0 : -1)
+    candidates.at(path === undefined ? 0 : -1)
   );
 }
 

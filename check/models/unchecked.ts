@@ -1,4 +1,7 @@
-/** Parts of a history that the built-in models would pass without checking them. */
+/**
+ * Finds input mistakes that would let a history pass the linearizability check unchecked: reads without a result, and
+ * fields that the built-in model ignores. An input's `f` is the name of its operation.
+ */
 import type { Recorded } from "../formats/recorded.ts";
 import type { Operation } from "../history.ts";
 import type { MultiRegisterInput } from "./multi-register.ts";
@@ -7,10 +10,10 @@ import { isWrite } from "./multi-register.ts";
 const READS: ReadonlySet<string> = new Set(["read", "get", "dequeue", "getData", "exists"]);
 /** Operations whose `value` is checked. */
 const WITH_VALUE: ReadonlySet<string> = new Set(["write", "cas", "put", "append", "enqueue", "txn"]);
-/** Operations whose `output` is not. */
+/** Operations whose `output` is not checked. */
 const WITHOUT_OUTPUT: ReadonlySet<string> = new Set(["write", "put", "append", "delete", "enqueue"]);
 
-/** The error for a read that returned without a result. The model has accepted the operation. */
+/** The error message for a read that returned without a result. Call it only for an otherwise valid operation. */
 export function missingOutput({ input, output, returned }: Operation): string | undefined {
   if (output !== undefined || returned === Infinity) return undefined;
   const { f } = input as { readonly f: string };
@@ -19,9 +22,9 @@ export function missingOutput({ input, output, returned }: Operation): string | 
   return `this ${f} returned and has no "output": put its result there, or leave out "returned" if no reply came`;
 }
 
-/** One warning for each field that the model does not look at, with its first line. The model has accepted the history. */
+/** One warning for each field that the model ignores, with its first line. Call it only for a valid history. */
 export function findIgnored({ operations, lines }: Recorded, model: string): string[] {
-  // That model refuses unknown fields.
+  // The ZooKeeper model rejects unknown fields, so it ignores none.
   if (model === "zookeeper") return [];
   const found = new Map<string, number>();
   for (const [index, { input, output = null }] of operations.entries()) {

@@ -1,7 +1,10 @@
-/** Validates a ZooKeeper operation that was read from a file: its fields and their types. */
+/**
+ * Validates the fields of a ZooKeeper operation in a history file. Each function returns an error message, or undefined
+ * if the value is valid. `f` is the name of the operation.
+ */
 import { isRecord, textOf } from "../values.ts";
 
-type Rule = readonly [isRight: (value: unknown) => boolean, what: string];
+type Rule = readonly [isValid: (value: unknown) => boolean, what: string];
 
 const isText = (value: unknown): boolean => typeof value === "string";
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value);
@@ -33,10 +36,10 @@ const IN_MULTI = ["create", "setData", "delete", "check"];
 const OUTPUT = ["error", "failed", "path", "version", "data", "results"];
 
 export function nodeComplaint(input: unknown, output: unknown): string | undefined {
-  return inputComplaint(input) ?? (output === undefined ? undefined : outputComplaint(output));
+  return inputError(input) ?? (output === undefined ? undefined : outputError(output));
 }
 
-function inputComplaint(input: unknown): string | undefined {
+function inputError(input: unknown): string | undefined {
   if (!isRecord(input)) return "its input is no object";
   const { f, operations } = input;
   const form = typeof f === "string" && Object.hasOwn(INPUTS, f) ? INPUTS[f] : undefined;
@@ -44,10 +47,10 @@ function inputComplaint(input: unknown): string | undefined {
   const [needed, possible] = form;
   const missing = needed.find((name) => input[name] === undefined);
   if (missing !== undefined) return `a ${String(f)} needs ${missing}`;
-  const wrong = fieldsComplaint(input, ["f", ...needed, ...possible]);
+  const wrong = fieldsError(input, ["f", ...needed, ...possible]);
   if (wrong !== undefined || !Array.isArray(operations)) return wrong;
   for (const one of operations as readonly unknown[]) {
-    const within = inputComplaint(one);
+    const within = inputError(one);
     if (within !== undefined) return `in its multi, ${within}`;
     const { f: inner } = one as { readonly f: string };
     if (!IN_MULTI.includes(inner)) return `a multi holds ${IN_MULTI.join(", ")}, not ${inner}`;
@@ -55,19 +58,19 @@ function inputComplaint(input: unknown): string | undefined {
   return undefined;
 }
 
-function outputComplaint(output: unknown): string | undefined {
+function outputError(output: unknown): string | undefined {
   if (!isRecord(output)) return `an answer is an object with some of ${OUTPUT.join(", ")}, not ${textOf(output)}`;
-  const wrong = fieldsComplaint(output, OUTPUT);
+  const wrong = fieldsError(output, OUTPUT);
   if (wrong !== undefined) return `in its answer, ${wrong}`;
   const results = (output["results"] ?? []) as readonly unknown[];
-  return results.map(outputComplaint).find((complaint) => complaint !== undefined);
+  return results.map(outputError).find((message) => message !== undefined);
 }
 
-function fieldsComplaint(record: Readonly<Record<string, unknown>>, known: readonly string[]): string | undefined {
+function fieldsError(record: Readonly<Record<string, unknown>>, known: readonly string[]): string | undefined {
   for (const [name, value] of Object.entries(record)) {
     if (!known.includes(name)) return `"${name}" is none of ${known.join(", ")}`;
-    const [isRight, what] = RULES[name]!;
-    if (!isRight(value)) return `${name} is ${what}, not ${textOf(value)}`;
+    const [isValid, what] = RULES[name]!;
+    if (!isValid(value)) return `${name} is ${what}, not ${textOf(value)}`;
   }
   return undefined;
 }

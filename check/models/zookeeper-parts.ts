@@ -1,8 +1,9 @@
 /**
- * Partitions ZooKeeper operations. Nodes are not independent: a create depends on its parent, a delete on the children,
- * a sequence number on all sibling creates, and a multi or a session's end touches several nodes. Nodes that an
- * operation links form one part. The exception is a parent that was created once, before any operation below it, and is
- * never a candidate for removal: its children can be checked separately.
+ * Splits a history of ZooKeeper operations into parts whose linearizability can be checked separately. Nodes are not
+ * independent: a create depends on its parent, a delete on the children, a sequence number on all sibling creates, and
+ * a multi or a session's end touches several nodes. Nodes that an operation links form one part. The exception is a
+ * parent that was created once, before any operation below it, and is never a candidate for removal: its children can
+ * be checked separately, with its create as their setup (`before`).
  */
 import type { Operation } from "../history.ts";
 import type { Part } from "../model.ts";
@@ -16,15 +17,15 @@ class Entity {
   /** Its parent; absent for the root. */
   readonly parent: Entity | undefined;
   /** Its parent in the union-find forest; itself if it represents the part. */
-  tied: Entity = this;
+  link: Entity = this;
   /** An operation creates exactly this path. */
-  isWanted = false;
+  hasCreate = false;
   /** The operation that created it, if that certainly succeeded and did nothing else. */
   created: NodeOperation | undefined;
   /** An operation tries to delete it, or its session may end. */
   isRemovable = false;
   /** Nodes below it get sequence numbers. */
-  isNumbering = false;
+  hasSequentialChildren = false;
   /** The time of the first call on any node below it. */
   used = Infinity;
   /** Set on the representative of a part. */
@@ -36,22 +37,22 @@ class Entity {
   }
 
   get root(): Entity {
-    let root = this.tied;
-    while (root.tied !== root) root = root.tied;
-    this.tied = root;
+    let root = this.link;
+    while (root.link !== root) root = root.link;
+    this.link = root;
     return root;
   }
 
-  tieTo(other: Entity): void {
-    this.root.tied = other.root;
+  union(other: Entity): void {
+    this.root.link = other.root;
   }
 
-  /** It exists for all operations below it, or for none. */
-  get isSettled(): boolean {
+  /** Whether the node exists during all operations below it, or during none. */
+  get isStable(): boolean {
     if (this.parent === undefined) return true;
-    if (!this.isWanted) return !this.parent.isNumbering;
+    if (!this.hasCreate) return !this.parent.hasSequentialChildren;
     if (this.created === undefined || this.isRemovable) return false;
-    return this.created.returned < this.used && this.parent.isSettled;
+    return this.created.returned < this.used && this.parent.isStable;
   }
 }
 
@@ -60,9 +61,9 @@ export function partitionNodes(operations: readonly NodeOperation[]): Part<ZooKe
   const touched = operations.map((operation) => touch(entities, operation));
   for (const entity of entities.values()) {
     const { parent } = entity;
-    if (parent !== undefined && (parent.isNumbering || !parent.isSettled)) entity.tieTo(parent);
+    if (parent !== undefined && (parent.hasSequentialChildren || !parent.isStable)) entity.union(parent);
   }
-  tieWhatLiesBetween(entities.values());
+  joinIntermediateNodes(entities.values());
   for (const [index, operation] of operations.entries()) {
     const { root } = touched[index]!;
     root.part ??= { operations: [], before: new Set() };
@@ -76,19 +77,19 @@ export function partitionNodes(operations: readonly NodeOperation[]): Part<ZooKe
   return parts;
 }
 
-/** A part's setup must precede all its operations, so a node whose parent is checked in the part joins it too. */
-function tieWhatLiesBetween(entities: Iterable<Entity>): void {
+/** A part's setup must precede all its operations, so a node that lies between two nodes of a part joins that part. */
+function joinIntermediateNodes(entities: Iterable<Entity>): void {
   const all = [...entities];
-  for (let isTied = true; isTied;) {
-    isTied = false;
+  for (let hasChanged = true; hasChanged;) {
+    hasChanged = false;
     for (const entity of all) {
       const between: Entity[] = [];
       // The root always exists.
       for (let above = entity.parent; above?.parent !== undefined; above = above.parent) {
         if (above.root !== entity.root) between.push(above);
         else if (between.length > 0) {
-          for (const one of between.splice(0)) one.tieTo(entity);
-          isTied = true;
+          for (const one of between.splice(0)) one.union(entity);
+          hasChanged = true;
         }
       }
     }
@@ -106,20 +107,20 @@ function touch(entities: Map<string, Entity>, operation: NodeOperation): Entity 
     const name = one.f === "closeSession" ? one.session : isNumbered ? parentOf(one.path) : one.path;
     const entity = find(entities, name);
     if (touched === undefined) touched = entity;
-    else entity.tieTo(touched);
+    else entity.union(touched);
     const parent = isNumbered ? entity : entity.parent;
     if (parent !== undefined) parent.used = Math.min(parent.used, called);
     entity.isRemovable ||= one.f === "delete";
     if (one.f !== "create") continue;
-    if (isNumbered) entity.isNumbering = true;
+    if (isNumbered) entity.hasSequentialChildren = true;
     else {
-      entity.isWanted = true;
+      entity.hasCreate = true;
       const isCertain = returned !== Infinity && output !== undefined && output.error === undefined;
       if (isCertain && input.f === "create") entity.created = operation;
     }
     if (one.session === undefined) continue;
     entity.isRemovable ||= !isNumbered;
-    find(entities, one.session).tieTo(touched);
+    find(entities, one.session).union(touched);
   }
   return touched!;
 }

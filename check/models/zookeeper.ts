@@ -1,4 +1,7 @@
-/** The precedence of errors is that of Java's PrepRequestProcessor. The guarantees: Hunt et al., 2010, section 2.3. */
+/**
+ * A sequential model of ZooKeeper's tree, for the linearizability checker. The precedence of errors is that of Java's
+ * PrepRequestProcessor. The guarantees are those of Hunt et al., 2010, section 2.3.
+ */
 import type { Model } from "../model.ts";
 import { byUnit, textOf } from "../values.ts";
 import { CanonicalMap } from "./canonical-map.ts";
@@ -14,7 +17,7 @@ export type NodeWrite =
       readonly data?: string;
       /** The server appends a number. */
       readonly sequential?: boolean;
-      /** Of an ephemeral node, the session. */
+      /** The owning session, which makes the node ephemeral. */
       readonly session?: string;
     }
   | { readonly f: "setData"; readonly path: string; readonly data?: string; readonly version?: number }
@@ -33,13 +36,13 @@ export interface ZooKeeperOutput {
   readonly error?: string;
   /** The index of the operation that failed a multi. */
   readonly failed?: number;
-  /** Of a create: the final path. */
+  /** The path that a create returned. */
   readonly path?: string;
   /** The data version after a setData, or as read. */
   readonly version?: number;
   /** The data read. */
   readonly data?: string;
-  /** Of a multi that succeeded. */
+  /** The results of a multi that succeeded. */
   readonly results?: readonly ZooKeeperOutput[];
 }
 
@@ -51,7 +54,7 @@ interface Node {
   readonly created: number;
   readonly session: string | undefined;
 }
-/** Of a session: its ephemeral nodes, or that it has ended. */
+/** A session's state: the paths of its ephemeral nodes, or "ended". */
 type Session = readonly string[] | "ended";
 type Nodes = CanonicalMap<Node | Session>;
 
@@ -77,7 +80,7 @@ export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   init: () => CanonicalMap.empty(textOfEntry),
   step(nodes, input, output) {
     if (output?.error !== undefined && !ERRORS.includes(output.error)) return nodes;
-    const outcome = carryOut(nodes, input);
+    const outcome = apply(nodes, input);
     return output === undefined || agrees(output, outcome.answer) ? outcome.nodes : undefined;
   },
   keyOf: (nodes) => nodes.id,
@@ -90,7 +93,7 @@ export const zookeeper: Model<Nodes, ZooKeeperInput, ZooKeeperOutput> = {
   complaint: nodeComplaint,
 };
 
-function carryOut(nodes: Nodes, input: ZooKeeperInput): Outcome {
+function apply(nodes: Nodes, input: ZooKeeperInput): Outcome {
   switch (input.f) {
     case "create":
       return create(nodes, input);
@@ -153,12 +156,12 @@ function remove(nodes: Nodes, path: string, { session }: Node): Outcome {
   return { nodes: after, answer: DONE };
 }
 
-/** All of it or nothing (Java: DataTree.processTxn, case multi). */
+/** Applies all operations or none (Java: DataTree.processTxn, case multi). */
 function multi(nodes: Nodes, operations: readonly NodeWrite[]): Outcome {
   const results: ZooKeeperOutput[] = [];
   let after = nodes;
   for (const [failed, operation] of operations.entries()) {
-    const outcome = carryOut(after, operation);
+    const outcome = apply(after, operation);
     const { error } = outcome.answer;
     if (error !== undefined) return { nodes, answer: { error, failed } };
     after = outcome.nodes;
@@ -179,13 +182,13 @@ function refused(nodes: Nodes, error: string): Outcome {
 }
 
 /** Whether every field that the output has matches the model. */
-function agrees(said: ZooKeeperOutput, answer: ZooKeeperOutput): boolean {
-  if (said.error !== answer.error) return false;
-  if (said.failed !== undefined && said.failed !== answer.failed) return false;
-  if (said.path !== undefined && said.path !== answer.path) return false;
-  if (said.version !== undefined && said.version !== answer.version) return false;
-  if (said.data !== undefined && said.data !== answer.data) return false;
-  const { results } = said;
+function agrees(observed: ZooKeeperOutput, answer: ZooKeeperOutput): boolean {
+  if (observed.error !== answer.error) return false;
+  if (observed.failed !== undefined && observed.failed !== answer.failed) return false;
+  if (observed.path !== undefined && observed.path !== answer.path) return false;
+  if (observed.version !== undefined && observed.version !== answer.version) return false;
+  if (observed.data !== undefined && observed.data !== answer.data) return false;
+  const { results } = observed;
   if (results === undefined) return true;
   return results.length === answer.results?.length && results.every((one, i) => agrees(one, answer.results![i]!));
 }
