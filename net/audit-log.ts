@@ -1,4 +1,7 @@
-/** Writes audit events in the layout of Apache's logback.xml. Java: Slf4jAuditLogger. */
+/**
+ * Writes audit events in the layout of Apache's logback.xml (Java: Slf4jAuditLogger). Errors go to the server's own
+ * log, through `Facts`.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import type { Facts } from "../core/actor.ts";

@@ -1,7 +1,8 @@
 /**
  * How a client on Node finds and reaches servers (Java: StaticHostProvider, and ClientCnxnSocketNetty for TLS). Names
- * are resolved at every attempt, so that a server that has moved is found. A name's addresses are tried first in
- * rotation, because one that accepts connections and stays silent would otherwise block the others.
+ * are resolved at every attempt, so that a server that has moved is found. Each attempt starts with another of a name's
+ * addresses, because one that accepts connections and stays silent would otherwise block the others. Port 0 marks the
+ * name of an SRV record.
  */
 import dns from "node:dns";
 import net from "node:net";
@@ -69,8 +70,9 @@ function serverName(host: string): tls.ConnectionOptions {
 }
 
 /**
- * Round robin over the addresses of one name, with a random start for each round. In a fixed order, a client that
- * probes for a read-write server on every second attempt would find it each time, and then connect to the other one.
+ * Round robin over the addresses of one name, with a random start for each round. A read-only client alternates between
+ * probing for a read-write server and connecting. With two addresses in a fixed order, it would always probe one and
+ * connect to the other.
  */
 class Rounds {
   readonly #prng: Prng;

@@ -1,4 +1,7 @@
-/** The client on Node: one session, one actor, one host (Java: ZooKeeper's constructor and ClientCnxnSocket). */
+/**
+ * Runs the ZooKeeper client on Node: `NetHost` connects the client's state machine (its actor) to real sockets and
+ * timers. Java: ZooKeeper's constructor and ClientCnxnSocket.
+ */
 import type { Facts } from "../core/actor.ts";
 import { badArguments } from "../core/client/errors.ts";
 import type { ClientOptions } from "../core/client/options.ts";

@@ -1,6 +1,6 @@
 /**
- * The directories of one server: made and claimed before its actor starts, so that two servers never
- * write into one. Java: FileTxnSnapLog's constructor; there nothing keeps a second server out.
+ * Creates and locks a server's directories before it starts, so that two servers never write into one. Java:
+ * FileTxnSnapLog's constructor, which takes no lock.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -23,15 +23,15 @@ export interface DataDirectories {
 /** Throws {@link StartError}. */
 export function openDirectories(config: ServeConfig): DataDirectories {
   const warnings = newLogDirWarnings(config);
-  const claims: string[] = [];
+  const lockFiles: string[] = [];
   const release = (): void => {
-    for (const file of claims.splice(0)) releaseDirectory(file);
+    for (const file of lockFiles.splice(0)) releaseDirectory(file);
   };
   try {
     for (const key of ["dataDir", "dataLogDir"] as const) {
       if (key === "dataLogDir" && isSameDirectory(config.dataDir, config.dataLogDir)) break;
       prepare(config[key], config.where(key), config.createDirectories);
-      claims.push(claim(config, key));
+      lockFiles.push(lock(config, key));
     }
     const serverId = readServerId(config.dataDir);
     checkServerId(serverId, config);
@@ -42,9 +42,9 @@ export function openDirectories(config: ServeConfig): DataDirectories {
   }
 }
 
-/** A disk can be too full for an empty file. A purge needs no claim, since it is safe beside a running server. */
-function claim(config: ServeConfig, key: "dataDir" | "dataLogDir"): string {
-  // Another directory would be an empty database.
+/** Creates the lock file. If the disk is too full even for that, purges first; a purge is safe without the lock. */
+function lock(config: ServeConfig, key: "dataDir" | "dataLogDir"): string {
+  // Do not give the usual advice to choose another directory, which would be an empty database.
   const attempt = (): string => claimDirectory(config[key], config.where(key), "stop that server first");
   try {
     return attempt();
@@ -60,23 +60,23 @@ function refuse(message: string): never {
   throw new StartError(message, ExitCode.dataDirectory);
 }
 
-function prepare(directory: string, where: string, mayMake: boolean): void {
+function prepare(directory: string, where: string, mayCreate: boolean): void {
   const inner = path.join(directory, "version-2");
   try {
-    if (mayMake) makeDirectories(inner);
+    if (mayCreate) makeDirectories(inner);
     else if (!fs.statSync(inner).isDirectory()) refuse(`${where}: ${inner} is not a directory`);
     fs.accessSync(inner, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
   } catch (error) {
     if (error instanceof StartError) throw error;
     const { code } = error as NodeJS.ErrnoException;
-    if (code === "ENOENT" && !mayMake) {
+    if (code === "ENOENT" && !mayCreate) {
       refuse(`${where}: ${inner} does not exist and datadir.autocreate is false; check that the volume is mounted`);
     }
     refuse(`${where}: ${directory} cannot be used (${REASONS[code ?? ""] ?? code})`);
   }
 }
 
-/** Call it before the directories are made. */
+/** Call this before the directories are created. */
 function newLogDirWarnings({ dataDir, dataLogDir, where }: ServeConfig): string[] {
   if (
     fs.existsSync(path.join(dataLogDir, "version-2")) ||

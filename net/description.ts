@@ -16,7 +16,7 @@ export function describeServer(
   return { ...given, version, environment: environment(version), fileDescriptors, hasTwoDirectories };
 }
 
-/** `X.Y.Z-…, built on …`: tools read the numbers at its beginning as those of a ZooKeeper. */
+/** `X.Y.Z-…, built on …`. Tools read the leading numbers as the ZooKeeper version. */
 function versionLine(): string {
   const here = new URL(import.meta.url);
   const built = fs.statSync(here).mtime.toISOString();

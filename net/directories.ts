@@ -1,9 +1,9 @@
-/** Makes directories, and keeps two processes from writing into one. */
+/** Creates directories, and locks them so that two processes never write into one. */
 import fs from "node:fs";
 import path from "node:path";
 import { ExitCode, StartError } from "./start-error.ts";
 
-/** Why a directory cannot be used, by the system's code. */
+/** Messages by error code. */
 export const REASONS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
   ENOENT: "it cannot be created",
@@ -51,7 +51,7 @@ export function syncDirectory(directory: string): void {
   }
 }
 
-/** Makes a directory that `where` names, before anything that would have to go there. Throws {@link StartError}. */
+/** Creates a directory. `where` is the option or key that names it, for the message. Throws {@link StartError}. */
 export function prepareDirectory(directory: string, where: string): void {
   try {
     makeDirectories(path.resolve(directory));
@@ -77,8 +77,8 @@ export function claimDirectory(
   where: string,
   advice = "stop it or choose another directory",
 ): string {
-  const place = placeOf(directory);
-  const own = `.vivarium.${process.pid}.${startOf(process.pid) ?? 0}.${place}.lock`;
+  const directoryId = directoryIdOf(directory);
+  const own = `.vivarium.${process.pid}.${startTimeOf(process.pid) ?? 0}.${directoryId}.lock`;
   const claim = path.join(directory, own);
   try {
     fs.writeFileSync(claim, "", { flag: "wx" });
@@ -91,7 +91,7 @@ export function claimDirectory(
     const match = /^\.vivarium\.(\d+)\.(\d+)\.(\d+-\d+)\.lock$/.exec(name);
     if (match === null || name === own) continue;
     const pid = Number(match[1]);
-    if (match[3] === place && isAlive(pid, Number(match[2]))) {
+    if (match[3] === directoryId && isAlive(pid, Number(match[2]))) {
       releaseDirectory(claim);
       refuse(`${where}: ${directory} is in use by process ${pid}; ${advice}`);
     }
@@ -100,12 +100,12 @@ export function claimDirectory(
   return claim;
 }
 
-/** `claim` from {@link claimDirectory}. */
+/** Removes the lock file that {@link claimDirectory} returned. */
 export function releaseDirectory(claim: string): void {
   try {
     fs.rmSync(claim, { force: true });
   } catch {
-    // A file system that had errors is read-only. The next server sees that this process is gone.
+    // The file system may have become read-only. The next server sees that this process is gone.
   }
 }
 
@@ -114,7 +114,7 @@ function refuse(message: string): never {
 }
 
 /** Distinguishes a directory from its copies, under any path. */
-function placeOf(directory: string): string {
+function directoryIdOf(directory: string): string {
   const { dev, ino } = fs.statSync(directory, { bigint: true });
   return `${dev}-${ino}`;
 }
@@ -125,7 +125,7 @@ function isAlive(pid: number, start: number): boolean {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EPERM") return false;
   }
-  const now = startOf(pid);
+  const now = startTimeOf(pid);
   return now !== ENDED && (now === undefined || start === 0 || now === start);
 }
 
@@ -133,12 +133,12 @@ function isAlive(pid: number, start: number): boolean {
 const ENDED = -1;
 
 /** In clock ticks since the machine started; undefined where there is no /proc. */
-function startOf(pid: number): number | undefined {
+function startTimeOf(pid: number): number | undefined {
   try {
     const stat = fs.readFileSync(`/proc/${pid}/stat`, "utf8");
     // The second field is the command in brackets, and may itself hold blanks and brackets.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    // A zombie holds nothing.
+    // A zombie process holds no lock.
     return fields[0] === "Z" ? ENDED : Number(fields[19]);
   } catch {
     return undefined;

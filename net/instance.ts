@@ -1,4 +1,7 @@
-/** A server's actor and the host that runs it. */
+/**
+ * One running server: its state machine (the actor), and the `NetHost` that gives it sockets, files and timers. The
+ * actor reports log lines and protocol events through the callbacks in `facts`.
+ */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import type { Monitor } from "../core/server/monitoring/monitor.ts";
@@ -27,7 +30,7 @@ export class Instance {
   host!: NetHost;
   readonly #ports: Ports;
   #actor!: Peer | StandaloneServer;
-  /** Answers a restore that the end of the server has interrupted. */
+  /** Resolves a pending restore when the server stops. */
   #onHalted: (() => void) | undefined;
 
   constructor(config: ServeConfig, ports: Ports, facts: Facts) {
@@ -40,12 +43,12 @@ export class Instance {
     return this.#actor.monitor;
   }
 
-  /** Only while the server serves. */
+  /** Call this only while the server is serving. */
   takeSnapshot(): void {
     this.host.run((cx) => this.#actor.takeSnapshot(cx));
   }
 
-  /** One at a time. */
+  /** Only one restore may be in progress at a time. */
   restore(image: Image, veto: RestoreRequest["veto"]): Promise<RestoreOutcome> {
     return new Promise<RestoreOutcome>((done) => {
       if (this.host.stopped) return done({ kind: "refused", reason: "the server has stopped" });
@@ -82,7 +85,8 @@ export class Instance {
         resolve();
       };
     });
-    // Reported in the middle of an event, before the view is final.
+    // A new configuration is reported in the middle of an event, before the member list is final, so read the list
+    // later.
     const onActivated = (): void =>
       void setImmediate(() => {
         const { current, lastSeen } = actor.monitor.status().view!;
@@ -125,7 +129,7 @@ function sampleLag(monitor: Monitor): NodeJS.Timeout {
   }, LAG_SAMPLE_MS).unref();
 }
 
-/** `facts`, and calls when recovery has ended and when the ensemble has another configuration. */
+/** Wraps `facts`, to also call back when recovery has ended and when a new configuration is activated. */
 function withHooks(facts: Facts, recovered: () => void, activated: () => void): Facts {
   const names = Object.keys(NO_FACTS) as (keyof Facts)[];
   const watched = Object.fromEntries(names.map((name) => [name, facts[name].bind(facts)])) as unknown as Facts;

@@ -1,12 +1,13 @@
 /**
- * Lines on their way to a standard stream. Node queues without limit what a pipe does not take, so a reader that stops
- * would fill the heap. Here the backlog has a limit. Lines beyond it are dropped, counted and reported.
+ * A bounded queue of log lines for stdout or stderr. Node queues without limit what a pipe does not accept, so a reader
+ * that stops would fill the heap. Lines beyond the limit are dropped, counted and reported. A gap is a run of dropped
+ * lines.
  */
 import type { Writable } from "node:stream";
 
 export type LineKind = "log" | "audit";
 
-/** Bytes of both kinds that may wait. Log lines are dropped long before audit lines are. */
+/** A line of each kind is dropped if the total backlog exceeds this. Log lines are dropped long before audit lines. */
 const BACKLOG_BYTES: Readonly<Record<LineKind, number>> = { log: 4 * 1024 * 1024, audit: 64 * 1024 * 1024 };
 /** Waiting lines are joined into buffers of this size, outside the heap. */
 const CHUNK_BYTES = 64 * 1024;
@@ -99,7 +100,7 @@ export function standardErrorQueue(): LogOutputQueue {
   return (errors ??= new LogOutputQueue(process.stderr));
 }
 
-/** Of standard output. */
+/** The number of lines that standard output has dropped. */
 export function droppedLines(kind: LineKind): number {
   return output?.dropped[kind] ?? 0;
 }

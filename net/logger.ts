@@ -1,6 +1,6 @@
 /**
- * Formats facts as log lines: JSON in pino's format, or plain lines for a terminal. Java: log4j. It uses no library, to
- * keep every server's start fast.
+ * Formats the server's log lines: JSON in pino's format, or plain lines for a terminal (Java: log4j). It uses no
+ * library, to keep every server's start fast.
  */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
@@ -32,12 +32,12 @@ export function createLogger(level: LogLevel, out: LogOutput = standardOutput())
   };
 }
 
-/** Facts that only write log lines. */
+/** `Facts` is the server's interface for reporting log lines and protocol events. This one ignores the events. */
 export function loggingFacts(logger: Logger): Facts {
   return { ...NO_FACTS, log: (level, message, fields) => logger.log(level, message, fields) };
 }
 
-/** It never blocks on a pipe, has a bounded backlog, and reports the lines that it drops. */
+/** The queue for stdout. It never blocks on a pipe, has a bounded backlog, and reports the lines that it drops. */
 export function standardOutput(): LogOutputQueue {
   const out = standardOutputQueue();
   out.reports.ended ??= (kind, lines) => {

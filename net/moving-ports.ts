@@ -1,6 +1,6 @@
 /**
- * A reconfiguration may give this server other addresses. Its ports then move, while what came in on the old ones stays
- * connected. Java: NIOServerCnxnFactory.reconfigure, QuorumPeer.restartLeaderElection.
+ * Rebinds this server's ports when a reconfiguration gives it other addresses. Connections that were accepted on the
+ * old ports stay open. Java: NIOServerCnxnFactory.reconfigure, QuorumPeer.restartLeaderElection.
  */
 import type { Address, Facts, Port } from "../core/actor.ts";
 import type { Member } from "../core/quorum/config.ts";
@@ -17,10 +17,10 @@ export class MovingPorts {
   readonly #host: NetHost;
   readonly #config: ServeConfig;
   readonly #facts: Facts;
-  /** As at the start. A listener that moves keeps all but its address. */
+  /** The listeners at startup. A listener that moves keeps all its settings but the address. */
   readonly #initial: readonly Listener[];
   #listeners: readonly Listener[];
-  /** One move after the other. */
+  /** Serializes the moves. */
   #moved: Promise<void> = Promise.resolve();
 
   /** `listeners` are open. */
@@ -31,7 +31,7 @@ export class MovingPorts {
     this.#facts = facts;
   }
 
-  /** This server's own entry of the configuration that is in force now; undefined when it has none any more. */
+  /** `own` is this server's entry in the current configuration; undefined if it has been removed. */
   follow(own: Member | undefined): void {
     if (own !== undefined) this.#moved = this.#moved.then(() => this.#follow(own));
   }

@@ -1,6 +1,7 @@
 /**
- * Tells whether the machine went down under the last server of a directory. A running server keeps the id of the current
- * boot in a file, and removes it when it stops. Only Linux has such an id; elsewhere no power loss is ever assumed.
+ * Detects whether the machine crashed or lost power while a server was using a directory. A running server keeps the id
+ * of the current boot in a file, and removes it when it stops. Only Linux has such an id; elsewhere no power loss is
+ * ever assumed.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -9,7 +10,7 @@ import { syncDirectory } from "./directories.ts";
 export const BOOT_FILE = ".vivarium.boot";
 
 export class BootMarker {
-  /** True until {@link set}: recovery may find unsynced writes in pieces. */
+  /** If true, recovery may find partly written, unsynced data. {@link set} resets it. */
   lostPower: boolean;
   readonly #file: string;
   readonly #boot = readOrNothing("/proc/sys/kernel/random/boot_id");
@@ -26,7 +27,7 @@ export class BootMarker {
     this.lostPower = false;
     if (this.#boot === "") return;
     try {
-      // In place, which needs no room on a full disk.
+      // Overwrite in place, which needs no free space on a full disk.
       const fd = fs.openSync(this.#file, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o644);
       try {
         fs.ftruncateSync(fd, fs.writeSync(fd, this.#boot));

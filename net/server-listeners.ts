@@ -10,7 +10,7 @@ import type { Dialling, Listener, TlsListener } from "./host/tcp.ts";
 export interface Ports {
   readonly listeners: readonly Listener[];
   readonly dialling: Dialling;
-  /** Of an ensemble. Not started yet. */
+  /** Resolves the other members' names. Set only for an ensemble, and not started yet. */
   readonly addresses?: AddressBook;
 }
 
@@ -19,7 +19,7 @@ const BIND_PAUSE_MS = 1000;
 const BIND_TRIES = 3;
 const LOG_EVERY_TRIES = 30;
 const UNRESOLVED: readonly (string | undefined)[] = ["ENOTFOUND", "EAI_AGAIN"];
-/** Errors that may pass: the previous process is still exiting, or an interface or name is not up yet. */
+/** Errors that may be temporary: the previous process is still exiting, or an interface or name is not up yet. */
 const TRANSIENT: readonly (string | undefined)[] = ["EADDRINUSE", "EADDRNOTAVAIL", ...UNRESOLVED];
 
 /** Throws {@link StartError} when keys or certificates cannot be used. TLS code is loaded only if needed. */
@@ -74,7 +74,7 @@ export async function bindAndStart(
   listeners: readonly Listener[],
   facts: Facts,
 ): Promise<void> {
-  const given = config.ensemble?.bindTries;
+  const configuredTries = config.ensemble?.bindTries;
   const bind = (listener: Listener): Promise<NodeJS.ErrnoException | void> =>
     host.listen(listener).catch((error: Error) => error);
   const retry = async (listener: Listener, first: NodeJS.ErrnoException, tries: number): Promise<void> => {
@@ -96,11 +96,11 @@ export async function bindAndStart(
     const error = errors[i];
     if (error === undefined) continue;
     // One of a member's several addresses is enough, as in Apache.
-    const spare = host.portOf(listener.port) !== undefined;
+    const hasOtherAddress = host.portOf(listener.port) !== undefined;
     const unresolved = config.ensemble !== undefined && UNRESOLVED.includes(error.code);
-    if (spare) retry(listener, error, 0).catch(({ message }: StartError) => facts.log("warn", message));
-    else if (!unresolved) await retry(listener, error, isPeerPort(listener) ? (given ?? BIND_TRIES) : 1);
-    else if (given) required.push(() => retry(listener, error, given));
+    if (hasOtherAddress) retry(listener, error, 0).catch(({ message }: StartError) => facts.log("warn", message));
+    else if (!unresolved) await retry(listener, error, isPeerPort(listener) ? (configuredTries ?? BIND_TRIES) : 1);
+    else if (configuredTries) required.push(() => retry(listener, error, configuredTries));
     else
       retry(listener, error, 0).catch(({ exitCode, message }: StartError) =>
         host.run((cx) => cx.halt(exitCode, message)),
@@ -110,7 +110,9 @@ export async function bindAndStart(
   await Promise.all(required.map((run) => run()));
 }
 
-/** The servers' own deadlines are the tighter ones; this only ends what the system would keep trying for minutes. */
+/**
+ * The protocol's own timeouts are shorter. This one only ends an attempt that the kernel would continue for minutes.
+ */
 function dialTimeout({ server }: ServeConfig): number {
   const { initLimit, electionConnectTimeout } = server.ensemble!;
   return Math.max(electionConnectTimeout, initLimit * server.tickTime);

@@ -41,21 +41,22 @@ export interface RunningServer {
   readonly adminPort?: number | undefined;
   /** The bound port of the metrics endpoint, if any. */
   readonly metricsPort?: number | undefined;
-  /** Resolves when the server has ended, by {@link stop} or of itself, and its directories are free. Never rejects. */
+  /**
+   * Resolves when the server has ended, by {@link stop} or on its own, and its directories are unlocked. Never rejects.
+   */
   readonly halted: Promise<Halt>;
-  /** Ends it gracefully: what was acknowledged is durable, what was answered is sent. */
+  /** Stops it gracefully: acknowledged writes are durable, and pending replies are sent. */
   stop(): Promise<Halt>;
   /** Ends it as a power cut would. */
   kill(): Promise<Halt>;
 }
 
 /**
- * Starts a server and resolves when it has recovered its data: a single server serves clients then. A member of an
- * ensemble does so as soon as a quorum of its members has found a leader; until then it
- * closes what connects to it. `facts` receives every change (`role`).
+ * Starts a server and resolves when it has recovered its data. A standalone server then serves clients. A member of an
+ * ensemble closes client connections until a quorum has elected a leader; `facts.role` reports each change.
  *
- * `config` is the path of a zoo.cfg, or its keys and values: `startServer({ clientPort: 0, dataDir: "data" })`.
- * Rejects with {@link StartError}. Unknown keys are warnings in a file and errors in an object.
+ * `config` is the path of a zoo.cfg, or its keys and values: `startServer({ clientPort: 0, dataDir: "data" })`. Rejects
+ * with {@link StartError}. Unknown keys are warnings in a file and errors in an object.
  */
 export async function startServer(
   config: string | Settings | ServeConfig,

@@ -11,7 +11,7 @@
  * two ticks, and three tenths with the defaults. A new leader restarts every timeout. A Vivarium leader restarts it on
  * the transaction itself.
  *
- * After a "silence", a longer time in which the client sent nothing, it may find its session alive just before it
+ * After a "silence", a long time without a packet from the server, a client may find its session alive just before it
  * expires. Commits then prove nothing until the leader has heard from the client again.
  */
 import { isFinal, isZooKeeperError } from "../core/client/index.ts";

@@ -1,4 +1,7 @@
-/** A private copy of a database at one zxid: taken from a running server, written as a snapshot file, or read from one. */
+/**
+ * An image is a private copy of the database at one zxid, for backups. This file takes one from a running server, and
+ * converts it to and from a snapshot file.
+ */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { adler32 } from "../../core/base/checksums.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -18,7 +21,7 @@ import { NO_LISTENER } from "../../core/tree/data-tree.ts";
 import { DIGEST_VERSION } from "../../core/tree/digest.ts";
 
 const SLICE_BYTES = 64 * 1024;
-/** Transactions that are applied during the copy may take this much, or as much as the tree if that is more. */
+/** The limit on bytes of transactions applied during the copy. If the tree is larger, its size is the limit. */
 const MISSED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
@@ -33,18 +36,18 @@ export async function takeImage(
   const copy = new SnapshotStreamReader(() => emptyTree(config, true), config);
   const w = new Writer();
   const missed: Uint8Array[] = [];
-  let room = Math.max(MISSED_BYTES_MAX, tree.approximateDataSize);
+  let bytesLeft = Math.max(MISSED_BYTES_MAX, tree.approximateDataSize);
   stats.onApplied = (header, txn) => {
     writeTxnHeader(w.clear(), header);
     writeTxn(w, txn);
     missed.push(w.bytes.slice(0, w.length));
-    room -= w.length;
+    bytesLeft -= w.length;
   };
   try {
     for (let done = false; !done;) {
       await nextTurn();
       if (!isServing()) throw new Error("the server stopped serving during the snapshot");
-      if (room < 0) throw new Error("too much was written during the snapshot; take it under less load");
+      if (bytesLeft < 0) throw new Error("too much was written during the snapshot; take it under less load");
       done = source.produce(w.clear(), Infinity, SLICE_BYTES);
       if (copy.accept(w.bytes.subarray(0, w.length)) === "malformed") throw new Error(copy.failure);
     }
@@ -76,7 +79,7 @@ export async function* encodeImage(
   const w = new Writer();
   const body = new SnapshotBodyWriter(tree, sessions);
   let sum = 1;
-  const seal = (): void => {
+  const writeChecksum = (): void => {
     w.long(adler32(w.bytes, 0, w.length, sum));
     w.string(TERMINATOR);
   };
@@ -88,19 +91,19 @@ export async function* encodeImage(
     w.clear();
     await nextTurn();
   }
-  seal();
+  writeChecksum();
   const hasDigest = digestEnabled && counterOf(tree.lastProcessedZxid) > 0;
   w.long(hasDigest ? tree.lastProcessedZxid : 0);
   w.int(DIGEST_VERSION);
   w.int(hasDigest ? tree.treeDigest.high : 0);
   w.int(hasDigest ? tree.treeDigest.low : 0);
-  seal();
+  writeChecksum();
   w.long(tree.lastProcessedZxid);
-  seal();
+  writeChecksum();
   yield w.bytes.slice(0, w.length);
 }
 
-/** A string says why the bytes are not a usable snapshot. */
+/** Returns an error message if the bytes are not a usable snapshot. */
 export async function decodeImage(chunks: AsyncIterable<Uint8Array>, config: ServerConfig): Promise<Image | string> {
   const tree = emptyTree(config, true);
   const reader = new SnapshotReader(tree, "none", config.juteMaxBuffer + config.juteMaxBufferExtra);

@@ -1,4 +1,4 @@
-/** Reports `admin.*` settings that are valid on their own but do not do what they say. */
+/** Warns about `admin.*` settings that are misspelled, or that have no effect because of other settings. */
 import { editDistance } from "../edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { MONITORING } from "./monitoring-keys.ts";
@@ -7,7 +7,10 @@ import type { ConfigDraft } from "./rows.ts";
 const KNOWN: readonly string[] = MONITORING.map(({ key }) => key).filter((key) => /^admin\.\w/.test(key));
 const TYPOS_MAX = 2;
 
-/** `written` holds the keys of the file and the flags. Nothing here is `strict`: such a file has always started. */
+/**
+ * `written` holds the keys of zoo.cfg and the `-D` flags. No finding fails `--strict`, because earlier releases
+ * accepted these files.
+ */
 export function reportUnmetAdminKeys(
   { admin, adminEnabled }: ConfigDraft,
   written: readonly string[],

@@ -1,4 +1,7 @@
-/** Applies the lines of zoo.cfg and the `-D` flags to a draft, with Apache's precedence and tolerance. */
+/**
+ * Applies the lines of zoo.cfg and the `-D` flags to a draft configuration, with Apache's precedence and tolerance.
+ * Each known key has a row in a table (keys.ts). A finding of severity `strict` is a warning that fails `--strict`.
+ */
 import { editDistance } from "../edit-distance.ts";
 import type { Findings } from "./findings.ts";
 import { CONFIG_KEYS } from "./keys.ts";
@@ -8,7 +11,7 @@ import { isFileKey, isFlagOnlyKey, withoutPrefix } from "./system-properties.ts"
 import { flag } from "./values.ts";
 
 const EXACT: ReadonlyMap<string, KeyRow> = new Map(CONFIG_KEYS.map((row) => [row.key, row]));
-const FAMILIES: readonly KeyRow[] = CONFIG_KEYS.filter((row) => row.key.endsWith("*"));
+const WILDCARD_ROWS: readonly KeyRow[] = CONFIG_KEYS.filter((row) => row.key.endsWith("*"));
 /** Switches that remove a protection. Apache obeys only this exact value, and no message may suggest them. */
 const UNSAFE = new Map([
   ["skipACL", { value: "yes", on: "ACLs are off", off: "ACLs are checked" }],
@@ -19,7 +22,9 @@ const SECURITY = /^(ssl\.|authProvider\.|security\.|admin\.serverAddress|DigestA
 const GUESS_LENGTH_MAX = 80;
 
 export function findRow(key: string): KeyRow | undefined {
-  return EXACT.get(key) ?? FAMILIES.find((row) => key.startsWith(row.key.slice(0, -1)) && key.length >= row.key.length);
+  return (
+    EXACT.get(key) ?? WILDCARD_ROWS.find((row) => key.startsWith(row.key.slice(0, -1)) && key.length >= row.key.length)
+  );
 }
 
 /** The property that decides each key. The last line wins, and a line that Apache reads wins over a flag. */
@@ -52,7 +57,7 @@ export function applyProperty(draft: ConfigDraft, property: Property, place: str
   const key = withoutPrefix(property.key);
   const { value } = property;
   const row = findRow(key);
-  if (row === undefined) return findings.add("strict", `${place}: unknown key${guess(key)}`);
+  if (row === undefined) return findings.add("strict", `${place}: unknown key${suggestKey(key)}`);
   const unsafe = UNSAFE.get(key);
   const fromProgram = property.line === 0 && property.variable === undefined;
   if (unsafe !== undefined && !fromProgram && value !== "yes" && value !== "no") {
@@ -88,7 +93,7 @@ function isIgnoredByApache({ key, line }: Property): boolean {
   return line > 0 && (key !== withoutPrefix(key) || isFlagOnlyKey(key));
 }
 
-function guess(key: string): string {
+function suggestKey(key: string): string {
   if (key.length > GUESS_LENGTH_MAX) return "";
   let nearest: string | undefined;
   let best = Math.floor(Math.max(2, key.length / 4)) + 1;

@@ -1,4 +1,4 @@
-/** TLS and SASL settings of the shell, from where zkCli takes them. Java: ZKClientConfig, ClientX509Util. */
+/** Reads the shell's TLS and SASL settings from the same places as zkCli. Java: ZKClientConfig, ClientX509Util. */
 import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { ConnectOptions } from "../client.ts";
 import { JAAS_KEY, Logins } from "../sasl/logins.ts";
@@ -52,7 +52,7 @@ function tlsOf(get: Lookup<string | undefined>, where: Lookup<string>): ConnectO
     row("client.secure", flag, false, "use TLS", (_, value) => (secure = value)),
   ]) {
     const value = get(key);
-    // These rows fill in nothing else.
+    // The parsers of these keys write only to `tls`, so a partial configuration is enough.
     const problem = value ? apply({ tls: settings } as ConfigDraft, value, key) : undefined;
     if (problem !== undefined) throw new StartError(`${where(key)}: ${problem}`, ExitCode.invocation);
   }

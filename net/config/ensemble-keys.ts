@@ -1,4 +1,7 @@
-/** The keys of zoo.cfg that configure an ensemble. Java: QuorumPeerConfig, and many system properties. */
+/**
+ * The keys of zoo.cfg that configure an ensemble, as rows with a type, a default and a description (see rows.ts). A
+ * setter `(d, v)` stores the parsed value in the draft configuration. Java: QuorumPeerConfig, and system properties.
+ */
 import { ZXID_COUNTER_MAX } from "../../core/base/zxid.ts";
 import { ensemble, ensembleOnly, ignored, only, optional, QUORUM_TLS, row, THREADS, tlsRows } from "./rows.ts";
 import type { ConfigDraft, KeyRow } from "./rows.ts";
@@ -19,7 +22,7 @@ function memberLine(key: string, kind: string, example: string, meaning: string)
   };
 }
 
-const share = { ...decimal, example: "0.33" };
+const fraction = { ...decimal, example: "0.33" };
 
 export const ENSEMBLE: readonly KeyRow[] = [
   memberLine(
@@ -146,7 +149,7 @@ export const ENSEMBLE: readonly KeyRow[] = [
   ensemble(
     "snapshotSizeFactor",
     "snapshotSizeFactor",
-    share,
+    fraction,
     "learners get the log on disk up to this share of a snapshot's size; negative = never",
   ),
   ensemble(

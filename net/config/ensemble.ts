@@ -16,18 +16,18 @@ import { ExitCode, StartError } from "../start-error.ts";
 import { shellQuote } from "../../core/base/printable.ts";
 import { splitAddress } from "../host/tcp.ts";
 
-/** The host's settings for a member of an ensemble. The server's own are in core's EnsembleConfig. */
+/** The network and file settings of a member of an ensemble. Its protocol settings are in core's EnsembleConfig. */
 export interface QuorumPorts {
   /** The key of the server's member line, for error messages. */
   readonly key: string;
-  /** As the server's own line has them. */
+  /** From this server's `server.N` line. */
   readonly quorumAddresses: readonly Address[];
   readonly electionAddresses: readonly Address[];
   readonly listenOnAllIPs: boolean;
   /** electionPortBindRetry, if given. */
   readonly bindTries: number | undefined;
   readonly keepAlive: boolean;
-  /** Set when the ports speak TLS, or may. */
+  /** Set if the ports accept TLS. */
   readonly tls: TlsSettings | undefined;
   /** Connections to other servers are TLS. */
   readonly tlsOut: boolean;
@@ -35,13 +35,13 @@ export interface QuorumPorts {
   readonly plainToo: boolean;
   /** Hosts of all members, for look-ups and certificates. */
   readonly hosts: readonly string[];
-  /** Where the configuration file lies, when the server may change it. */
+  /** The directory of zoo.cfg, if a reconfiguration may rewrite the file. */
   readonly configDirectory: string | undefined;
   /** That file's permissions. It may hold passwords, so its replacements and copies get the same. */
   readonly configMode: number | undefined;
 }
 
-/** Of one member, in an ensemble or alone. */
+/** This server's place in the member list. */
 export interface Membership {
   readonly serverId: number | undefined;
   /** Undefined if the member list describes a standalone server. */
@@ -57,7 +57,7 @@ export interface ConfigSource {
   readonly written: (key: string) => boolean;
   /** The prefix of error messages about `key`. */
   readonly where: (key: string) => string;
-  readonly complain: (key: string, complaint: string) => never;
+  readonly complain: (key: string, problem: string) => never;
 }
 
 /**
@@ -79,7 +79,7 @@ export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir
   const alone = isAlone(draft, config, key, source);
   const serverId = readServerId(dataDir);
   if (alone) {
-    // One line is tolerated, as by ZooKeeper, whatever myid says of it.
+    // As in ZooKeeper, a single `server.N` line is accepted even if myid does not match it.
     const own = serverId === undefined ? undefined : config.members.get(serverId);
     if (own !== undefined) takeClientPort(draft, own, source);
     const note = `${source.where(key)}: only one member is listed, so the server runs standalone`;
@@ -122,7 +122,7 @@ function readMembers(draft: ConfigDraft, source: ConfigSource): Members | undefi
 
 function readDynamicFile(given: string, draft: ConfigDraft, source: ConfigSource): Members | undefined {
   const key = "dynamicConfigFile";
-  const complain = (complaint: string): never => source.complain(key, complaint);
+  const complain = (problem: string): never => source.complain(key, problem);
   const misplaced = draft.quorum.lines[0];
   if (misplaced !== undefined) {
     source.complain(misplaced.slice(0, misplaced.indexOf("=")), `belongs in ${given}; move the line there`);
@@ -202,7 +202,7 @@ function ownMember(
   return own;
 }
 
-/** The address in the list is the one that counts; zoo.cfg may repeat it. Java: setupClientPort. */
+/** The client address in the `server.N` line takes precedence; `clientPort` may repeat it. Java: setupClientPort. */
 function takeClientPort(draft: ConfigDraft, own: Member, { complain }: ConfigSource): void {
   if (own.clientAddress === undefined) return;
   const { host, port } = splitAddress(own.clientAddress);
@@ -245,7 +245,10 @@ function ensembleOf(draft: ConfigDraft, config: QuorumConfig, own: Member, sourc
   };
 }
 
-/** An unreadable file was torn before its proposal was acknowledged: Java ignores it too. */
+/**
+ * Reads a proposed configuration. A malformed file was torn before the proposal was acknowledged, and is ignored as in
+ * Java.
+ */
 function readProposed(file: string, current: QuorumConfig): QuorumConfig | undefined {
   const read = parseProperties(readText(file) ?? "");
   if (read.kind === "malformed" || read.properties.length === 0) return undefined;
@@ -260,14 +263,14 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
   if (many !== undefined && draft.ensemble.multiAddress !== true) {
     source.complain(`server.${many.id}`, "has several addresses; write multiAddress.enabled=true");
   }
-  const changing = draft.server.reconfigEnabled ? source.file : undefined;
+  const rewrittenFile = draft.server.reconfigEnabled ? source.file : undefined;
   const tlsWanted = quorum.tlsOn || quorum.plainToo;
   if (tlsWanted && quorum.tls.keyStore === undefined) {
     const key = "ssl.quorum.keyStore.location";
     source.complain(key, `is missing; write e.g. ${key}=/etc/zookeeper/server.pem`);
   }
-  const untrusting = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS) : undefined;
-  if (untrusting !== undefined) source.complain("ssl.quorum.trustStore.location", untrusting);
+  const trustError = tlsWanted ? missingTrust(quorum.tls, QUORUM_TLS) : undefined;
+  if (trustError !== undefined) source.complain("ssl.quorum.trustStore.location", trustError);
   return {
     key: source.written(`server.${own.id}`) ? `server.${own.id}` : "dynamicConfigFile",
     quorumAddresses: own.quorumAddresses,
@@ -279,8 +282,8 @@ function quorumPortsOf(draft: ConfigDraft, config: QuorumConfig, own: Member, so
     tlsOut: quorum.tlsOn,
     plainToo: quorum.plainToo,
     hosts: hostsOf(members),
-    configDirectory: changing === undefined ? undefined : path.dirname(changing),
-    configMode: changing === undefined ? undefined : (fs.statSync(changing).mode & 0o777) | 0o600,
+    configDirectory: rewrittenFile === undefined ? undefined : path.dirname(rewrittenFile),
+    configMode: rewrittenFile === undefined ? undefined : (fs.statSync(rewrittenFile).mode & 0o777) | 0o600,
   };
 }
 
@@ -302,8 +305,8 @@ function idWarnings(config: QuorumConfig, key: string, { where }: ConfigSource):
   return ids
     .filter((id) => id > 255)
     .map((id) => {
-      const twin = ids.find((other) => other !== id && other % 256 === id % 256);
-      const risk = twin === undefined ? "" : `, so they can collide with those of server ${twin}`;
+      const colliding = ids.find((other) => other !== id && other % 256 === id % 256);
+      const risk = colliding === undefined ? "" : `, so they can collide with those of server ${colliding}`;
       return `${where(key)}: server id ${id} is above 255: its session ids hold only the low byte${risk}`;
     });
 }

@@ -125,7 +125,7 @@ function configure(
     return name === undefined ? key : `${name}${line === 0 ? "" : `:${line}`}: ${key}`;
   };
   const where = (key: string): string => place(written.get(key) ?? { key, line: 0 });
-  const report: Complain = (key, problem) => {
+  const report: ReportError = (key, problem) => {
     // An invalid value has been reported already.
     const reported = findings.messages("error").some((message) => message.startsWith(`${where(key)}: `));
     if (!reported) findings.add("error", `${where(key)}: ${problem}`);
@@ -147,7 +147,7 @@ function configure(
       throw new StartError(`${where(key)}: ${problem}`, ExitCode.invocation);
     },
   };
-  settleMonitoring(draft, source, env, findings);
+  resolveMonitoring(draft, source, env, findings);
   reportUnmetAdminKeys(draft, [...written.keys()], where, findings);
   const members = findings.attempt(() => ({ membership: readMembership(draft, source, path.resolve(draft.dataDir!)) }));
   const membership = members?.membership;
@@ -192,7 +192,7 @@ function newDraft(): ConfigDraft {
     auth: { ...auth },
     throttle: { ...connectionThrottle },
     tls: {},
-    // ZooKeeper's default of this one is that of zoo.cfg's parser, not of the server.
+    // In ZooKeeper, the parser of zoo.cfg has a different default for this key than the server.
     ensemble: { ...DEFAULT_ENSEMBLE_CONFIG, localSessionsUpgradingEnabled: false },
     quorum: {
       lines: [],
@@ -217,10 +217,10 @@ function newDraft(): ConfigDraft {
   };
 }
 
-type Complain = (key: string, problem: string) => void;
+type ReportError = (key: string, problem: string) => void;
 
 /** Checks that involve several keys. */
-function check(draft: ConfigDraft, ensemble: boolean, complain: Complain): void {
+function check(draft: ConfigDraft, ensemble: boolean, complain: ReportError): void {
   if (draft.clientPort === undefined) {
     // A member of an ensemble need not have a client port.
     if (draft.secureClientPort === undefined && !ensemble)
@@ -239,8 +239,8 @@ function check(draft: ConfigDraft, ensemble: boolean, complain: Complain): void 
     complain("ssl.keyStore.location", "is missing; write e.g. ssl.keyStore.location=/etc/zookeeper/server.pem");
   }
   const needsTrust = wantsTls(draft) && (draft.tls.clientAuth ?? "need") === "need";
-  const untrusting = needsTrust ? missingTrust(draft.tls, CLIENT_TLS) : undefined;
-  if (untrusting !== undefined) complain("ssl.trustStore.location", untrusting);
+  const trustError = needsTrust ? missingTrust(draft.tls, CLIENT_TLS) : undefined;
+  if (trustError !== undefined) complain("ssl.trustStore.location", trustError);
   if (draft.enforceAuth && draft.enforcedSchemes.length === 0) {
     complain("enforce.auth.schemes", "is missing; write e.g. enforce.auth.schemes=digest");
   }
@@ -254,7 +254,7 @@ function check(draft: ConfigDraft, ensemble: boolean, complain: Complain): void 
 function finish(
   draft: ConfigDraft,
   membership: Membership | undefined,
-  complain: Complain,
+  complain: ReportError,
 ): Omit<ServeConfig, "quorumAuth" | "where" | "properties" | "notes" | "warnings"> {
   const { tickTime } = draft.server;
   const minSessionTimeout = fallback(draft.minSessionTimeout, 2 * tickTime);
@@ -317,7 +317,7 @@ function withMinimumQueue(ensemble: EnsembleConfig, txnBytesMax: number): Ensemb
   return { ...ensemble, learnerQueueBytes: Math.max(ensemble.learnerQueueBytes, least) };
 }
 
-function settleMonitoring(
+function resolveMonitoring(
   draft: ConfigDraft,
   { written, where }: ConfigSource,
   env: Environment,

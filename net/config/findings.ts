@@ -1,4 +1,4 @@
-/** Collects everything that is wrong with a set-up, so that one run reports all of it. */
+/** Collects the errors and warnings about a server's configuration, so that one run reports all of them. */
 import { printable } from "../../core/base/printable.ts";
 import { ExitCode, StartError } from "../start-error.ts";
 

@@ -1,6 +1,7 @@
 /**
- * The table of zoo.cfg's keys. Each row has a key's value type, its default and the setting that it fills in. The
- * documentation is generated from it. Java: QuorumPeerConfig, and many system properties.
+ * The table of zoo.cfg's keys, from which the documentation is generated. Each row (see rows.ts) has a key's value
+ * type, its default and its description. A setter `(d, v)` stores the parsed value in the draft configuration. Java:
+ * QuorumPeerConfig, and many system properties.
  */
 import { DIGEST_ALGORITHM_NAMES, digestAlgorithmNamed } from "../../core/auth/digest-algorithms.ts";
 import { ENSEMBLE, ENSEMBLE_TLS } from "./ensemble-keys.ts";

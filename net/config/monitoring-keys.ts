@@ -1,4 +1,7 @@
-/** The keys of the AdminServer, the Prometheus endpoint and the audit log. */
+/**
+ * The zoo.cfg keys of the AdminServer, the Prometheus endpoint and the audit log, as table rows (see rows.ts). A setter
+ * `(d, v)` stores the parsed value in the draft configuration.
+ */
 import net from "node:net";
 import { ignored, only, optional, row } from "./rows.ts";
 import type { KeyRow, TlsSettings } from "./rows.ts";

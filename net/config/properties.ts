@@ -3,7 +3,7 @@
 export interface Property {
   readonly key: string;
   readonly value: string;
-  /** Of its first line, from 1. */
+  /** The number of the property's first line, from 1. */
   readonly line: number;
   /** Set for a `-D` flag: the environment variable that holds it. */
   readonly variable?: string;

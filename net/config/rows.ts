@@ -11,7 +11,7 @@ import type { ValueKind } from "./values.ts";
 
 export type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** What the rows fill in; checked and frozen by file.ts. */
+/** The configuration while it is being read. file.ts then validates and freezes it. */
 export interface ConfigDraft {
   readonly server: Mutable<Omit<ServerConfig, "auth" | "connectionThrottle">>;
   readonly auth: Mutable<AuthConfig>;
@@ -49,7 +49,7 @@ export interface ConfigDraft {
   enforcedSchemes: readonly string[];
 }
 
-/** What only a server of an ensemble has, beside {@link EnsembleConfig}. */
+/** The settings of an ensemble member that are not in {@link EnsembleConfig}. */
 export interface QuorumDraft {
   /** Lines of a dynamic configuration, in the order of the file: `server.1=…`, `group.1=…`, `weight.1=…`. */
   readonly lines: string[];
@@ -105,9 +105,9 @@ export interface KeyRow {
   readonly meaning: string;
   /** Returns an error that completes `key: `, or nothing. `key` is the one written, for rows with `*`. */
   readonly apply: (draft: ConfigDraft, value: string, key: string) => string | undefined;
-  /** Set for keys that are read and change nothing here: why. Logged at start. */
+  /** Set for a key that is accepted but has no effect: the reason, which is logged at startup. */
   readonly note?: string;
-  /** Changes nothing for a single server, which says so in its log. */
+  /** The key has no effect on a standalone server, which logs that. */
   readonly ensembleOnly?: boolean;
   /** See {@link optional}. */
   readonly optional?: boolean;
@@ -142,7 +142,7 @@ export function row<T>(
   };
 }
 
-/** A feature that is not implemented: values other than `accepted` ask for it. */
+/** A key of a feature that is not implemented. Only the `accepted` values, which do not need the feature, are valid. */
 export function only(key: string, accepted: readonly string[], reason: string): KeyRow {
   return {
     key,
@@ -157,7 +157,7 @@ export function only(key: string, accepted: readonly string[], reason: string): 
   };
 }
 
-/** The server can run safely on the default if the value is unusable. */
+/** Marks a key whose invalid value is not fatal, because the server can run safely on the default. */
 export function optional(given: KeyRow): KeyRow {
   return { ...given, optional: true };
 }
@@ -167,7 +167,7 @@ export function ignored(key: string, note: string): KeyRow {
   return { key, kind: "anything", example: "", byDefault: "", meaning: note, note, apply: () => undefined };
 }
 
-/** For servers of an ensemble. */
+/** Marks a key that only members of an ensemble use. */
 export function ensembleOnly(given: KeyRow): KeyRow {
   return { ...given, ensembleOnly: true };
 }
@@ -176,7 +176,7 @@ const { connectionThrottle: THROTTLE, ...DEFAULTS } = DEFAULT_SERVER_CONFIG;
 const KB = 1024;
 /** Why a single server does not need a row that is for ensembles only. */
 export const ENSEMBLES_ONLY = "only an ensemble uses it";
-/** Reasons that several rows share. */
+/** The reason for ignoring the keys that tune Java's threads. */
 export const THREADS = "everything runs on one thread here";
 
 /** Fields that are one number, text or flag. */

@@ -104,7 +104,9 @@ export const SASL: readonly KeyRow[] = [
   ...["quorum.auth.*", "kerberos.*", "sasl.*"].map((key) => ignored(key, "not a SASL setting of this server")),
 ];
 
-/** Fills in `draft.auth` and returns the quorum's part. Throws {@link StartError} if a demand cannot be met. */
+/**
+ * Fills in `draft.auth`, and returns the SASL settings between servers. Throws {@link StartError} if they are unusable.
+ */
 export function configureSasl(
   draft: ConfigDraft,
   { where, complain }: ConfigSource,

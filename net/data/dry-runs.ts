@@ -1,4 +1,7 @@
-/** Predicts the result of a start or a salvage, by running it on a host that changes nothing. */
+/**
+ * Predicts the result of a server's startup, or of a salvage (a repair that cuts off the damaged part of the log), by
+ * running the real code on a disk layer that discards writes.
+ */
 import fs from "node:fs";
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
@@ -41,12 +44,12 @@ export function hasEpochs(config: ServeConfig): boolean {
   return fs.existsSync(pathOf(config, `${SNAPSHOT_DIRECTORY}/acceptedEpoch`));
 }
 
-/** The recovery of a start, without its purge. */
+/** The recovery that a server runs at startup, without the purge. */
 export function recoveryOf(io: DiskIo, config: ServeConfig): DiskJob<Recovered> {
   return recover(io, { ...startConfig(config), purgeInterval: 0 });
 }
 
-/** `changes` receives what the start would remove and cut. */
+/** Dry-runs a startup. `changes` receives the files that it would remove and truncate. */
 export function tryStart(config: ServeConfig, changes: Changes = noChanges()): Outlook | StorageError {
   const warnings: string[] = [];
   const { ensemble, description } = config.server;

@@ -1,4 +1,4 @@
-/** Reads single logs and snapshots, as far as they can be read. */
+/** Reads one transaction log or snapshot file for the `vivarium data` commands, as far as it is intact. */
 import fs from "node:fs";
 import path from "node:path";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
@@ -19,11 +19,11 @@ export interface Damage {
 
 export interface LogDamage extends Damage {
   readonly offset: number;
-  /** The next log has used the zxids from here on again. */
+  /** An earlier startup took this damage for a torn end of the log, and continued in the next log. */
   readonly isContinued: boolean;
 }
 
-/** Behind damage a log is searched in windows that overlap by half. A txn longer than that half may be missed. */
+/** After damage, a log is searched in windows that overlap by half. A txn longer than half a window may be missed. */
 const WINDOW_BYTES: number = 32 * 1024 * 1024;
 
 /** The entries of a log. After the first damage come the entries that are still intact. */
@@ -67,7 +67,7 @@ export function readSnapshot(file: string, config: ServerConfig): LoadedSnapshot
   }
 }
 
-/** By its magic number or, as that may be damaged, its name. */
+/** Recognizes a file by its magic number or, since that may be damaged, by its name. */
 export function kindOfFile(file: string): "log" | "snapshot" | undefined {
   const magic = Buffer.from(readPart(file, 0, 4)).toString("latin1");
   if (magic === "ZKLG" || (magic !== "ZKSN" && originalName(file).startsWith("log."))) return "log";

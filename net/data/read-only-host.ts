@@ -1,4 +1,8 @@
-/** A synchronous host that reads a server's directories and writes nothing, to learn what a start would find. */
+/**
+ * Runs a server's disk code synchronously against its real directories, but only pretends to write, to learn what a
+ * startup would find. That code does no I/O itself: it requests operations ("effects") from its host, and gets their
+ * outcomes as events. It is either an actor (a state machine) or a disk job (a generator).
+ */
 import fs from "node:fs";
 import path from "node:path";
 import type { Actor, DiskOp, DiskOutcome, Facts, FileName } from "../../core/actor.ts";
@@ -25,7 +29,7 @@ export interface ReadOnlyOptions {
   readonly facts?: Facts;
   /** Receives the changes. */
   readonly changes?: Changes;
-  /** For writing-host.ts: effects that are carried out after all. */
+  /** Handlers that really write, in place of the pretending ones. Used by writing-host.ts. */
   readonly writes?: (done: Done) => Partial<EffectSink>;
   readonly halt?: EffectSink["halt"];
   readonly isFinished?: () => boolean;

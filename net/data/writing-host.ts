@@ -1,4 +1,7 @@
-/** A synchronous host for disk jobs that change a server's directories from outside the server. */
+/**
+ * Runs a disk job (a generator that requests file operations) synchronously on a server's directories, for tools that
+ * change them from outside the server. It is the runner of read-only-host.ts with real writes.
+ */
 import fs from "node:fs";
 import type { DiskOp, DiskOutcome } from "../../core/actor.ts";
 import type { DiskIo, DiskJob } from "../../core/storage/disk-runner.ts";
@@ -11,7 +14,7 @@ import { outcomeOf, pathOf, runJobReadOnly } from "./read-only-host.ts";
 /** Throws the job's error. */
 export function runJobWriting<Result>(config: ServeConfig, job: (io: DiskIo) => DiskJob<Result>): Result {
   const at = (name: string): string => pathOf(config, name);
-  /** Of appends, for the next sync to report. */
+  /** The error of a failed append to each file, which its next sync reports. */
   const failures = new Map<string, DiskOutcome>();
   const writes: ReadOnlyOptions["writes"] = (done) => {
     const act = (op: DiskOp, kind: "synced" | "renamed" | "removed" | "truncated", action: () => void): void =>

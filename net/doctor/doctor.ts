@@ -1,4 +1,4 @@
-/** Checks a configuration with its data directory, key stores and ports. Writes nothing. */
+/** `vivarium doctor`: checks a configuration with its data directory, key stores and ports. Writes nothing. */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -19,7 +19,7 @@ import { tlsContext } from "../tls/context.ts";
 import { dryRunRecovery } from "./dry-run.ts";
 
 export interface Diagnosis {
-  /** No finding is an `error` or `strict`. */
+  /** No finding has the severity `error` (the server would not start) or `strict` (a setting would be ignored). */
   readonly ok: boolean;
   readonly findings: readonly (Finding & { readonly check: string })[];
 }

@@ -1,4 +1,7 @@
-/** Runs a server's real recovery on a host that reads the data directory and discards every write. */
+/**
+ * Runs a server's real recovery on its data directory, with every write discarded. The server reports its log lines and
+ * the end of recovery through the callbacks in `facts`, which turn them into findings.
+ */
 import type { Facts } from "../../core/actor.ts";
 import { NO_FACTS } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";

@@ -14,7 +14,7 @@ import type { Facts, Millis } from "../../core/actor.ts";
 export const LOOKUP_PATIENCE: Millis = 250;
 /** Names are also looked up in advance: a follower may never have dialled the next leader. */
 export const REFRESH_INTERVAL: Millis = 30_000;
-/** The same for a name that has never resolved, such as that of a pod which is starting. */
+/** The look-up interval for a name that has never resolved, such as that of a pod which is starting. */
 export const UNKNOWN_INTERVAL: Millis = 1000;
 const WARNING_INTERVAL: Millis = 60_000;
 
@@ -49,7 +49,7 @@ export class AddressBook {
     this.#resolve = resolve;
   }
 
-  /** The hosts of the members at the start, and of those now. */
+  /** Yields the hosts of the initial members and of the current ones. */
   *[Symbol.iterator](): Iterator<string> {
     yield* new Set([...this.#configured, ...this.#members]);
   }
@@ -71,9 +71,9 @@ export class AddressBook {
     this.#refresh();
   }
 
-  /** For the option of `net.connect` and `tls.connect`. */
+  /** The `lookup` option for `net.connect` and `tls.connect`. */
   readonly lookup: LookupFunction = (name, { all }, done) => {
-    void this.#ask(name).then((found) => {
+    void this.#addressesOf(name).then((found) => {
       if (found instanceof Error) done(found, []);
       else if (all === true) done(null, [...found]);
       else done(null, found[0]!.address, found[0]!.family);
@@ -84,11 +84,12 @@ export class AddressBook {
     for (const name of this.#members) {
       if (this.#isStopped || net.isIP(name) !== 0) continue;
       const entry = this.#entries.get(name);
-      if (entry?.known === undefined || performance.now() >= entry.askedAt + REFRESH_INTERVAL) void this.#ask(name);
+      if (entry?.known === undefined || performance.now() >= entry.askedAt + REFRESH_INTERVAL)
+        void this.#addressesOf(name);
     }
   }
 
-  #ask(name: string): Promise<Addresses | Error> {
+  #addressesOf(name: string): Promise<Addresses | Error> {
     let entry = this.#entries.get(name);
     if (entry === undefined) {
       entry = { known: undefined, answer: undefined, askedAt: 0, warnedAt: -Infinity, isFailing: false };
@@ -101,14 +102,14 @@ export class AddressBook {
     entry.askedAt = performance.now();
     return new Promise((settle) => {
       let isLate = false;
-      const patience = setTimeout(() => {
+      const timeout = setTimeout(() => {
         if (entry.known === undefined) return;
         isLate = true;
         this.#warn(name, entry, `no answer within ${LOOKUP_PATIENCE} ms`);
         settle(entry.known);
       }, LOOKUP_PATIENCE).unref();
       const end = (outcome: Addresses | Error): void => {
-        clearTimeout(patience);
+        clearTimeout(timeout);
         entry.answer = undefined;
         if (outcome instanceof Error) this.#warn(name, entry, outcome.message);
         else {

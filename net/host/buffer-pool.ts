@@ -1,9 +1,10 @@
 /**
- * Buffers for bytes on their way to a socket, reused by size. Most are back after one turn of the event loop, because
- * the kernel took everything at once; a burst to thousands of connections keeps as many small ones for the next burst.
+ * A pool of socket write buffers in a few fixed sizes. Most buffers return after one turn of the event loop, because
+ * the kernel takes the whole write at once. The pool keeps thousands of small ones, for bursts to thousands of
+ * connections.
  */
 const SIZES = [1024, 8 * 1024, 64 * 1024, 512 * 1024] as const;
-const KEPT = [4096, 512, 64, 8] as const;
+const POOLED_MAX = [4096, 512, 64, 8] as const;
 
 export class Chunks {
   readonly #free: Buffer[][] = SIZES.map(() => []);
@@ -21,7 +22,7 @@ export class Chunks {
     for (let i = 0; i < SIZES.length; i++) {
       if (chunk.length !== SIZES[i]!) continue;
       const free = this.#free[i]!;
-      if (free.length < KEPT[i]!) free.push(chunk);
+      if (free.length < POOLED_MAX[i]!) free.push(chunk);
       return;
     }
   }

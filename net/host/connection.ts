@@ -1,9 +1,10 @@
 /**
- * One TCP connection of the real host: what is queued on it, whether it may deliver, how it ends. Java: the socket half
- * of NIOServerCnxn.
+ * One real TCP connection (a link): its send queue, flow control and closing. It is used by an actor, the state machine
+ * of a server or client. Java: the socket half of NIOServerCnxn.
  *
- * All sends of a turn become one write. A second write waits until the first is with the kernel: then a buffer can be
- * reused as soon as its write is over, and a peer that does not read costs one queue, not one per turn.
+ * All sends in one turn of the event loop become one write. A second write waits until the kernel has taken the first.
+ * So a buffer can be reused as soon as its write is over, and a peer that does not read costs one queue, not one per
+ * turn.
  */
 import type { Socket } from "node:net";
 import type { CloseCause, ConnId, Millis } from "../../core/actor.ts";
@@ -19,20 +20,20 @@ export interface LinkEvents {
   closed(conn: ConnId, cause: CloseCause, detail?: string): void;
 }
 
-/** Counts the host's turns; one for all links. */
+/** Counts the turns of the event loop. All links share one counter. */
 export interface TurnCounter {
   turn: number;
 }
 
 const NOTHING = Buffer.alloc(0);
 /**
- * With unread bytes in our receive buffer a plain close would be a reset, which may take back what the peer has not
- * read. So when a connection is closed while its peer is sending, only our end of it is closed, and the peer gets this
- * long to read and close its own. A peer that was quiet in this turn has sent nothing more: that close is plain and
- * cheap. TLS peers always get the linger, because records such as session tickets are invisible to us.
+ * Closing a socket with unread bytes sends a reset, which may discard data that the peer has not read. So if the peer
+ * is sending, the connection is only half-closed, and the peer gets this long to read and close. If the peer sent
+ * nothing in this turn, a plain close is safe and cheaper. TLS connections always linger, because records such as
+ * session tickets are not visible here.
  */
 const LINGER_MS = 1000;
-/** After close, a peer that does not even take what was sent before gets this long. */
+/** After a close, the time that the peer gets to read the queued bytes. */
 const FLUSH_MS = 60_000;
 /** Below this a loop beats `set`, which has to make a view first. */
 const COPY_BY_LOOP = 48;
@@ -52,20 +53,20 @@ export class Link {
   /** Bytes of the write that the kernel has not taken whole yet. */
   #inFlight = 0;
   #connecting: boolean;
-  #everSent = false;
+  #hasSent = false;
   #passedHighWater = false;
   #paused = false;
   /** The actor can no longer send or receive on it, and gets only its close event. */
   #over = false;
   /**
-   * The close event, delayed until the send queue is empty. A connection limit is also a memory limit,
-   * and has to count those whose peer does not read.
+   * The close event, delayed until the send queue is empty. The connection limit also bounds memory, so it must count
+   * connections whose peer does not read.
    */
   #pendingClose: (() => void) | undefined;
   #ended = false;
   #linger: NodeJS.Timeout | undefined;
-  /** It was closed with a time limit, which {@link #linger} keeps. */
-  #isLimited = false;
+  /** The connection was closed with a time limit, which the timer {@link #linger} enforces. */
+  #hasCloseTimeout = false;
 
   constructor(
     conn: ConnId,
@@ -120,7 +121,7 @@ export class Link {
     if (!this.#over) this.#events.received(this.conn, bytes);
   }
 
-  /** Copies. The first call of a turn must be followed by {@link flush}. */
+  /** Copies the bytes into the queue. The first call of a turn must be followed by {@link flush}. */
   send(bytes: Uint8Array, start: number, end: number): void {
     if (this.#over) return;
     const length = end - start;
@@ -136,7 +137,7 @@ export class Link {
     if (length <= COPY_BY_LOOP) for (let i = 0; i < length; i++) chunk[at + i] = bytes[start + i]!;
     else chunk.set(bytes.subarray(start, end), at);
     this.#used = needed;
-    this.#everSent = true;
+    this.#hasSent = true;
     if (needed + this.#inFlight > QUEUED_HIGH_WATER) this.#passedHighWater = true;
   }
 
@@ -179,10 +180,10 @@ export class Link {
   close(within?: Millis): void {
     if (this.#over) return;
     this.#finish("local");
-    if (this.#connecting || !this.#everSent) return void this.socket.destroy();
+    if (this.#connecting || !this.#hasSent) return void this.socket.destroy();
     if (within !== undefined) {
-      this.#isLimited = true;
-      // The immediate lets a shutdown complete that this turn has begun.
+      this.#hasCloseTimeout = true;
+      // The immediate lets a shutdown that began in this turn complete.
       this.#linger = setTimeout(() => setImmediate(reset, this.socket), within);
     }
     this.#endAfterFlush();
@@ -212,8 +213,9 @@ export class Link {
     this.#ended = true;
     setImmediate(() => this.#reportClosed());
     const isQuiet = this.#lastReadTurn !== this.#turns.turn && !this.#paused && !("encrypted" in this.socket);
-    // The kernel would go on sending what it holds, with no descriptor left to reset.
-    if (isQuiet && !this.#isLimited) return void this.socket.destroy();
+    // With a time limit, keep the socket: after a plain close the kernel keeps sending, and a reset is no longer
+    // possible.
+    if (isQuiet && !this.#hasCloseTimeout) return void this.socket.destroy();
     this.socket.end();
     // What still comes in is read and dropped.
     this.socket.resume();
@@ -221,7 +223,7 @@ export class Link {
   }
 
   #destroyAfter(delay: number): void {
-    if (this.#isLimited) return;
+    if (this.#hasCloseTimeout) return;
     clearTimeout(this.#linger);
     this.#linger = setTimeout(() => this.socket.destroy(), delay);
   }
@@ -258,10 +260,13 @@ export class Link {
   }
 }
 
-/** Discards what the kernel holds. Where Node cannot, a plain close has the kernel do so when the peer next sends. */
+/**
+ * Resets the connection, which discards the kernel's send buffer. If Node cannot, the kernel resets it when the peer
+ * next sends.
+ */
 function reset(socket: Socket): void {
   if (socket.destroyed) return;
-  // The socket that an accepted TLS connection speaks on.
+  // An accepted TLS socket is reset through its underlying TCP socket.
   const raw = "encrypted" in socket ? (socket as { readonly _parent?: Socket | null })._parent : socket;
   // libuv refuses a reset during a shutdown, and leaves the descriptor open.
   const isShuttingDown = socket.writableEnded && !socket.writableFinished;

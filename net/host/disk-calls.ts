@@ -38,7 +38,7 @@ export function writeAll(
   });
 }
 
-/** Fills `bytes[from..]` from `offset + from` of the file; `got` is how far it came before the file's end. */
+/** Fills `bytes[from..]` from `offset + from` of the file. `got` is less than the length if the file ends first. */
 export function readAll(
   fd: number,
   bytes: Uint8Array,
@@ -66,7 +66,7 @@ async function moveAcross(from: string, to: string): Promise<void> {
     await fs.promises.rename(from, to);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
-    // No crash may leave half a file under its name.
+    // Copy under a temporary name, so that a crash cannot leave a partial file at `to`.
     await fs.promises.copyFile(from, `${to}.tmp`);
     await fs.promises.appendFile(`${to}.tmp`, "", { flush: true });
     await fs.promises.rename(`${to}.tmp`, to);
@@ -90,7 +90,7 @@ export function listDirectory(directory: string, then: (error: Failure, files: F
     if (missing === 0) return finish();
     for (const name of names) {
       fs.stat(path.join(directory, name), (error, stat) => {
-        // A name may go while we look at it; directories are not ours.
+        // Skip directories, and files that were removed since the listing.
         if (!error && stat.isFile()) files.push({ name, size: stat.size });
         else if (error && error.code !== "ENOENT") failure ??= error;
         if (--missing === 0) finish();

@@ -1,12 +1,12 @@
 /**
- * Large durable appends to a padded file, past the page cache (O_DIRECT). A log is seldom read, and new pages for it
- * cost three times the CPU of the write itself. Such a write covers whole blocks: it begins with the bytes that the last
- * block already holds, as the kernel's write-back does, and ends with the zeros of the padding.
+ * Large durable appends to a preallocated (zero-padded) log file, bypassing the page cache (O_DIRECT). A log is seldom
+ * read, and allocating cache pages for it costs three times the CPU of the write itself. Such a write covers whole
+ * blocks: it begins with the bytes that the last block already holds, and ends with the zeros of the padding.
  */
 import fs from "node:fs";
 
 const BLOCK = 4096;
-/** Below this the page cache costs no more. */
+/** For smaller writes, the page cache is no slower. */
 const DIRECT_BYTES_MIN = 32 * 1024;
 const STAGE_BYTES = 4 * 1024 * 1024;
 const WASM_PAGE = 64 * 1024;
@@ -15,7 +15,7 @@ const FILE_SYSTEMS = [0xef53, 0x58465342];
 
 declare const WebAssembly: { Memory: new (size: { initial: number }) => { buffer: ArrayBuffer } };
 
-/** The memory that writes go out from, for one write at a time. Null if the process cannot have it. */
+/** The aligned staging buffer, used by one write at a time. Null if it cannot be allocated. */
 let stage: Uint8Array | null | undefined;
 let isStageBusy = false;
 
@@ -42,7 +42,7 @@ export class DirectAppender {
     this.#path = path;
   }
 
-  /** `bytes[0..length)` are in the file at `position` now, however they were written. */
+  /** Records that `bytes[0..length)` were written at `position`, directly or not. */
   appended(bytes: Uint8Array, length: number, position: number): void {
     const end = position + length;
     const known = Math.min(length, end % BLOCK);
@@ -73,7 +73,7 @@ export class DirectAppender {
     fs.write(this.#fd, stage, 0, size, start, (error, written) => {
       isStageBusy = false;
       if (error ? error.code !== "EINVAL" : written === size) return then(error ?? undefined);
-      // The device has larger blocks, or the disk is filling up: an ordinary write finds out.
+      // The device has larger blocks, or the disk is nearly full. An ordinary write will succeed or report the error.
       this.#isUsable = false;
       otherwise();
     });

@@ -1,12 +1,12 @@
 /**
- * The real disk behind {@link Context}'s file effects: one queue per file, so that operations on one file complete in
- * order and those on different files do not wait for each other. Which files there are and what is in them is the
- * actor's business. Java: the streams inside FileTxnLog and FileSnap.
+ * Carries out the file operations that an actor (the server's state machine) requests through {@link Context}. Each
+ * file has a queue, so that operations on one file complete in order and those on different files do not wait for each
+ * other. File names and contents are up to the actor. Java: the streams inside FileTxnLog and FileSnap.
  *
- * Appends are gathered in memory until the end of the turn. A sync whose bytes are still in memory costs one trip
- * through the thread pool: a write to a descriptor opened with O_DSYNC (on Linux) is durable when it returns. Against
- * write and fdatasync one after the other that saves 15 % of the latency of a small commit and two thirds of its time
- * on the main thread.
+ * Appends are gathered in memory until the end of the event loop's turn. A sync whose bytes are still in memory costs
+ * one trip ("hop") through the thread pool: a write to a descriptor opened with O_DSYNC (on Linux) is durable when it
+ * returns. Compared with a write and an fdatasync, that saves 15 % of the latency of a small commit and two thirds of
+ * its time on the main thread.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -16,17 +16,17 @@ import { diskError, listDirectory, moveFile, readAll, writeAll } from "./disk-ca
 import { DirectAppender } from "./disk-direct.ts";
 
 export interface Volumes {
-  /** Directory of the first part `data` of file names (dataDir). */
+  /** The directory for file names that start with `data/` (dataDir). */
   readonly data: string;
-  /** Directory of the first part `log` (dataLogDir). */
+  /** The directory for `log/` (dataLogDir). */
   readonly log: string;
-  /** Directory of the first part `conf`: where the configuration file is, for a server that may change it. */
+  /** The directory for `conf/`: that of the configuration file, for a server that may change it. */
   readonly conf?: string | undefined;
   /** Permissions of the files that are made there. */
   readonly confMode?: number | undefined;
   /**
-   * False: a file of `log` counts as synced once the system has its bytes. They survive the end of the process, as
-   * Apache's do, and not that of the machine.
+   * If false, a file in `log/` counts as synced once the kernel has its bytes. As in Apache, they then survive a crash
+   * of the process, but not of the machine.
    */
   readonly forceSync?: boolean;
 }
@@ -34,7 +34,7 @@ export interface Volumes {
 /** One step in a file's queue. It must call `finish` exactly once, when it is done. */
 type Step =
   | { readonly kind: "write"; bytes: Buffer; length: number }
-  /** `dropError`: appends that it was to cover were dropped, see {@link Disk.#dropQueuedAppends}. */
+  /** `dropError` is set if appends before this sync were dropped; see {@link Disk.#dropQueuedAppends}. */
   | { readonly kind: "sync"; readonly op: DiskOp; dropError?: NodeJS.ErrnoException }
   | { readonly kind: "run"; readonly run: (file: OpenFile, finish: () => void) => void };
 
@@ -151,7 +151,7 @@ export class Disk {
         if (openError !== undefined) return this.#failed(op, openError, finish);
         fs.fstat(file.fd, (statError, stat) => {
           if (statError) return this.#failed(op, statError, finish);
-          // A plain array: `slice` of a Buffer does not copy, and core must not have to know.
+          // Not a Buffer, whose `slice` does not copy, which the server's code does not expect.
           const bytes = new Uint8Array(Math.max(0, Math.min(length, stat.size - offset)));
           readAll(file.fd, bytes, 0, offset, (error, got) => {
             if (error !== undefined) return this.#failed(op, error, finish);
@@ -218,7 +218,7 @@ export class Disk {
     if (this.#waiting.size === 0) return;
     const files = [...this.#waiting];
     this.#waiting.clear();
-    for (const file of files) this.#pump(file);
+    for (const file of files) this.#runNextStep(file);
   }
 
   /** Calls back when nothing is queued any more and every descriptor is closed. */
@@ -274,7 +274,7 @@ export class Disk {
   }
 
   /** Runs the next step. While one runs, further ones wait in the queue. */
-  #pump(file: OpenFile): void {
+  #runNextStep(file: OpenFile): void {
     if (file.busy) return;
     const step = file.steps.shift();
     if (step === undefined) return;
@@ -282,7 +282,8 @@ export class Disk {
     this.#running++;
     if (step.kind === "run") return step.run(file, () => this.#finished(file));
     if (step.kind === "sync") return this.#sync(file, step.op, step.dropError);
-    if (file.fd < 0 && file.position < 0 && file.failure === undefined) this.#begin(file, step.bytes, step.length);
+    if (file.fd < 0 && file.position < 0 && file.failure === undefined)
+      this.#createWithHeader(file, step.bytes, step.length);
     const next = file.steps[0];
     if (ONE_HOP && next?.kind === "sync" && !file.unsynced && file.isForced) {
       file.steps.shift();
@@ -300,7 +301,7 @@ export class Disk {
       // The actor may react to the next outcome with the sync for this write, so wait for it.
       this.#waiting.add(file);
       this.#wantFlush();
-    } else this.#pump(file);
+    } else this.#runNextStep(file);
   }
 
   /**
@@ -308,7 +309,7 @@ export class Disk {
    * header, and a kill between two trips through the thread pool is likely. The bytes are written again with the rest,
    * so any failure here is reported then.
    */
-  #begin(file: OpenFile, bytes: Buffer, length: number): void {
+  #createWithHeader(file: OpenFile, bytes: Buffer, length: number): void {
     const { O_RDWR, O_CREAT, O_EXCL } = fs.constants;
     try {
       file.fd = fs.openSync(file.path, O_RDWR | O_CREAT | O_EXCL, file.mode);
@@ -419,7 +420,7 @@ export class Disk {
     });
   }
 
-  /** Leaves `syncFd` at -1 when the second descriptor cannot be had: the first one will do. */
+  /** Opens the O_DSYNC descriptor. On failure `syncFd` stays -1, and the caller uses the plain descriptor. */
   #openDurable(file: OpenFile, then: () => void): void {
     if (file.syncFd >= 0) return then();
     fs.open(file.path, fs.constants.O_RDWR | fs.constants.O_DSYNC, (error, fd) => {
@@ -457,7 +458,7 @@ export class Disk {
       run((then) => {
         for (const release of releases) release();
         then();
-        // Last, or it would be idle twice: once for the files, once for this.
+        // Decrement last, or `#onIdle` would be called twice: once for the files, and once here.
         this.#running--;
         if (this.#running === 0) this.#onIdle?.();
       });

@@ -1,4 +1,7 @@
-/** What the real host does with an actor's effects: connections to {@link Tcp}, files to {@link Disk}. */
+/**
+ * An actor (the state machine of a server or client) does no I/O itself, but requests operations, called effects. This
+ * class passes network effects to {@link Tcp} and file effects to {@link Disk}.
+ */
 import type { Address, ConnId, DirectoryName, DiskOp, FileName, Millis } from "../../core/actor.ts";
 import { invariant } from "../../core/invariant.ts";
 import type { EffectSink } from "../../core/outbox.ts";

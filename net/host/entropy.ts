@@ -1,4 +1,4 @@
-/** The seed of an actor's PRNG: 32 bits from the operating system. */
+/** The seed for the PRNG of a real server or client: 32 bits from the operating system. */
 import { randomBytes } from "node:crypto";
 
 export function drawSeed(): number {

@@ -1,9 +1,9 @@
-/** How many files and connections this process may have open. Linux only: elsewhere nothing is reserved. */
+/** Keeps connections from using up this process's file descriptors. Linux only: elsewhere nothing is reserved. */
 import fs from "node:fs";
 import type { Socket } from "node:net";
 import type { Millis } from "../../core/actor.ts";
 
-/** The limit may be changed from outside, but not from one connection to the next. */
+/** How long the limit is cached. It can be changed from outside the process. */
 const LIMIT_KEPT: Millis = 1000;
 const WARNED_EVERY: Millis = 60_000;
 
@@ -11,7 +11,7 @@ const WARNED_EVERY: Millis = 60_000;
 let limit: number | undefined;
 let refused = 0;
 
-/** -1: there is none. */
+/** The soft limit on open files, or -1 if unlimited. */
 function readLimit(): number | undefined {
   try {
     limit = Number(/^Max open files +(\d+)/m.exec(fs.readFileSync("/proc/self/limits", "utf8"))?.[1] ?? -1);
@@ -21,7 +21,7 @@ function readLimit(): number | undefined {
   return limit;
 }
 
-/** As of now. */
+/** The number of open descriptors, and the limit. */
 export function fileDescriptors(): readonly [open: number, max: number] | undefined {
   const max = readLimit();
   if (max === undefined) return undefined;
@@ -36,8 +36,9 @@ export function fileDescriptors(): readonly [open: number, max: number] | undefi
 export type ConnectionKind = "client" | "http" | "peer";
 
 /**
- * The descriptor numbers below this one are open to accepted connections of `kind`. From the top of `max`, a share is
- * kept for files and outgoing connections, the next for the quorum and election ports, and the next for HTTP probes.
+ * An accepted connection of `kind` is kept only if its descriptor number is below this. From the top of `max`, a share
+ * is reserved for files and outgoing connections, the next for the quorum and election ports, and the next for HTTP
+ * probes.
  */
 export function descriptorCeiling(max: number, kind: ConnectionKind): number {
   const share = (part: number, most: number): number => Math.min(Math.ceil(max / part), most);
@@ -46,15 +47,15 @@ export function descriptorCeiling(max: number, kind: ConnectionKind): number {
   return { peer, http, client: http - share(16, 32) }[kind];
 }
 
-/** In this process. */
+/** The number of connections that this process has refused for lack of descriptors. */
 export function refusedForDescriptors(): number {
   return refused;
 }
 
 /**
  * Refuses connections before descriptors run out, because a server that cannot open its next log file has to exit. The
- * system gives the lowest free number, so that of a new connection shows that all below it are taken. That also counts
- * lingering sockets, and whatever else the process has open.
+ * kernel assigns the lowest free number, so a new connection's number shows that all below it are in use. That also
+ * counts lingering sockets, and whatever else the process has open.
  */
 export class DescriptorReserve {
   readonly #warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;

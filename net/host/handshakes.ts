@@ -1,4 +1,4 @@
-/** Connections to a TLS port that are not established yet. The actor's limits on connections do not see them. */
+/** Limits the number of TLS handshakes in progress, which the server's own connection limits do not count. */
 import type { Socket } from "node:net";
 
 /** Further clients are refused. Closing the oldest would let none finish when many reconnect at once. */
@@ -7,7 +7,7 @@ export const CLIENT_HANDSHAKES_MAX = 4096;
 export const PEER_HANDSHAKES_MAX = 64;
 
 export class Handshakes {
-  /** By both ends' addresses, which a TLS socket shares with the socket below it. Oldest first. */
+  /** Keyed by both ends' addresses, which a TLS socket shares with its underlying socket. Oldest first. */
   readonly #clients: Map<string, Socket> = new Map();
   readonly #peers: Map<string, Socket> = new Map();
 

@@ -1,9 +1,11 @@
 /**
- * Runs one actor in the real world: one event at a time, its effects when the handler has returned. The contract is in
- * docs/internals/core.md, and `test/net/host/contract.test.ts` holds this host and the simulated one to it.
+ * Runs one actor on real sockets, files and timers. An actor is the state machine of a server or client: it handles one
+ * event at a time, and requests I/O ("effects"), which starts when the handler has returned. It reports log lines and
+ * protocol events to `facts`. The contract is in docs/internals/core.md, and `test/net/host/contract.test.ts` tests
+ * this host and the simulated one against it.
  *
- * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the deadline is
- * looked at, appends go to the disk and sends to the sockets: one write per file and one per connection, however many
+ * A turn of the event loop delivers whatever has become readable; one `setImmediate` ends it. Then the actor's deadline
+ * is checked, appends go to the disk and sends to the sockets: one write per file and one per connection, however many
  * events the turn had.
  */
 import { performance } from "node:perf_hooks";
@@ -70,7 +72,7 @@ export class NetHost {
   #state: "new" | "running" | "halted" = "new";
   #inEvent = false;
   #turnEnding = false;
-  /** Asked for by {@link run} during an event. */
+  /** Callbacks that were passed to {@link run} during an event. */
   #later: ((cx: Context) => void)[] = [];
 
   constructor(actor: Actor, options: NetHostOptions = {}) {
@@ -112,7 +114,7 @@ export class NetHost {
     if (this.#state === "halted") this.#tcp.stopListening();
   }
 
-  /** Connections that came in on it stay. */
+  /** Closes a listener. Its accepted connections stay open. */
   unlisten(listener: Listener): void {
     this.#tcp.unlisten(listener);
     if (!this.#tcp.isListening(listener.port)) this.#ports.delete(listener.port);
@@ -238,9 +240,9 @@ export class NetHost {
       this.#event((cx) => this.#actor.onDeadline(cx));
       deadline = this.#deadline();
     }
-    // From here on an event asks for a turn of its own.
+    // From here on, a new event schedules another turn.
     this.#turnEnding = false;
-    // The disk first: it works while we write to sockets.
+    // Start the disk first, so that it works during the socket writes.
     this.#disk?.flush();
     this.#tcp.flush();
     if (deadline <= monotonicNow() || this.#later.length > 0) this.#wantTurn();

@@ -1,6 +1,6 @@
 /**
- * Connections of the real host: listens, dials, keeps the links and writes once per turn what was sent on them. Java:
- * NIOServerCnxnFactory, ClientCnxnSocketNIO.
+ * The TCP connections (links) of an actor, the state machine of a real server or client. Listens, connects, and writes
+ * what the actor has sent once per turn of the event loop. Java: NIOServerCnxnFactory, ClientCnxnSocketNIO.
  */
 import net from "node:net";
 import type { LookupFunction, Server, Socket } from "node:net";
@@ -32,7 +32,7 @@ export interface TlsListener {
   readonly acceptor: (setUp: (server: TlsServer) => void) => (socket: Socket) => void;
   /** A connection's first byte decides whether it speaks TLS. */
   readonly plainToo: boolean;
-  /** How long a connection may keep that byte back, in milliseconds. */
+  /** How long to wait for that first byte, in milliseconds. */
   readonly detectionTimeout: number;
   /** The identity in the peer's certificate, if it sent one; undefined refuses the peer. Never rejects. */
   readonly identify: (socket: TLSSocket) => Identified | undefined | Promise<Identified | undefined>;
@@ -84,8 +84,8 @@ export class Tcp {
   readonly #turns: TurnCounter = { turn: 0 };
   #dirty: Link[] = [];
   /**
-   * One for all sockets: bytes are lent to the actor for one call. A plain array, because `slice` of a Buffer does not
-   * copy, and core must not have to know.
+   * One read buffer for all sockets: the actor may use the bytes only during one call. Not a Buffer, whose `slice` does
+   * not copy, which the actor does not expect.
    */
   readonly #readBuffer: Uint8Array = new Uint8Array(READ_BUFFER);
   readonly #gone: (link: Link) => void = (link) => {
@@ -97,7 +97,7 @@ export class Tcp {
   /** Counted for client ports. */
   failedHandshakes = 0;
   readonly handshaking: Handshakes = new Handshakes();
-  /** What each name was last bound as, for a listener that moves while DNS is down. */
+  /** The address that each host name last resolved to, for a listener that moves while DNS is down. */
   readonly #bound: Map<string | undefined, string | undefined> = new Map();
   #accepting = false;
   #onQuiet: (() => void) | undefined;
@@ -123,7 +123,7 @@ export class Tcp {
       pauseOnConnect: listener.tls === undefined,
     };
     const server = net.createServer(options);
-    const startTls = listener.tls?.acceptor((tlsServer) => this.#handshakes(tlsServer, listener));
+    const startTls = listener.tls?.acceptor((tlsServer) => this.#handleHandshakes(tlsServer, listener));
     server.on("connection", (socket) => {
       if (!this.#accepting || !this.#descriptors.admits(socket, isPeer ? "peer" : "client"))
         return void socket.destroy();
@@ -255,7 +255,7 @@ export class Tcp {
     for (const socket of this.#rawSockets) socket.destroy();
   }
 
-  /** Lets what was sent go out, waits for peers to take it, a bounded time, and calls back. */
+  /** Closes gracefully: flushes all links, waits a bounded time for the peers to read, and calls back. */
   finish(finished: () => void): void {
     this.stopListening();
     this.flush();
@@ -264,7 +264,7 @@ export class Tcp {
       link.close();
     }
     const quiet = (): void => {
-      // Handshakes that are not over would hold the process.
+      // Unfinished handshakes would keep the process alive.
       this.destroy();
       finished();
     };
@@ -273,8 +273,8 @@ export class Tcp {
   }
 
   /**
-   * An accepted socket cannot be told to read into a buffer of ours; one made from a handle can, which saves an
-   * allocation of 64 KiB for every read. Should a later Node no longer have the handle there, the ordinary way works.
+   * Rewraps an accepted socket's handle in a new socket, because only a new one can read into the shared buffer. That
+   * saves an allocation of 64 KiB for every read. If a later Node has no `_handle`, the socket is read as a stream.
    */
   #acceptPlain(socket: Socket, port: Port): void {
     const from = addressOf(socket);
@@ -306,7 +306,7 @@ export class Tcp {
     else socket.pause();
   }
 
-  #handshakes(server: TlsServer, { port, tls }: Listener): void {
+  #handleHandshakes(server: TlsServer, { port, tls }: Listener): void {
     const failed = (socket: TLSSocket, error: string, isRefusal: boolean): void => {
       const isServer = isPeerPort({ port });
       if (!isServer) this.failedHandshakes++;
@@ -371,22 +371,22 @@ export function detectTls(socket: Socket, timeout: Millis, secure: (socket: Sock
 
 export function addressOf(socket: Socket): Address | undefined {
   const host = socket.remoteAddress;
-  // It may be gone by the time we look.
+  // The socket may have closed already.
   if (host === undefined) return undefined;
   const plain = host.startsWith("::ffff:") && host.includes(".") ? host.slice(7) : host;
   return joinAddress(plain, socket.remotePort ?? 0);
 }
 
-/** Also when the socket is closed already, as Node does with one whose certificate it does not trust. */
+/** Works even after the socket has closed, as it has if Node does not trust the peer's certificate. */
 function remoteAddressOf(socket: TLSSocket): Address | undefined {
-  // The socket that TLS speaks on. Should a later Node not have it there, only open ones have an address.
+  // The underlying TCP socket. If a later Node has no `_parent`, only open sockets have an address.
   const { _parent: raw } = socket as unknown as { readonly _parent?: Socket };
   return addressOf(raw ?? socket);
 }
 
 /** Why the peer's certificate is not trusted, e.g. CERT_HAS_EXPIRED; undefined if it is, or if there is none. */
 function verificationError(socket: TLSSocket): string | undefined {
-  // The types promise an error.
+  // Node's types declare an Error, but it is a string.
   const reason = socket.authorizationError as unknown as string | null | undefined;
   return reason ?? undefined;
 }

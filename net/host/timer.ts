@@ -1,4 +1,4 @@
-/** The host's only timer: it goes off at or after the instant it was last set to, never before, or not at all. */
+/** A resettable deadline timer. It fires at or after the instant that it was last set to, never before. */
 import type { Millis } from "../../core/actor.ts";
 
 /** The longest that setTimeout can wait. */
@@ -17,8 +17,8 @@ export class Wake {
   }
 
   /**
-   * Infinity means never. A timer that is running for an earlier instant is left alone: it looks again when it goes
-   * off, which is cheaper than starting a new one whenever a deadline moves away, as deadlines mostly do.
+   * Infinity means never. A timeout that is running for an earlier instant is left alone, and restarts when it fires.
+   * That is cheaper than a new timeout each time the deadline is postponed, which is the common case.
    */
   set(at: Millis): void {
     this.#wanted = at;

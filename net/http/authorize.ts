@@ -33,7 +33,9 @@ export function authorize(call: ServingCall, tree: DataTree = call.state.tree): 
     throw refusal("the client port is restricted");
 }
 
-/** Whether the caller may download `tree`: the server's tree before the copy, and then the copy. */
+/**
+ * Checks that the caller may download `tree`. Called for the server's tree before it is copied, and then for the copy.
+ */
 export async function authorizeDownload(call: ServingCall, tree: DataTree): Promise<void> {
   authorize(call, tree);
   if (!nodeAclsApply(call, tree)) return;
@@ -58,12 +60,12 @@ export async function authorizeRestore(call: ServingCall, upload?: DataTree): Pr
   while (!check.next().done) await nextTurn();
 }
 
-/** The same in one step, for the moment at which writes have stopped: an ACL may have been committed since. */
+/** As `authorizeRestore`, but synchronous. Called once writes have stopped, since an ACL may have changed meanwhile. */
 export function authorizeReplacing(call: ServingCall, tree: DataTree, upload: DataTree): void {
   Array.from(checkRestore(call, tree, upload));
 }
 
-/** Yields between slices. */
+/** Yields after each batch of ACLs, so that the caller can let the event loop run. */
 function* checkRestore(call: ServingCall, tree: DataTree, upload: DataTree | undefined): Generator<void> {
   authorize(call, tree);
   if (!nodeAclsApply(call, tree)) return;

@@ -1,4 +1,7 @@
-/** The AdminServer's `snapshot` and `restore`. Java: Commands.SnapshotCommand, RestoreCommand. */
+/**
+ * The AdminServer's `snapshot` and `restore` commands. An image is an in-memory copy of the database. Java:
+ * Commands.SnapshotCommand, RestoreCommand.
+ */
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { formatZxid } from "../../core/base/zxid.ts";
@@ -141,7 +144,7 @@ async function restoreUpload(call: ServingCall, { restoreMaxBytes }: AdminSettin
   return { last_zxid: zxid };
 }
 
-/** The server's actor decides everything (core/zab/restore.ts). */
+/** Hands the image to the server (core/zab/restore.ts), which calls `veto` once more before it replaces its tree. */
 async function restore(call: ServingCall, image: Image): Promise<void> {
   let denial: CommandError | undefined;
   const veto = (replaced: DataTree): string | undefined => {

@@ -8,7 +8,7 @@ import type { Instance } from "../instance.ts";
 import { adminSubject } from "../tls/admin-identity.ts";
 
 export interface Caller {
-  /** What the header proves. Empty if it is missing or not accepted. */
+  /** The ids that the header authenticates. Empty if it is missing or not accepted. */
   readonly authenticated: readonly Id[];
   /** The ids that a client connection would have: `authenticated`, and the address. */
   readonly ids: readonly Id[];

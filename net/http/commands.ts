@@ -1,4 +1,7 @@
-/** The AdminServer's monitoring commands, with the fields of Apache 3.9. Java: Commands. */
+/**
+ * The AdminServer's monitoring commands, with the fields of Apache 3.9 (Java: Commands). The first argument lists a
+ * command's name and aliases. A `serving` command needs a server that is serving; an `always` command does not.
+ */
 import fs from "node:fs/promises";
 import path from "node:path";
 import type { Address } from "../../core/actor.ts";

@@ -8,7 +8,7 @@ export interface Endpoints {
   readonly metrics: HttpListener | undefined;
 }
 
-/** As in Apache, the server runs on without an AdminServer whose certificates are unusable. A busy port is the same. */
+/** If a port is busy or, as in Apache, its certificates are unusable, the server logs a warning and runs without it. */
 export async function openEndpoints(instance: Instance): Promise<Endpoints> {
   const { facts } = instance;
   const { admin, metrics, where, preferIPv6 } = instance.config;

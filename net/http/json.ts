@@ -24,7 +24,7 @@ export function* mapLazily<T, U>(items: Iterable<T>, map: (item: T) => U): Gener
   for (const item of items) yield map(item);
 }
 
-/** All long replies of the process share one slice per turn. */
+/** Long replies take turns, so that the whole process produces only one slice per turn of the event loop. */
 let lastTurn: Promise<void> = Promise.resolve();
 
 /** The connection is cut once `isCurrent` is false: the data that `value` refers to has been replaced. */

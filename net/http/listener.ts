@@ -32,7 +32,7 @@ const REQUEST_MS = 600_000;
 export async function listenHttp(options: HttpOptions, handle: Handler, facts: Facts): Promise<HttpListener> {
   const { tls, idleTimeout = 30_000 } = options;
   const headersTimeout = Math.min(HEADERS_MS, idleTimeout);
-  /** By address, which a TLS socket shares with the socket below it. Oldest first. */
+  /** The open connections, oldest first, keyed by address, which a TLS socket shares with its underlying socket. */
   const connections = new Map<string, { readonly socket: net.Socket; busy: boolean }>();
   const keyOf = (socket: net.Socket): string => `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`;
   const onRequest: http.RequestListener = (request, response) => {
@@ -76,7 +76,7 @@ export async function listenHttp(options: HttpOptions, handle: Handler, facts: F
   };
   const server = net.createServer({ noDelay: true }, (socket) => {
     if (!descriptors.admits(socket, "http")) {
-      // This one holds a reserved descriptor. The next attempt gets the one that is freed.
+      // This socket uses a reserved descriptor, so close it. Free another for the caller's next attempt.
       closeOneIdle();
       return void socket.destroy();
     }

@@ -1,4 +1,4 @@
-/** Warns while any client can give itself the right to take a snapshot or restore one. */
+/** Warns while the ACL of `/` lets any client grant itself the AdminServer's snapshot and restore commands. */
 import { checkAcl, NO_IDS } from "../../core/auth/acl.ts";
 import { AuthProviders } from "../../core/auth/providers.ts";
 import { Perms } from "../../core/protocol/data.ts";
@@ -20,7 +20,7 @@ export function openRootWarning({ admin, server, where }: ServeConfig, tree: Dat
   );
 }
 
-/** Logs the warning when the server first serves, and again whenever `/` is reopened. */
+/** Logs the warning when the server first serves, and again whenever the ACL of `/` becomes open again. */
 export function watchOpenRoot(instance: Instance): void {
   let warned = false;
   const check = (): void => {

@@ -12,12 +12,12 @@ import { reply } from "./listener.ts";
 import type { Handler } from "./listener.ts";
 
 const QUANTILES = [0.5, 0.9, 0.99];
-/** Quantiles cover between one and two of these, given regular scrapes. */
+/** With regular scrapes, quantiles cover the last one to two windows. */
 const WINDOW: Millis = 300_000;
 
 /** One per process: prom-client's collectors cannot be stopped. */
 let processRegistry: Registry | undefined;
-/** Earlier copies of a histogram. A reset gives a summary a new array, which drops them. */
+/** Earlier copies of each histogram's buckets. Resetting the statistics replaces the array, which drops its copies. */
 const baselines = new WeakMap<number[], { at: Millis; older: number[]; newer: number[] }>();
 
 export function prometheusHandler(instance: Instance, { processMetrics }: MetricsSettings): Handler {

@@ -55,7 +55,8 @@ function* accept(gss: GssContext, login: KerberosLogin, first: Uint8Array): GssE
 }
 
 function* initiate(gss: GssContext, { principal, keyTab, ticketCache }: KerberosLogin, target: string): GssExchange {
-  // With a keytab the library gets and renews tickets by itself. Each target has a thread, and so a cache of its own.
+  // With a keytab the library gets and renews tickets by itself. Each target runs in its own thread, so it gets its own
+  // cache.
   const store =
     keyTab === undefined
       ? { ccache: ticketCache }

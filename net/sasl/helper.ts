@@ -12,7 +12,7 @@ import { standardErrorQueue } from "../log-output.ts";
 import type { GssExchange, GssResult, GssRole } from "./gssapi-exchanges.ts";
 
 export interface HelperRequest {
-  /** Names the helper's thread. */
+  /** The key of the helper's thread that runs this request. */
   readonly thread: string;
   readonly exchange: number;
   readonly role: GssRole;
@@ -28,7 +28,7 @@ interface Step {
   outcome?: Uint8Array | GssResult;
 }
 
-/** By the environment that the Kerberos library reads, which a child process inherits only when it starts. */
+/** One helper for each Kerberos environment (`KRB5*` variables), which a child process inherits only when it starts. */
 const helpers = new Map<string, Helper>();
 let exchanges = 0;
 
@@ -47,7 +47,7 @@ export function* runInHelper(role: GssRole, first: Uint8Array = EMPTY_TOKEN): Gs
   let step: Step | undefined;
   try {
     for (let token = first; ;) {
-      // A copy: the token is lent.
+      // Copy the token, because the caller reuses its buffer.
       helper.submit((step = { request: { ...exchange, token: new Uint8Array(token) } }));
       while (step.outcome === undefined && helper.failure === undefined) yield STEP_PENDING;
       const outcome = step.outcome ?? helper.failure!;
@@ -70,7 +70,10 @@ class Helper {
   /** Set once the process has ended. */
   failure: GssResult | undefined;
   readonly #child: ChildProcess;
-  /** By thread. Only the first step has been sent, so abandoned logins do not pile up behind a silent KDC. */
+  /**
+   * The steps waiting for each thread. Only the first has been sent, so abandoned logins do not pile up behind a silent
+   * KDC.
+   */
   readonly #queues = new Map<string, Step[]>();
 
   constructor() {

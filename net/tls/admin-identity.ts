@@ -36,7 +36,10 @@ function peerChain(socket: TLSSocket): X509Certificate[] {
   return [...chain].map((raw) => new X509Certificate(raw));
 }
 
-/** Node validates against only one store per handshake. That has already checked the leaf's purpose and key. */
+/**
+ * Validates the chain by hand, because Node uses only one trust store per handshake. The handshake has already checked
+ * the leaf's purpose and key.
+ */
 function leadsToAnchor(
   [certificate, ...rest]: readonly X509Certificate[],
   anchors: readonly X509Certificate[],

@@ -1,6 +1,6 @@
 /**
- * TLS: from zoo.cfg's `ssl.*` and `ssl.quorum.*` to what Node wants, and the listener for clients. Between servers:
- * quorum.ts. Java: X509Util, ClientX509Util.
+ * Converts zoo.cfg's `ssl.*` and `ssl.quorum.*` to Node's TLS options, and builds the TLS listener for clients. TLS
+ * between servers is in quorum.ts. `plainToo` means that a port also accepts plaintext. Java: X509Util, ClientX509Util.
  */
 import { constants } from "node:crypto";
 import fs from "node:fs";
@@ -139,9 +139,9 @@ function protocolOptions(settings: TlsSettings, keys: TlsKeys): tls.SecureContex
   const wanted = settings.enabledProtocols ?? (settings.protocol?.startsWith("TLSv") ? [settings.protocol] : []);
   const versions: readonly tls.SecureVersion[] = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
   const chosen = versions.filter((version) => wanted.includes(version));
-  const strange = wanted.find((name) => !versions.some((version) => version === name));
-  if (strange !== undefined) {
-    throw refused(keys, "enabledProtocols", `"${strange}" is not a supported protocol; use TLSv1.2 or TLSv1.3`);
+  const unsupported = wanted.find((name) => !versions.some((version) => version === name));
+  if (unsupported !== undefined) {
+    throw refused(keys, "enabledProtocols", `"${unsupported}" is not a supported protocol; use TLSv1.2 or TLSv1.3`);
   }
   if (chosen.length === 0) return { minVersion: "TLSv1.2" };
   return { minVersion: chosen[0]!, maxVersion: chosen.at(-1)! };
@@ -157,7 +157,10 @@ function cipherOptions(settings: TlsSettings, keys: TlsKeys): tls.SecureContextO
   return { ciphers: names.join(":") };
 }
 
-/** Java names suites as the standard does; OpenSSL only those of TLS 1.3. `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` → `ECDHE-RSA-AES128-GCM-SHA256`. */
+/**
+ * Converts a standard suite name, as Java uses, to OpenSSL's, which differs before TLS 1.3:
+ * `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` → `ECDHE-RSA-AES128-GCM-SHA256`.
+ */
 export function openSslName(suite: string): string {
   const match = /^TLS_(.+)_WITH_(.+)$/.exec(suite);
   if (match === null) return suite;
@@ -169,6 +172,6 @@ export function openSslName(suite: string): string {
   return `${exchange}${cipher.replaceAll("_", "-")}`;
 }
 
-function refused({ prefix, where }: TlsKeys, key: string, complaint: string): StartError {
-  return new StartError(`${where(prefix + key)}: ${complaint}`, ExitCode.invocation);
+function refused({ prefix, where }: TlsKeys, key: string, problem: string): StartError {
+  return new StartError(`${where(prefix + key)}: ${problem}`, ExitCode.invocation);
 }

@@ -8,7 +8,7 @@ const NAME_SERVICE_MS = 2000;
 /** A lookup cannot be cancelled, and others wait behind it. Beyond this many, an address counts as having no name. */
 const REVERSE_LOOKUPS_MAX = 1024;
 
-/** In progress, by address. */
+/** The lookups in progress, by address. */
 const reverseLookups: Map<string, Promise<string | undefined>> = new Map();
 
 /** Why a server's certificate does not match the `host` that was dialled. An IP address also matches, as in Java. */
@@ -18,7 +18,7 @@ export function checkServer(
   address: string | undefined,
 ): Error | undefined {
   const error = tls.checkServerIdentity(host, certificate);
-  return error === undefined || (address !== undefined && names(certificate, address)) ? undefined : error;
+  return error === undefined || (address !== undefined && isCertificateFor(certificate, address)) ? undefined : error;
 }
 
 /** The certificate of an incoming connection must name its address, one of `hosts`, or the address's reverse DNS name. */
@@ -30,10 +30,10 @@ export async function matchesClient(
 ): Promise<boolean> {
   if (address === undefined) return false;
   const plain = address.startsWith("::ffff:") ? address.slice(7) : address;
-  if (names(certificate, plain) || hosts.some((host) => names(certificate, host))) return true;
+  if (isCertificateFor(certificate, plain) || hosts.some((host) => isCertificateFor(certificate, host))) return true;
   if (!reverseDns) return false;
   const found = await Promise.race([nameOf(plain), pause(NAME_SERVICE_MS, undefined, { ref: false })]);
-  return found !== undefined && names(certificate, found);
+  return found !== undefined && isCertificateFor(certificate, found);
 }
 
 function nameOf(address: string): Promise<string | undefined> | undefined {
@@ -49,8 +49,11 @@ function nameOf(address: string): Promise<string | undefined> | undefined {
   return reverseLookups.get(address);
 }
 
-/** As in Java, the common name of a certificate without other names may be an address; Node takes it for hosts only. */
-function names(certificate: tls.PeerCertificate, host: string): boolean {
+/**
+ * Whether the certificate is for `host`. As in Java, the common name of a certificate without alternative names may be
+ * an IP address, which Node does not accept.
+ */
+function isCertificateFor(certificate: tls.PeerCertificate, host: string): boolean {
   if (tls.checkServerIdentity(host, certificate) === undefined) return true;
   return certificate.subjectaltname === undefined && certificate.subject.CN === host;
 }

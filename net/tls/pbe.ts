@@ -41,7 +41,7 @@ function decryptPbes2(parameters: Element, bytes: Buffer, password: string): Buf
   const [derivation, encryption] = [child(parameters, 0), child(parameters, 1)];
   lookUp({ [PBKDF2]: true }, derivation);
   const [cipher, keyLength] = lookUp(CIPHERS, encryption);
-  // The optional key length may come before it.
+  // Search for the PRF, because the optional key length may come before it.
   const prf = children(child(derivation, 1)).find((element) => tagOf(element) === Tag.sequence);
   const iterations = Number.parseInt(octets(child(derivation, 1, 1)).toString("hex"), 16);
   if (iterations > ITERATIONS_MAX) throw new Error("too many iterations");

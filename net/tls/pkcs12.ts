@@ -12,7 +12,7 @@ export type Pkcs12Refusal =
   { readonly kind: "malformed" | "password" } | { readonly kind: "unsupported"; readonly algorithm: string };
 export interface Pkcs12Certificates {
   readonly kind: "certificates";
-  /** Of the trusted certificate entries. */
+  /** The certificates of the trusted entries. */
   readonly certificates: readonly Buffer[];
   /** The first certificate of each key entry. */
   readonly ofKeys: readonly Buffer[];
@@ -20,7 +20,7 @@ export interface Pkcs12Certificates {
 export interface Pkcs12Identity {
   readonly kind: "identity";
   readonly key: KeyObject;
-  /** The key's own certificate, then the issuer of each before. Empty when there is none. */
+  /** The key's own certificate, followed by its issuers in order. Empty if the key has no certificate. */
   readonly chain: readonly X509Certificate[];
 }
 
@@ -112,7 +112,7 @@ function safeOf(info: Element, password: string): Element {
     const safe = decode(clear!);
     if (tagOf(safe) === Tag.sequence) return safe;
   } catch {
-    // One wrong key in 256 leaves something that ends like padding.
+    // About one wrong password in 256 decrypts to bytes with valid padding.
   }
   throw new WrongPassword();
 }

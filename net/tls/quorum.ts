@@ -1,6 +1,6 @@
 /**
- * TLS between servers: both ends show a certificate, and each may want the other's to name the host that it is. Java:
- * QuorumX509Util, ZKTrustManager, UnifiedServerSocket.
+ * TLS between servers: both ends present a certificate, and each can verify the other's host name. `plainToo` means
+ * that a port also accepts plaintext. Java: QuorumX509Util, ZKTrustManager, UnifiedServerSocket.
  */
 import tls from "node:tls";
 import type { Facts } from "../../core/actor.ts";

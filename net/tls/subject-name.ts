@@ -1,6 +1,6 @@
 /**
- * The subject of a certificate, written as RFC 2253 has it and as Java's X500Principal.getName() prints it: that text is
- * the id of scheme x509, so it must agree to the letter. Node gives subjects in OpenSSL's way only.
+ * Formats a certificate's subject by RFC 2253, exactly as Java's X500Principal.getName() does, because that text is the
+ * id in `x509` ACLs. Node offers only OpenSSL's format.
  */
 
 import { child, children, decode, encode, objectIdentifier, octets, Tag, tagOf } from "./der.ts";
@@ -50,7 +50,10 @@ function escapeText(text: string): string {
 /** PrintableString, UTF8String, T61String, IA5String, GeneralString, BMPString. */
 const TEXTS = [0x13, 0x0c, 0x14, 0x16, 0x1b, 0x1e];
 
-/** Java reads every kind of text as UTF-8, which only the first two and the fourth are sure to be. */
+/**
+ * Java decodes every string type as UTF-8, although only PrintableString, UTF8String and IA5String are sure to be
+ * valid.
+ */
 function decodeText(value: Element): string | undefined {
   return TEXTS.includes(tagOf(value)) ? octets(value).toString("utf8") : undefined;
 }
