@@ -7,10 +7,7 @@ import type { Operation } from "./history.ts";
 export interface Model<State, Input, Output> {
   /** The state before the first operation. */
   init(): State;
-  /**
-   * The state after `input`, or undefined if `output` is impossible or the operation would block. An undefined `output`
-   * matches any result.
-   */
+  /** The next state; undefined if `output` is impossible or the call would block. Undefined `output` matches any. */
   step(state: State, input: Input, output: Output | undefined): State | undefined;
   /** A Map key that is equal exactly for equal states. Default: the state itself. */
   keyOf?(state: State): unknown;

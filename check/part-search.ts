@@ -61,15 +61,11 @@ export class PartSearch<State, Input, Output> {
   #inRowMax = IN_ROW_FIRST;
   #hitLimit = false;
 
-  /**
-   * The latest deadline that any order reached, and the first such order, stored as a depth until the search
-   * backtracks.
-   */
+  /** The latest deadline that any order reached, and the first such order (a depth until the search backtracks). */
   #furthest = -1;
   #furthestDepth = 0;
   #furthestState = 0;
   #longest: Int32Array | undefined;
-  /** The number of model steps. */
   steps = 0;
 
   constructor(model: Model<State, Input, Output>, { name, operations, before = [] }: Part<Input, Output>) {

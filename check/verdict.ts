@@ -44,7 +44,6 @@ export function describe<State, Input, Output>(
   return `process ${process}: ${what} (called at ${called}, ${until})`;
 }
 
-/** Its input and output. */
 export function summarize<State, Input, Output>(
   { input, output }: Operation<Input, Output>,
   model: Model<State, Input, Output>,

@@ -71,7 +71,6 @@ export function register(command: Command): void {
     });
 }
 
-/** Returns the exit code. */
 async function check(file: string, options: CheckOptions): Promise<number> {
   const name = file === "-" ? "standard input" : file;
   let recorded: Recorded | undefined;

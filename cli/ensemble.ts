@@ -1,7 +1,4 @@
-/**
- * `vivarium ensemble`: runs an ensemble on this machine, one process for each server, until a signal stops it. Prints
- * each change of leader.
- */
+/** `vivarium ensemble`: runs an ensemble on this machine, one process per server, and prints each change of leader. */
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Option } from "commander";
@@ -63,7 +60,6 @@ To see a fail-over, kill the leader:  kill -9 PID`,
     });
 }
 
-/** Returns the exit code. */
 async function runEnsemble(options: EnsembleOptions): Promise<number> {
   const dataDir = path.resolve(options.dataDir);
   let lock: string | undefined;
@@ -159,7 +155,6 @@ class LocalEnsemble {
     }
   }
 
-  /** Prints a server's new role. */
   #printRole(id: number, { role, epoch, leader }: ServerStatus, before: string): void {
     if (role === "looking") {
       if (before !== "") printLine(`server ${id} looks for a leader`);
@@ -217,9 +212,7 @@ class LocalEnsemble {
     this.#restarts.add(timer);
   }
 
-  /**
-   * The first signal stops the servers gracefully; a second one kills them. `isEcho` detects a duplicate of one signal.
-   */
+  /** The first signal stops the servers gracefully; a second kills them. `isEcho` detects a duplicated signal. */
   #signalled(signal: NodeJS.Signals): void {
     if (signal === "SIGHUP" && !HAS_TERMINAL) return;
     if (this.#stopping) {

@@ -93,7 +93,6 @@ function endOf(child: ChildProcess): Promise<Done> {
   });
 }
 
-/** Undefined if all commands succeeded. */
 async function firstFailure(ends: readonly Promise<Done>[]): Promise<Done | undefined> {
   return new Promise((resolve) => {
     let left = ends.length;

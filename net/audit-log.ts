@@ -1,7 +1,4 @@
-/**
- * Writes audit events in the layout of Apache's logback.xml (Java: Slf4jAuditLogger). Errors go to the server's own
- * log, through `Facts`.
- */
+/** Writes audit events in Apache's logback.xml layout (Java: Slf4jAuditLogger). `Facts` is the server's own log. */
 import fs from "node:fs";
 import path from "node:path";
 import type { Facts } from "../core/actor.ts";

@@ -1,7 +1,4 @@
-/**
- * Creates and locks a server's directories before it starts, so that two servers never write into one. Java:
- * FileTxnSnapLog's constructor, which takes no lock.
- */
+/** Creates and locks a server's directories, so that two servers never share one. Java's FileTxnSnapLog has no lock. */
 import fs from "node:fs";
 import path from "node:path";
 import { printable } from "../core/base/printable.ts";
@@ -14,7 +11,6 @@ import { claimDirectory, isSameDirectory, makeDirectories, REASONS, releaseDirec
 import { ExitCode, StartError } from "./start-error.ts";
 
 export interface DataDirectories {
-  /** `myid`, if there is one. */
   readonly serverId: number | undefined;
   readonly warnings: readonly string[];
   release(): void;

@@ -3,7 +3,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { ExitCode, StartError } from "./start-error.ts";
 
-/** Messages by error code. */
 export const REASONS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
   ENOENT: "it cannot be created",
@@ -15,10 +14,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   EDQUOT: "the disk is full",
 };
 
-/**
- * Creates one level at a time. Node's `recursive` loops forever if mkdir fails with ENOENT inside a directory that
- * exists, such as /proc.
- */
+/** Creates one level at a time: Node's `recursive` loops forever where mkdir fails with ENOENT, as in /proc. */
 export function makeDirectories(directory: string): void {
   if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true) return;
   const parent = path.dirname(directory);

@@ -1,7 +1,4 @@
-/**
- * Formats the server's log lines: JSON in pino's format, or plain lines for a terminal (Java: log4j). It uses no
- * library, to keep every server's start fast.
- */
+/** Formats log lines as pino's JSON, or as text for a terminal. Uses no library, to keep the server's start fast. */
 import type { Facts } from "../core/actor.ts";
 import { NO_FACTS } from "../core/actor.ts";
 import { printable } from "../core/base/printable.ts";

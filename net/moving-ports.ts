@@ -23,7 +23,6 @@ export class MovingPorts {
   /** Serializes the moves. */
   #moved: Promise<void> = Promise.resolve();
 
-  /** `listeners` are open. */
   constructor(host: NetHost, config: ServeConfig, listeners: readonly Listener[], facts: Facts) {
     this.#host = host;
     this.#config = config;

@@ -110,9 +110,7 @@ export async function bindAndStart(
   await Promise.all(required.map((run) => run()));
 }
 
-/**
- * The protocol's own timeouts are shorter. This one only ends an attempt that the kernel would continue for minutes.
- */
+/** The protocol's own timeouts are shorter. This one only ends an attempt that the kernel would retry for minutes. */
 function dialTimeout({ server }: ServeConfig): number {
   const { initLimit, electionConnectTimeout } = server.ensemble!;
   return Math.max(electionConnectTimeout, initLimit * server.tickTime);

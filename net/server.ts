@@ -41,9 +41,7 @@ export interface RunningServer {
   readonly adminPort?: number | undefined;
   /** The bound port of the metrics endpoint, if any. */
   readonly metricsPort?: number | undefined;
-  /**
-   * Resolves when the server has ended, by {@link stop} or on its own, and its directories are unlocked. Never rejects.
-   */
+  /** Resolves when the server has ended, for any reason, and its directories are unlocked. Never rejects. */
   readonly halted: Promise<Halt>;
   /** Stops it gracefully: acknowledged writes are durable, and pending replies are sent. */
   stop(): Promise<Halt>;

@@ -27,10 +27,7 @@ export class LeaderLatch implements AsyncDisposable {
   #elected: Signal = new Signal();
   #term: Lock | undefined;
 
-  /**
-   * Joins the election at once. A permanent error such as `NOAUTH` rejects `elected`, or is an unhandled rejection if
-   * no call is waiting.
-   */
+  /** Joins at once. A permanent error such as `NOAUTH` rejects a pending `elected`, or is an unhandled rejection. */
   constructor(sessions: Sessions, path: string, options: LatchOptions = {}) {
     this.#election = new LeaderElection(sessions, path, options, "latch-");
     this.#running = this.#run(sessions, options.onElected);

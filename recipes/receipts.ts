@@ -97,10 +97,7 @@ export class Receipts {
     this.#purpose = JSON.stringify([path, acl]);
   }
 
-  /**
-   * Applies `writes` exactly once. A rejection, by `multi` or the signal, means that nothing was applied, unless the
-   * error has `outcomeUnknown` set.
-   */
+  /** Applies `writes` exactly once. If it rejects, nothing was applied, unless the error has `outcomeUnknown` set. */
   async commit(writes: readonly WriteOperation[], signal?: AbortSignal): Promise<void> {
     await this.#pool.enter(signal);
     try {

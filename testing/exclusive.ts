@@ -16,10 +16,7 @@ export interface ExclusiveOptions {
    * What it does in that time needs fencing. Default 100.
    */
   readonly grace?: Millis;
-  /**
-   * Whether holders of these kinds may be inside together. Default: one at a time. For a semaphore: `(kinds) =>
-   * kinds.length <= 3`.
-   */
+  /** Whether holders of these kinds may be inside together, as in `(kinds) => kinds.length <= 3`. Default: only one. */
   readonly fits?: (kinds: readonly string[]) => boolean;
 }
 

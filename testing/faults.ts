@@ -165,10 +165,7 @@ function drawClientFault(prng: Prng, name: string, servers: readonly string[], m
   return servers.map((to) => ({ kind: "cut", from: name, to, how }));
 }
 
-/**
- * Weakens faults that only an operator could repair: a power loss leaves no holes in a log, and clock drift stays
- * realistic.
- */
+/** Weakens faults that would need an operator: a power loss leaves no holes in a log, and drift stays realistic. */
 function weakened(fault: Fault): Fault {
   if (fault.kind === "drift")
     return { ...fault, permille: Math.sign(fault.permille) * Math.min(Math.abs(fault.permille), DRIFT_MAX) };

@@ -90,7 +90,6 @@ class PolledCheck {
   #missing: string | undefined = PENDING;
   #holdsSince: Millis = Infinity;
   #breaks = 0;
-  /** When the last answer came. */
   #answeredAt: Millis = -Infinity;
   /** When the call of an async check began, while it lasts. */
   #calledAt: Millis | undefined;

@@ -1,6 +1,4 @@
-/**
- * Holds faults until their trigger (a `LogPoint`) fires: the nth time that a process logs a line with a given prefix.
- */
+/** Holds faults until their trigger (`LogPoint`) fires: the nth time that a process logs a line with a given prefix. */
 import type { Fault } from "../sim/faults/table.ts";
 import type { LogPoint } from "../sim/faults/when.ts";
 

@@ -47,14 +47,10 @@ export class Supervisor {
   #phase: "main" | "script" | "returned" | "stopping" = "main";
   /** `main` has returned, and timers or connections keep the process running. */
   #isBackground = false;
-  /**
-   * An async `main` has finished. Errors in work that it left running still count, but a restart must not repeat
-   * `main`.
-   */
+  /** An async `main` has finished. Errors in work that it left running count, but a restart must not repeat it. */
   #isFinishedJob = false;
   #isDownForGood = false;
   #isRedeploying = false;
-  /** Its `beforeExit` listeners have run. */
   #hasEmittedBeforeExit = false;
   #startedAt: Millis = 0;
   #shortestFailedStart: Millis = Infinity;

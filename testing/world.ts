@@ -90,7 +90,6 @@ export class World implements ProcessControl {
   readonly #directories: Directories = new Directories();
   #environment: Environment | undefined;
   #violation: Violation | undefined;
-  /** When all faults were last healed. */
   #healedAt: Millis = Infinity;
 
   /** @internal */
@@ -205,9 +204,7 @@ export class World implements ProcessControl {
     for (const name of hostsOf({ when: { at: this.now }, fault })) this.#namedHosts.add(name);
     this.backend.strike(fault);
   }
-  /**
-   * Injects a fault when its trigger fires. The test fails if that happens in no run, unless the fault is `optional`.
-   */
+  /** Injects a fault when its trigger fires. The test fails if that never happens, unless it is `optional`. */
   arm(when: When, fault: Fault, options: ArmOptions = {}): void {
     this.scheduleTracked({ when, fault, ...options }, callers(1).join());
   }
@@ -331,10 +328,7 @@ export class World implements ProcessControl {
   watch(check: (report: ReportViolation) => void, property: string = "a property"): void {
     this.#checks.push({ property, check });
   }
-  /**
-   * As `watch`, and also after each change of the tree. That call is inside a server's event, so `check` must only
-   * read.
-   */
+  /** As `watch`, and also after each change of the tree, inside a server's event. So `check` must only read. */
   watchClosely(check: (report: ReportViolation) => void, property?: string): void {
     this.watch(check, property);
     this.#treeChecks.push(this.#checks.at(-1)!);

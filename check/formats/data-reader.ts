@@ -85,7 +85,6 @@ export class DataReader {
     return this.#text.charAt(this.#at);
   }
 
-  /** Consumes the character, if it is next. */
   accept(character: string): boolean {
     const isNext = this.peek() === character && character !== "";
     if (isNext) this.#at++;

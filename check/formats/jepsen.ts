@@ -160,7 +160,6 @@ function nameOf(f: Value | undefined): string {
   return typeof f === "string" ? f.replace(/^:/, "") : textOf(f);
 }
 
-/** Converts EDN's keyword keys to strings. */
 function withoutColons(value: Value): Value {
   if (Array.isArray(value)) return value.map(withoutColons);
   if (!isRecord(value)) return value;

@@ -62,7 +62,6 @@ function resultOf(f: string, output: unknown): unknown {
   return ASKING.includes(f) ? output : withColons(output);
 }
 
-/** Converts string keys to keywords. */
 function withColons(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withColons);
   if (!isRecord(value)) return value;

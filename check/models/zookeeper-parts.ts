@@ -14,7 +14,6 @@ type NodeOperation = Operation<ZooKeeperInput, ZooKeeperOutput>;
 /** A node or a session, and how the history's operations use it. */
 class Entity {
   readonly name: string;
-  /** Its parent; absent for the root. */
   readonly parent: Entity | undefined;
   /** Its parent in the union-find forest; itself if it represents the part. */
   link: Entity = this;

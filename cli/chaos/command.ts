@@ -90,7 +90,6 @@ Example:  vivarium chaos --clients 2 -- python3 -m pytest test_lock.py`,
     });
 }
 
-/** Returns the exit code. */
 async function chaos(command: readonly string[], options: ChaosOptions): Promise<number> {
   const interrupt = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)

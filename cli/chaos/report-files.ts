@@ -1,7 +1,4 @@
-/**
- * Writes `report.json` and `junit.xml` in `--out`. It overwrites the reports of an earlier invocation, but never
- * another tool's files.
- */
+/** Writes the `report.json` and `junit.xml` of `vivarium chaos`. Overwrites only its own earlier reports. */
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import path from "node:path";
 import type { ChaosReport } from "../../real/chaos/report.ts";

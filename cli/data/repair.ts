@@ -1,7 +1,4 @@
-/**
- * `vivarium data repair`: repairs the damaged files of a stopped server. Prints which writes would be lost, asks for
- * confirmation, and keeps a copy of the original files.
- */
+/** `vivarium data repair`: repairs a stopped server's files. Lists the lost writes, asks, and keeps the originals. */
 import { createInterface } from "node:readline";
 import { DamageError } from "../../core/storage/damage.ts";
 import { StorageError } from "../../core/storage/disk-runner.ts";

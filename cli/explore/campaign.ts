@@ -23,7 +23,6 @@ type OnFailure = (failure: Failure, scenario: Outcome["scenario"]) => void;
 
 /** Thousands of times the usual CPU time of a seed. A seed that exceeds it is in an endless loop. */
 const SEED_CPU_MS = 60_000;
-/** Seeds queued per worker. */
 const QUEUED_PER_WORKER = 2;
 /** How many seeds the workers may run ahead of one slow seed. */
 const AHEAD_MAX = 5000;

@@ -1,7 +1,4 @@
-/**
- * `vivarium explore` runs a campaign: one simulation for each of many seeds, on all cores, until one fails. `explore
- * merge` joins the reports of several campaigns.
- */
+/** `vivarium explore` runs a campaign: one simulation per seed, on all cores. `explore merge` joins their reports. */
 import type { Command } from "commander";
 import { Option } from "commander";
 import { ExitCode, StartError } from "../../net/start-error.ts";

@@ -1,7 +1,4 @@
-/**
- * The `--out` directory of a campaign (a `vivarium explore` over many seeds). It holds the failures, and the report
- * from which the campaign resumes.
- */
+/** The `--out` directory of `vivarium explore`: the failures and resumable report of a campaign (a range of seeds). */
 import fs from "node:fs";
 import path from "node:path";
 import { claimDirectory, makeDirectories, prepareDirectory, REASONS, releaseDirectory } from "../../net/directories.ts";
@@ -63,7 +60,6 @@ export function readReportOf(directory: string): CampaignReport {
   }
 }
 
-/** Returns the file's name. */
 export function saveScenario(directory: string, name: string, text: string): string {
   const file = path.join(directory, `${name}.json`);
   makeDirectories(directory);

@@ -23,9 +23,7 @@ const DEFAULT_DIRECTORY = "data/failures";
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/**
- * Prints and saves a failure as it was found. Returns a function for the slow steps, which shrinks only if `mayShrink`.
- */
+/** Prints and saves a failure as found. Returns a function for the slow steps, which shrinks only if `mayShrink`. */
 export function reportFailure(
   failure: Failure,
   found: Scenario | undefined,

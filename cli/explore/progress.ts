@@ -1,7 +1,4 @@
-/**
- * Shows the progress of `vivarium explore`: one line that is redrawn on a terminal, or else a new line every 10
- * seconds.
- */
+/** Shows the progress of `vivarium explore`: one line that is redrawn on a terminal, or else a line every 10 s. */
 import { clearLine, cursorTo } from "node:readline";
 import type { Tally } from "../../sim/explore/tally.ts";
 

@@ -1,7 +1,4 @@
-/**
- * Drives a campaign of `vivarium explore` (one simulation for each of many seeds): shows progress, handles signals, and
- * saves the report periodically.
- */
+/** Drives a campaign of `vivarium explore` (one simulation per seed): progress, signals, and saving the report. */
 import { ExitCode, StartError } from "../../net/start-error.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { CampaignReport, Failure, Seeds } from "../../sim/explore/report.ts";
@@ -97,7 +94,6 @@ export class Exploration {
     this.#campaign.stop();
   };
 
-  /** Says how to resume after Ctrl-C. */
   #formatResumeHint(): string {
     const { from, shard } = this.#options;
     const { count } = this.#tally;

@@ -4,7 +4,6 @@ import { InvalidArgumentError, Option } from "commander";
 import { toSeed } from "../../testing/seeds.ts";
 import { whole } from "./integer.ts";
 
-/** An option parser. */
 export function seedUpTo(max: number = Infinity): (text: string) => number {
   return (text) => {
     try {
@@ -24,7 +23,6 @@ export function seedOption(): Option {
   );
 }
 
-/** The command's argument or its `--seed`. */
 export function argumentOrSeed(command: Command, argument: string | undefined): string {
   const { seed } = command.opts<{ seed?: number }>();
   if (argument === undefined && seed === undefined)

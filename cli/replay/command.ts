@@ -297,7 +297,6 @@ function rejectUnusedOptions(options: ReplayOptions, hosts: readonly string[]): 
   if (from > until) throw new UsageError(`--from ${from} comes after --until ${until}: there is nothing between them`);
 }
 
-/** Throws a {@link UsageError}. */
 function save(file: string, text: string): void {
   try {
     writeFileSync(file, text);

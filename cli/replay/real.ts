@@ -26,7 +26,6 @@ export interface RealReplay extends Pick<RealOptions, "attach"> {
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** The shell's exit code after Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
 /** With more event loop lag than this, in milliseconds, servers with short ticks time each other out. */
 const LATENESS_MAX = 100;

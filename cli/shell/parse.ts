@@ -1,7 +1,4 @@
-/**
- * Splits a shell line into words, and the words into options and arguments, as zkCli does (Java:
- * ZooKeeperMain.MyCommandOptions and commons-cli's PosixParser).
- */
+/** Parses a shell line as zkCli does (Java: ZooKeeperMain.MyCommandOptions and commons-cli's PosixParser). */
 
 /** `-s` is a flag, `-v 3` has a value. */
 export type OptionKinds = Readonly<Record<string, "flag" | "value">>;
@@ -63,7 +60,6 @@ export function parseArguments(given: readonly string[], kinds: OptionKinds): Ar
   return { words, flags, values };
 }
 
-/** A whole number, or {@link UsageError}. */
 export function numberOf(text: string, what: string): number {
   if (!/^-?[0-9]+$/.test(text) || !Number.isSafeInteger(Number(text))) {
     throw new UsageError(`${what} is not a number: ${text}`);

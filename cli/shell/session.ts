@@ -1,6 +1,4 @@
-/**
- * One shell session: its connection, commands, history and output. Input comes from command.ts. Java: ZooKeeperMain.
- */
+/** One shell session: its connection, commands, history and output. command.ts reads input. Java: ZooKeeperMain. */
 import { ZooKeeperError } from "../../core/client/errors.ts";
 import type { ClientState, WatchEvent } from "../../core/client/events.ts";
 import type { ClientOptions } from "../../core/client/options.ts";
@@ -20,7 +18,6 @@ export interface ShellSettings {
   readonly server: string;
   readonly client: ClientOptions;
   readonly json: boolean;
-  /** What `version` prints. */
   readonly version: string;
   readonly open: (hosts: string, options: ClientOptions) => ZooKeeper;
   /** Prints text and adds the newline. */

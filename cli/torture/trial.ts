@@ -27,7 +27,6 @@ export interface Verdict {
   readonly naive: Failure | undefined;
   /** `none`: the client has no recipe for this mode. */
   readonly careful: Failure | "survives" | "none";
-  /** Timelines of the failed runs. */
   readonly timelines: readonly string[];
   /** A line for each run page written. */
   readonly pages: readonly string[];

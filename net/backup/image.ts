@@ -1,7 +1,4 @@
-/**
- * An image is a private copy of the database at one zxid, for backups. This file takes one from a running server, and
- * converts it to and from a snapshot file.
- */
+/** Backup images (copies of the database at one zxid): takes one from a server, and encodes or decodes it. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { adler32 } from "../../core/base/checksums.ts";
 import { counterOf } from "../../core/base/zxid.ts";

@@ -7,10 +7,7 @@ import type { ConfigDraft } from "./rows.ts";
 const KNOWN: readonly string[] = MONITORING.map(({ key }) => key).filter((key) => /^admin\.\w/.test(key));
 const TYPOS_MAX = 2;
 
-/**
- * `written` holds the keys of zoo.cfg and the `-D` flags. No finding fails `--strict`, because earlier releases
- * accepted these files.
- */
+/** `written`: the keys in zoo.cfg and `-D` flags. Nothing here fails `--strict`, as earlier releases accepted it. */
 export function reportUnmetAdminKeys(
   { admin, adminEnabled }: ConfigDraft,
   written: readonly string[],

@@ -1,7 +1,4 @@
-/**
- * Derives the ensemble settings from zoo.cfg: the members, this server's id, and its quorum and election addresses.
- * Java: QuorumPeerConfig.setupQuorumPeerConfig and what it calls.
- */
+/** Derives the members, this server's id and its addresses from zoo.cfg. Java: QuorumPeerConfig. */
 import fs from "node:fs";
 import path from "node:path";
 import type { Address } from "../../core/actor.ts";
@@ -24,10 +21,8 @@ export interface QuorumPorts {
   readonly quorumAddresses: readonly Address[];
   readonly electionAddresses: readonly Address[];
   readonly listenOnAllIPs: boolean;
-  /** electionPortBindRetry, if given. */
   readonly bindTries: number | undefined;
   readonly keepAlive: boolean;
-  /** Set if the ports accept TLS. */
   readonly tls: TlsSettings | undefined;
   /** Connections to other servers are TLS. */
   readonly tlsOut: boolean;
@@ -41,7 +36,6 @@ export interface QuorumPorts {
   readonly configMode: number | undefined;
 }
 
-/** This server's place in the member list. */
 export interface Membership {
   readonly serverId: number | undefined;
   /** Undefined if the member list describes a standalone server. */
@@ -60,10 +54,7 @@ export interface ConfigSource {
   readonly complain: (key: string, problem: string) => never;
 }
 
-/**
- * Undefined if no members are configured. Fills in the client port from this server's line. `myid` is read from
- * `dataDir`. Throws {@link StartError}.
- */
+/** Reads the member list, if any, and `myid`, and fills in the client port. Throws {@link StartError}. */
 export function readMembership(draft: ConfigDraft, source: ConfigSource, dataDir: string): Membership | undefined {
   const found = readMembers(draft, source);
   if (found === undefined) {
@@ -245,10 +236,7 @@ function ensembleOf(draft: ConfigDraft, config: QuorumConfig, own: Member, sourc
   };
 }
 
-/**
- * Reads a proposed configuration. A malformed file was torn before the proposal was acknowledged, and is ignored as in
- * Java.
- */
+/** Reads a proposed configuration. As in Java, a torn file is ignored: its proposal was never acknowledged. */
 function readProposed(file: string, current: QuorumConfig): QuorumConfig | undefined {
   const read = parseProperties(readText(file) ?? "");
   if (read.kind === "malformed" || read.properties.length === 0) return undefined;

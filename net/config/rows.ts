@@ -1,7 +1,4 @@
-/**
- * The row type of the table of zoo.cfg's keys, the draft configuration that rows fill in, and builders for common rows.
- * The rows are in keys.ts and ensemble-keys.ts.
- */
+/** The row type and builders for the table of zoo.cfg's keys (keys.ts), and the draft configuration that rows set. */
 import type { AuthConfig, ConnectionThrottleConfig, EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import { DEFAULT_ENSEMBLE_CONFIG, DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { AdminSettings, MetricsSettings } from "./monitoring-keys.ts";
@@ -100,7 +97,6 @@ export interface KeyRow {
   /** A description of the value, and an example. */
   readonly kind: string;
   readonly example: string;
-  /** The default. */
   readonly byDefault: string;
   readonly meaning: string;
   /** Returns an error that completes `key: `, or nothing. `key` is the one written, for rows with `*`. */

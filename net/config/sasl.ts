@@ -104,9 +104,7 @@ export const SASL: readonly KeyRow[] = [
   ...["quorum.auth.*", "kerberos.*", "sasl.*"].map((key) => ignored(key, "not a SASL setting of this server")),
 ];
 
-/**
- * Fills in `draft.auth`, and returns the SASL settings between servers. Throws {@link StartError} if they are unusable.
- */
+/** Fills in `draft.auth`, and returns the SASL settings between servers. Throws {@link StartError}. */
 export function configureSasl(
   draft: ConfigDraft,
   { where, complain }: ConfigSource,

@@ -4,7 +4,6 @@ export interface ValueKind<T> {
   /** Ends the sentence `"x" is not …`. */
   readonly name: string;
   readonly example: string;
-  /** Undefined when `text` is no such value. */
   readonly parse: (text: string) => T | undefined;
 }
 

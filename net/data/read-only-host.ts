@@ -27,7 +27,6 @@ type Done = (op: DiskOp, outcome: DiskOutcome) => void;
 
 export interface ReadOnlyOptions {
   readonly facts?: Facts;
-  /** Receives the changes. */
   readonly changes?: Changes;
   /** Handlers that really write, in place of the pretending ones. Used by writing-host.ts. */
   readonly writes?: (done: Done) => Partial<EffectSink>;

@@ -46,7 +46,6 @@ export class Link {
   readonly #events: LinkEvents;
   readonly #chunks: Chunks;
   readonly #turns: TurnCounter;
-  /** The turn in which bytes came last. */
   #lastReadTurn = -1;
   #chunk: Buffer = NOTHING;
   #used = 0;
@@ -260,10 +259,7 @@ export class Link {
   }
 }
 
-/**
- * Resets the connection, which discards the kernel's send buffer. If Node cannot, the kernel resets it when the peer
- * next sends.
- */
+/** Resets the connection, discarding unsent bytes. If Node cannot, the kernel resets it when the peer next sends. */
 function reset(socket: Socket): void {
   if (socket.destroyed) return;
   // An accepted TLS socket is reset through its underlying TCP socket.

@@ -40,10 +40,7 @@ export interface Halt {
 const FINISH_MS = 2000;
 const EXIT_UNEXPECTED = 1;
 
-/**
- * Opens the listeners, then starts the actor. Clients can connect once this resolves.
- * Rejects with the system's error when a listener cannot be had; nothing is left open then.
- */
+/** Opens the listeners, then starts the actor. If one cannot be bound, closes all and rejects with that error. */
 export async function startNetHost(actor: Actor, options: NetHostOptions = {}): Promise<NetHost> {
   const host = new NetHost(actor, options);
   try {
@@ -102,7 +99,6 @@ export class NetHost {
     return this.#state === "halted";
   }
 
-  /** Failed TLS handshakes of clients. */
   get failedHandshakes(): number {
     return this.#tcp.failedHandshakes;
   }

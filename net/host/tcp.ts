@@ -13,7 +13,6 @@ import { Handshakes } from "./handshakes.ts";
 import { Link, detailOf } from "./connection.ts";
 import type { LinkEvents, TurnCounter } from "./connection.ts";
 
-/** One listening socket. */
 export interface Listener {
   readonly port: Port;
   /** Absent: every interface. */
@@ -41,7 +40,6 @@ interface Identified {
   readonly subject: string | undefined;
 }
 
-/** How outgoing connections are made. */
 export interface Dialling {
   readonly keepAlive?: boolean | undefined;
   /** How long an attempt may take, TLS included, in milliseconds; absent: as long as the system lets it. */

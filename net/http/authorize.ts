@@ -33,9 +33,7 @@ export function authorize(call: ServingCall, tree: DataTree = call.state.tree): 
     throw refusal("the client port is restricted");
 }
 
-/**
- * Checks that the caller may download `tree`. Called for the server's tree before it is copied, and then for the copy.
- */
+/** Checks that the caller may download `tree`. Called for the server's tree, and then again for its copy. */
 export async function authorizeDownload(call: ServingCall, tree: DataTree): Promise<void> {
   authorize(call, tree);
   if (!nodeAclsApply(call, tree)) return;

@@ -1,7 +1,4 @@
-/**
- * The AdminServer's `snapshot` and `restore` commands. An image is an in-memory copy of the database. Java:
- * Commands.SnapshotCommand, RestoreCommand.
- */
+/** The AdminServer's `snapshot` and `restore` (Java: Commands). An image is an in-memory copy of the database. */
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { formatZxid } from "../../core/base/zxid.ts";

@@ -70,10 +70,7 @@ class Helper {
   /** Set once the process has ended. */
   failure: GssResult | undefined;
   readonly #child: ChildProcess;
-  /**
-   * The steps waiting for each thread. Only the first has been sent, so abandoned logins do not pile up behind a silent
-   * KDC.
-   */
+  /** Steps by thread. Only the first has been sent, so abandoned logins do not pile up behind a silent KDC. */
   readonly #queues = new Map<string, Step[]>();
 
   constructor() {

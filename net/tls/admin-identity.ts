@@ -36,10 +36,7 @@ function peerChain(socket: TLSSocket): X509Certificate[] {
   return [...chain].map((raw) => new X509Certificate(raw));
 }
 
-/**
- * Validates the chain by hand, because Node uses only one trust store per handshake. The handshake has already checked
- * the leaf's purpose and key.
- */
+/** Node uses only one trust store per handshake, so this validates the chain. Node has checked the leaf's usage. */
 function leadsToAnchor(
   [certificate, ...rest]: readonly X509Certificate[],
   anchors: readonly X509Certificate[],

@@ -8,7 +8,6 @@ const NAME_SERVICE_MS = 2000;
 /** A lookup cannot be cancelled, and others wait behind it. Beyond this many, an address counts as having no name. */
 const REVERSE_LOOKUPS_MAX = 1024;
 
-/** The lookups in progress, by address. */
 const reverseLookups: Map<string, Promise<string | undefined>> = new Map();
 
 /** Why a server's certificate does not match the `host` that was dialled. An IP address also matches, as in Java. */

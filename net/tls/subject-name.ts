@@ -50,10 +50,7 @@ function escapeText(text: string): string {
 /** PrintableString, UTF8String, T61String, IA5String, GeneralString, BMPString. */
 const TEXTS = [0x13, 0x0c, 0x14, 0x16, 0x1b, 0x1e];
 
-/**
- * Java decodes every string type as UTF-8, although only PrintableString, UTF8String and IA5String are sure to be
- * valid.
- */
+/** Java decodes every string type as UTF-8, even T61String, GeneralString and BMPString. */
 function decodeText(value: Element): string | undefined {
   return TEXTS.includes(tagOf(value)) ? octets(value).toString("utf8") : undefined;
 }

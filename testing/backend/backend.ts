@@ -1,7 +1,4 @@
-/**
- * What a test runs on: ZooKeeper servers, hosts for the processes under test, a network and a clock. The servers are
- * either simulated (simulated.ts) or real (real.ts).
- */
+/** The servers, hosts, network and clock that a test runs on: either simulated (simulated.ts) or real (real.ts). */
 import type { Actor, Address, Context, Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Tappable } from "../../sim/wire/tap.ts";
@@ -32,7 +29,6 @@ export interface ProcessHost {
   answers(address: Address): boolean;
   /** Passes connections for `address` to the process's acceptor, until the returned function is called. */
   listen(process: ProcessActor, address: Address): () => void;
-  /** Connects to a port of another process. */
   dial(process: ProcessActor, address: Address, events: LinkEvents): Link;
   /** Whether `actor` is the one currently running on it. */
   runs(actor: Actor): boolean;
@@ -84,9 +80,6 @@ export interface Backend {
   heal(): void;
   /** The committed nodes. Throws `TreeUnavailable` while no real server answers. */
   tree(below: string): ReadonlyMap<string, NodeSeen>;
-  /**
-   * Advances time to `until`, or until `isOver`, which is called whenever code under test has run. `endless`: the event
-   * limit was reached first.
-   */
+  /** Advances time to `until`, or until `isOver` after code under test has run. `endless`: hit the event limit. */
   pass(until: Millis, isOver: () => boolean): Promise<"over" | "late" | "endless">;
 }

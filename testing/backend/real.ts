@@ -44,7 +44,6 @@ const SERVER_DELAY: Micros = 100_000;
 const READER = "super:glass";
 const READER_DIGEST = "super:0QX7AfnQfYl5fWWko8wtNxoZp9w=";
 const CLIENT_PORT = "2181";
-/** A closed port. */
 const CLOSED_PORT = "127.0.0.1:1" as Address;
 
 export interface RealOptions {

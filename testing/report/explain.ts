@@ -60,7 +60,6 @@ async function findLatencySeed(plan: RunPlan & SavedRun, body: Body): Promise<nu
   return undefined;
 }
 
-/** Saves a failure and builds its report. */
 export async function explain(
   plan: RunPlan,
   body: Body,

@@ -78,7 +78,6 @@ export class Recorder implements RunObserver {
     world.onLog((process, text) => this.#eventLog.said(process, text));
   }
 
-  /** The timeline as text. */
   format(name: string, outcome: Outcome): string {
     const { events, lasted, violation } = outcome;
     const end = `${events} events in ${lasted} ms of virtual time`;
@@ -87,7 +86,6 @@ export class Recorder implements RunObserver {
     return [timeline, ...this.#world!.unfinished.flatMap((process) => this.#formatLastReply(process))].join("\n");
   }
 
-  /** See {@link drawRun}. */
   draw(file: string, name: string, outcome: Outcome): string {
     return drawRun(file, name, this.#world!, this.#eventLog, outcome, this.#probe);
   }

@@ -23,7 +23,6 @@ export function commandFor(
   return `${command} -t '${pattern.replaceAll("'", ".")}'`;
 }
 
-/** Quotes a word for the shell. */
 function quoted(word: string): string {
   return /^[\w%+,./:=@^-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

@@ -66,10 +66,7 @@ export function pathOf(run: Pick<SavedRun, "test" | "seed">, source: string = ""
 
 let fingerprint: string | undefined;
 
-/**
- * Identifies this build by the hash of a short run with a failover, which changes with the servers' messages or any
- * latency.
- */
+/** Identifies this build by the hash of a short failover run, which changes with any server message or latency. */
 function build(): string {
   const crash: ScheduledFault = { when: { at: 200 }, fault: { kind: "crash", host: "server3", seed: 0, down: 100 } };
   const steps = [100, 400].map((at) => ({ at, op: "create", path: `/${at}` }) as const);

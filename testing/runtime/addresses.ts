@@ -46,10 +46,7 @@ export class Addresses {
     if (name === "localhost") return LOOPBACK;
     return this.#ips.get(this.#aliases.get(name) ?? name) ?? (isIP(name) === 0 ? undefined : name);
   }
-  /**
-   * The host behind a name or IP address. Loopback leads to the first server, where development setups expect
-   * ZooKeeper.
-   */
+  /** The host behind a name or IP address. Loopback is the first server, where development setups expect ZooKeeper. */
   hostOf(nameOrIp: string): string | undefined {
     if (isLoopback(nameOrIp)) return this.#aliases.get("localhost") ?? this.#servers[0];
     const ip = this.ipOf(nameOrIp.replace(/^::ffff:/, ""));

@@ -1,7 +1,4 @@
-/**
- * Patches Node's built-in modules: sockets, DNS, timers, randomness and clocks. Code outside simulated processes is
- * unaffected.
- */
+/** Patches Node's sockets, DNS, timers, randomness and clocks, for code in simulated processes only. */
 import crypto from "node:crypto";
 import http from "node:http";
 import net from "node:net";

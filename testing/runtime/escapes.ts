@@ -1,6 +1,4 @@
-/**
- * Fails the test if a simulated process uses something that is not simulated: real sockets, child processes or threads.
- */
+/** Fails the test if a simulated process uses real sockets, child processes or threads, which are not simulated. */
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
 import dns from "node:dns";

@@ -51,10 +51,7 @@ export class Files {
     return !TOOLS.test(callers(12).find((site) => !isOwnFile(site) && !FILE_HELPERS.test(site)) ?? "");
   }
 
-  /**
-   * Reports the fault point before a call. False if the process is dead and the call would change a file. May replace a
-   * descriptor in `args`.
-   */
+  /** Reports the fault point. False if the process is dead and the call would change a file. May modify `args`. */
   mayCall(name: string, args: unknown[], isSync: boolean): boolean {
     const process = this.#process;
     const [target] = args;
@@ -83,10 +80,7 @@ export class Files {
       throw new ProcessKilled(`${this.#process.name} was killed before ${name}`);
   }
 
-  /**
-   * Records the start of a call, in the process's async context. The returned function takes the result, in any
-   * context.
-   */
+  /** Records a call's start, in the process's async context. The returned callback may run in any context. */
   started(name: string, args: readonly unknown[]): (result: unknown) => void {
     this.#running++;
     if (name === "close") this.#open.delete(args[0] as number);
@@ -106,7 +100,6 @@ export class Files {
     };
   }
 
-  /** The process has ended. */
   close(): void {
     this.#hasEnded = true;
     if (this.#running > 0) return;

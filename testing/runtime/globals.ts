@@ -1,7 +1,4 @@
-/**
- * Patches the global clocks, timers and randomness: `Date`, `setTimeout`, `performance.now`, `Math.random`, `crypto`.
- * Code outside simulated processes is unaffected.
- */
+/** Patches `Date`, timers, `performance.now`, `Math.random` and `crypto`, for code in simulated processes only. */
 import timersPromises from "node:timers/promises";
 import { promisify } from "node:util";
 import { SHARED_MODULE } from "../violation.ts";

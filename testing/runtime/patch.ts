@@ -18,9 +18,7 @@ export type Callback = (...args: unknown[]) => unknown;
 
 type Wrapper<Self> = (process: ProcessActor, real: Callback, args: unknown[], self: Self) => unknown;
 
-/**
- * The error for a Node version that lacks something to patch. Without it, tests would pass with that part unsimulated.
- */
+/** The error for a Node version that lacks something to patch. Otherwise tests would pass with it unsimulated. */
 export function unsupportedNode(missing: string): Error {
   return new Error(`vivarium/testing does not support Node ${process.version}, which has no ${missing}`);
 }

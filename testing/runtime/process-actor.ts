@@ -55,7 +55,6 @@ export class ProcessActor implements Actor {
   readonly name: string;
   readonly host: ProcessHost;
   readonly prng: Prng;
-  /** Clients that it has opened. */
   readonly clients: Set<ZooKeeper> = new Set();
   readonly sessions: Sessions = new Sessions();
   readonly pid: number;
@@ -73,10 +72,7 @@ export class ProcessActor implements Actor {
   hasPeers = false;
   /** The process runs no more code, and its host is still sending its last writes. */
   exiting = false;
-  /**
-   * The process has used its client, connected or slept since its last event. If `main` returns now, that call was not
-   * awaited.
-   */
+  /** The process has started a call or sleep since its last event. If `main` returns now, it was not awaited. */
   hasNewWork = false;
   /** The last error that went to its `uncaughtException` or `unhandledRejection` listener. */
   handledError: unknown;
@@ -118,7 +114,6 @@ export class ProcessActor implements Actor {
   get alive(): boolean {
     return !this.#runtime.over && !this.exiting && this.host.runs(this);
   }
-  /** The run of the test has ended. */
   get isOver(): boolean {
     return this.#runtime.over;
   }
@@ -200,9 +195,7 @@ export class ProcessActor implements Actor {
   output(text: string): boolean {
     return this.#runtime.onOutput(this.name, text);
   }
-  /**
-   * Reports that the process is at a fault point. Returns true if a fault there loses the data that has just arrived.
-   */
+  /** Reports that the process is at a fault point. True if a fault there loses the data that has just arrived. */
   passes(passed: Passed): boolean {
     return this.alive && this.#runtime.onPoint(this, passed);
   }

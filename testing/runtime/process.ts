@@ -1,7 +1,4 @@
-/**
- * Patches Node's `process`, so that each simulated process has its own pid, environment, exit, signals, clock and
- * listeners.
- */
+/** Patches `process`: each simulated process has its own pid, environment, exit, signals, clock and listeners. */
 import type { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
 import type { AnyFunction, Simulated } from "./patch.ts";

@@ -79,9 +79,7 @@ export class Runtime {
   onLog: (process: string, text: string) => void = () => {};
   onStop: (process: ProcessActor) => void = () => {};
   onSignal: (pid: number, signal: string | number) => boolean = () => false;
-  /**
-   * Called where a fault can be injected, such as at a reply. Returns true if the data that has just arrived is lost.
-   */
+  /** Called where a fault can be injected, such as at a reply. True if the data that has just arrived is lost. */
   onPoint: (process: ProcessActor, passed: Passed) => boolean = () => false;
   /** Console output. Returns true if it must not be printed. */
   onOutput: (process: string, text: string) => boolean = () => false;

@@ -1,7 +1,4 @@
-/**
- * `net.Socket` of a simulated process: a TCP connection through the simulated network, with the events, the order and the
- * errors that Node gives.
- */
+/** `net.Socket` for a simulated process: TCP through the simulated network, with Node's events, order and errors. */
 import { AsyncResource } from "node:async_hooks";
 import type { LookupAddress, LookupOptions } from "node:dns";
 import { isIP } from "node:net";

@@ -132,9 +132,7 @@ function wrapPromise(owner: object, name: string): void {
   });
 }
 
-/**
- * Wraps a promise-based file call. Such calls start one at a time, so that concurrent calls on one file do not race.
- */
+/** Promise-based file calls start one at a time, so that concurrent calls on one file do not race. */
 function wrapFilePromise(owner: object, name: string): void {
   wrapIfPresent(owner, name, async (process, real, args) => {
     if (name === "readFile" && isCalledByNode()) return real(...args);

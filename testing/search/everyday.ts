@@ -1,7 +1,4 @@
-/**
- * Generates fault schedules for the routine ("everyday") events of a deployment: rolling restarts, and an outage that
- * outlasts the sessions.
- */
+/** Generates fault schedules for routine events: rolling restarts, and an outage that outlasts the sessions. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Fault, ScheduledFault } from "../../sim/faults/table.ts";

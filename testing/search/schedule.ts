@@ -24,14 +24,9 @@ export interface ProcessPoint extends FaultPoint {
 
 /** How the search wants the faults of one run to be chosen. */
 export interface RunSearch {
-  /**
-   * What is generated before the run: a random schedule, nothing, or the nth routine event, such as a rolling restart.
-   */
+  /** What is generated before the run: a random schedule, nothing, or the nth routine event (see everyday.ts). */
   readonly draws: "random" | "nothing" | number;
-  /**
-   * Also offer the points inside a call. Many tests' stub stores overwrite a file in place, so a sampled search skips
-   * those points.
-   */
+  /** Also offer the points inside `writeFile`. Sampling skips them, as many tests' stubs overwrite files in place. */
   readonly isExhaustive?: boolean;
   readonly choose: (point: ProcessPoint, state: RunState) => string | undefined;
 }

@@ -1,6 +1,4 @@
-/**
- * Keeps the page's state in the URL fragment, so that a link or a reload restores it. The values are untrusted text.
- */
+/** Keeps the page's state in the URL fragment, so that a link or a reload restores it. The values are untrusted. */
 import { useEffect, useState } from "preact/hooks";
 
 export type Address = {

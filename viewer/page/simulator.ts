@@ -1,6 +1,4 @@
-/**
- * Calls the simulator in a web worker (worker.ts), which starts on first use and is replaced if a call takes too long.
- */
+/** Calls the simulator in a web worker (worker.ts), which starts on first use and is replaced after a timeout. */
 import type { Api } from "./worker.ts";
 
 export type Simulator = <Method extends keyof Api>(

@@ -1,6 +1,4 @@
-/**
- * Converts a history that `vivarium check` has checked to the data of an HTML diagram, with one lane for each process.
- */
+/** Converts a history that `vivarium check` has checked to the data of a diagram, with one lane per process. */
 import type { AnyModel, History, Operation, Verdict } from "../../check/index.ts";
 import { summarize } from "../../check/verdict.ts";
 import type { Item, Recording } from "../recording.ts";

@@ -8,9 +8,7 @@ import { writeScenario } from "../../sim/scenario/file.ts";
 import { recordRun } from "./run.ts";
 import { timelineOf } from "../../sim/replay/timeline-of.ts";
 
-/**
- * Simulates a scenario, with the planted bugs in `mutants`, and returns the data for the HTML page that draws the run.
- */
+/** Simulates a scenario, with the planted bugs in `mutants`, and returns the data for the run's HTML page. */
 export function recordScenario(scenario: Scenario, mutants: Mutants): Required<PageData> {
   const log = new EventLog();
   let probe: Probe | undefined;

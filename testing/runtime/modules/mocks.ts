@@ -5,7 +5,6 @@ import { resolveModule } from "./resolve.ts";
 import { isMockedByVitest } from "./vitest.ts";
 
 const JEST_MOCK = /^\s*jest\s*\.(?:mock|doMock|unstable_mockModule)\(\s*["'`](.+?)["'`]/gm;
-/** By test file. */
 const jestMocks = new Map<string, readonly string[]>();
 
 export function isMocked(file: string): boolean {

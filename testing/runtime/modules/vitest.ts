@@ -44,9 +44,7 @@ export function canVitestLoad(file: string): boolean {
   return mocker()?.moduleRunner?.fetchModule !== undefined && !file.startsWith("node:");
 }
 
-/**
- * Whether the file is CommonJS. vitest would run such a file as an ES module, and does not handle its `require` calls.
- */
+/** vitest would run a CommonJS file as an ES module, and does not handle its `require` calls. */
 export function isCommonJs(file: string): boolean {
   if (!file.endsWith(".js")) return /\.c[jt]s$/.test(file);
   if (!commonJs.has(file))
@@ -88,9 +86,7 @@ export class VitestModules {
     return this.#runner.import(file);
   }
 
-  /**
-   * Virtual time waits for vitest. A cached module takes as many event loop turns as a new one, so all runs are alike.
-   */
+  /** Virtual time waits for vitest. A cached module takes as many ticks as a new one, so all runs are alike. */
   #fetch(url: string, importer: string | undefined): Promise<object> {
     return new Promise((resolve, reject) =>
       this.#process.awaitIo(`loading ${url}`, () =>
