@@ -1,7 +1,4 @@
-/**
- * Adapts a scenario to real servers. Its times can be stretched, since on a busy machine servers would time each other
- * out.
- */
+/** Adapts a scenario to real servers. Its times can be stretched, or a busy machine would cause false timeouts. */
 import { FAST_ELECTION, FAST_ENSEMBLE } from "../sim/ensemble/ensemble.ts";
 import type { Scenario } from "../sim/scenario/scenario.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Delta debugging for costly runs. Unlike sim/base/delta-debugging.ts, it tries the empty list first, and then makes only
- * one pass for each chunk size, from the start.
+ * Removes faults while the run still fails: delta debugging for costly runs. Unlike sim/base/delta-debugging.ts, it
+ * tries the empty list first, and then makes only one pass for each chunk size, from the start.
  */
 export async function dropFaults<T>(
   faults: readonly T[],

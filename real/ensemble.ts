@@ -74,7 +74,7 @@ export class RealEnsemble {
     first.start();
     await expect(`${first.name} does not start`, () => events.hasRecovered(first.name));
     for (const server of servers) server.start();
-    // A fault may wait for a point of the very first election.
+    // An injected fault (`struck`) may have disturbed the very first election, so it ends the wait too.
     await expect("no initial leader", () => struck.size > 0 || events.allFollowLeader);
     this.began = monotonicMicros();
     this.serves = true;

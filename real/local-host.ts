@@ -1,6 +1,6 @@
 /**
- * Runs a diskless actor in this process, on real TCP. As in the simulator, a pause queues the actor's events and a
- * crash drops them.
+ * Runs a diskless actor (a state machine driven by I/O events) in this process, on real TCP. As in the simulator, a
+ * pause queues the actor's events and a crash drops them.
  */
 import type { Actor, CloseCause, ConnId, Context, Millis } from "../core/actor.ts";
 import { NetHost } from "../net/host/host.ts";
@@ -73,7 +73,7 @@ export class LocalHost implements AnyHost {
     this.#host?.requestStop();
   }
 
-  /** Only servers have ids. */
+  /** Does nothing: only a server can be given another myid. */
   pose(): void {}
   pause(lasts: Micros): void {
     const pausable = this.#pausable;

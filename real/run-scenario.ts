@@ -1,6 +1,7 @@
 /**
  * Runs a scenario on real server processes on loopback, with the simulator's clients and checkers, and the faults that
- * real processes support. Time is real, so runs are not deterministic.
+ * real processes support. Time is real, so runs are not deterministic. Violations name their invariant: L1 is liveness
+ * after the faults heal (`calmAt`), L2 no unexpected exit, and E2 timely session expiry.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -58,7 +59,7 @@ export interface RealReport {
   readonly violation: Violation | undefined;
   readonly timeline: Omit<Timeline, "report">;
   readonly log: EventLog;
-  /** How often each invariant's premise occurred. */
+  /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
   /** Branches of the protocol that were seen, and how often. */
   readonly marks: Report["marks"];
@@ -201,7 +202,7 @@ class RealRun {
     await this.#expect("L1", "clients are not served", timeout, served);
   }
 
-  /** Kills the first client. Its session, and no other, must expire in time on every server. */
+  /** Injects a crash of the first client. Its session, and no other, must expire in time on every server. */
   async #endSession(): Promise<void> {
     const { clients } = this.#world;
     const [dying] = clients;

@@ -1,6 +1,7 @@
 /**
- * Applies a scenario's faults to real processes and sockets, with the same code as in the simulator. Faults without a
- * real counterpart are listed before the run, and skipped.
+ * Injects (`strike`) a scenario's faults into real processes and sockets, with the simulator's code. Faults without a
+ * real counterpart are listed before the run, and skipped. A trigger is a time, a protocol event that a server reports
+ * (`fact`), a packet (`says`) or a client's write.
  */
 import type { Millis } from "../core/actor.ts";
 import { ExitCode } from "../net/start-error.ts";
@@ -86,7 +87,7 @@ const EXIT_CLEAN = 0;
 
 export class RealWorld implements AnyWorld {
   readonly network: FaultProxy;
-  /** The guarantees that the scenario's faults waive. */
+  /** The guarantees that are not checked, because the scenario's faults may break them. */
   readonly waivers: Waivers;
   readonly #scenario: Scenario;
   readonly #events: WorldEvents;
@@ -95,14 +96,13 @@ export class RealWorld implements AnyWorld {
   readonly clients: RealClient[] = [];
   /** The indexes of the scenario's faults that were injected. */
   readonly struck: Set<number> = new Set();
-  #points: readonly Point[];
+  #factTriggers: readonly Point[];
   /** Triggers on facts that were armed after the start. The servers do not know them, so they do not block there. */
   #lateTriggers: { readonly point: Pick<Point, "when" | "left">; readonly act: Action }[] = [];
-  /** Triggers on packets. */
   readonly #packets: PacketTriggers<Action>;
   readonly #writes: WriteTriggers<Action>;
-  readonly #instants: Timers = new Set();
-  readonly #ends: Timers = new Set();
+  readonly #startTimers: Timers = new Set();
+  readonly #endTimers: Timers = new Set();
 
   constructor(scenario: Scenario, network: FaultProxy, events: WorldEvents) {
     this.#scenario = scenario;
@@ -113,7 +113,7 @@ export class RealWorld implements AnyWorld {
     this.#packets = new PacketTriggers<Action>(network, (act) => act());
     this.#writes = new WriteTriggers<Action>(network, (act) => act());
     for (const one of faults) if ("says" in one.when || "client" in one.when) this.arm(one);
-    this.#points = scenario.faults.flatMap((fault, i) =>
+    this.#factTriggers = scenario.faults.flatMap((fault, i) =>
       whyNotReal(fault) === undefined ? (pointOf(fault, i) ?? []) : [],
     );
   }
@@ -125,7 +125,7 @@ export class RealWorld implements AnyWorld {
       configFile: local.configFile,
       config,
       ensemble,
-      points: this.#points.filter(({ when, left }) => when.host === name && left > 0),
+      points: this.#factTriggers.filter(({ when, left }) => when.host === name && left > 0),
     });
     const restarts = this.#scenario.faults.filter(
       ({ fault }) =>
@@ -171,7 +171,7 @@ export class RealWorld implements AnyWorld {
   }
   /** Calls `act` once, at a trigger. A packet that triggers it has not been forwarded yet. */
   on(when: When, act: Action): void {
-    if ("at" in when) later(this.#instants, when.at, act);
+    if ("at" in when) later(this.#startTimers, when.at, act);
     else if ("says" in when) this.#packets.arm(when, act);
     else if ("client" in when) this.#writes.arm(when, act);
     else if ("fact" in when) this.#lateTriggers.push({ point: { when, left: when.nth }, act });
@@ -181,14 +181,14 @@ export class RealWorld implements AnyWorld {
     this.#packets.keepListening();
   }
   after(delay: Millis, end: () => void): void {
-    if (delay !== Infinity) later(this.#ends, delay, end);
+    if (delay !== Infinity) later(this.#endTimers, delay, end);
   }
   disarm(): void {
-    this.#points = [];
+    this.#factTriggers = [];
     this.#lateTriggers = [];
     this.#packets.disarm();
     this.#writes.disarm();
-    cancel(this.#ends);
+    cancel(this.#endTimers);
   }
 
   strike(fault: Fault): void {
@@ -203,8 +203,8 @@ export class RealWorld implements AnyWorld {
 
   /** Resolves when all processes have exited. `now`: SIGKILL instead of SIGTERM. */
   async end(now: boolean): Promise<void> {
-    cancel(this.#instants);
-    cancel(this.#ends);
+    cancel(this.#startTimers);
+    cancel(this.#endTimers);
     for (const host of this.#hosts.values()) if (host instanceof LocalHost) host.crash();
     await Promise.all(this.servers.map((server) => server.end(now)));
     this.network.close();
@@ -212,7 +212,7 @@ export class RealWorld implements AnyWorld {
 
   #onFact(server: RealServer, fact: Fact): void {
     // The server counts down its own copy. This one is for its next process.
-    for (const point of this.#points) if (point.when.host === server.name) reaches(point, fact.name, fact.a);
+    for (const point of this.#factTriggers) if (point.when.host === server.name) reaches(point, fact.name, fact.a);
     this.#events.fact(server, fact);
     const reached = this.#lateTriggers.filter(
       ({ point }) => point.when.host === server.name && reaches(point, fact.name, fact.a),
@@ -224,7 +224,7 @@ export class RealWorld implements AnyWorld {
 
   #reached(server: RealServer, fault: number): void {
     // The trigger may have been disarmed meanwhile.
-    if (this.#points.some((point) => point.fault === fault)) this.strike(this.#scenario.faults[fault]!.fault);
+    if (this.#factTriggers.some((point) => point.fault === fault)) this.strike(this.#scenario.faults[fault]!.fault);
     server.release();
   }
 

@@ -2,7 +2,7 @@ import type { Millis } from "../core/actor.ts";
 import type { Environment } from "../testing/index.ts";
 import type { Recipes } from "./recipes.ts";
 
-/** Wraps a ZooKeeper client so that the failure modes can test it. {@link VIVARIUM} is an example. */
+/** Wraps a ZooKeeper client for the failure modes: tests of known client bugs. {@link VIVARIUM} is an example. */
 export interface Adapter {
   /** The client's name in reports. */
   readonly name: string;

@@ -1,4 +1,4 @@
-/** Session options and faults that several failure modes use. */
+/** Session options and faults that several failure modes (tests of known client bugs) use. */
 import type { Millis } from "../core/actor.ts";
 import type { Environment, Exclusive, World } from "../testing/index.ts";
 import type { SessionOptions } from "./adapter.ts";
@@ -50,7 +50,7 @@ export async function workWhileHeld(env: Environment, held: Held, lasts: Millis)
   for (let remaining = lasts; remaining > 0 && held.held; remaining -= 10) await env.sleep(10);
 }
 
-/** Starts ann with a cache of /settings, which must converge to the tree. Resolves when the cache has the node. */
+/** Starts the process "ann" with a cache of /settings, which must converge to the tree. Resolves once it is filled. */
 export async function startCache(world: World, cache: Recipe<Cache>): Promise<void> {
   let contents: Cache["contents"] = () => new Map();
   converges(world, CACHE_CONVERGES, "/settings", () => contents());

@@ -1,4 +1,4 @@
-/** The properties that failure modes check, and how reports word them. */
+/** The properties that the tests of client bugs check, each with its wording in reports and its stable id. */
 import type { Violation } from "../testing/violation.ts";
 
 const WORDING = new Map<string, string>();

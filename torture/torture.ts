@@ -1,4 +1,4 @@
-/** Runs failure modes. */
+/** Runs failure modes (known bugs of ZooKeeper client code, as simulated tests) over seeds. */
 import "../testing/register.ts";
 import { Recorder } from "../testing/report/recorder.ts";
 import { runOnce } from "../testing/run.ts";
@@ -38,7 +38,7 @@ export async function timelineOfSeed({ plan, title }: Mode, test: ModeTest, seed
   return recorder.format(title, { ...outcome, violation: outcome.violation && reworded(outcome.violation) });
 }
 
-/** Writes the run page of one seed, and returns a line that says where. */
+/** Writes the HTML page of one seed's run, and returns a line that says where. */
 export async function draw({ plan, title }: Mode, test: ModeTest, seed: number, file: string): Promise<string> {
   const recorder = new Recorder();
   const outcome = await runOnce({ ...plan, seed }, test, recorder);

@@ -1,6 +1,7 @@
 /**
- * Aligns a run with the baseline (the run without faults), to find the baseline step at which a fault was really
- * injected. Triggers count replies, so an earlier retry makes them fire at another step than planned.
+ * Aligns a chaos run with the baseline (the run without faults), to find the baseline step at which a fault was really
+ * injected. A step is a reply that a client received, with its text in `says`. A trigger fires at the nth reply with a
+ * given text, so an earlier retry makes it fire at another step than planned.
  */
 import type { PacketPoint } from "../../sim/faults/when.ts";
 import type { Recording } from "./points.ts";
@@ -22,7 +23,7 @@ export interface Hit {
 export class Alignment {
   readonly #baseline: Recording;
   readonly #run: Recording;
-  /** By client: the baseline's step for each of the run's. */
+  /** For each client, maps the run's steps to the baseline's. */
   readonly #aligned = new Map<string, ReadonlyMap<Step, Step>>();
 
   constructor(baseline: Recording, run: Recording) {
@@ -30,16 +31,16 @@ export class Alignment {
     this.#run = run;
   }
 
-  /** The step at which the trigger that was planned for `aim` fired. Undefined if the baseline has no such step. */
-  of(aim: Step, when: PacketPoint): Hit | undefined {
-    const { client } = aim;
-    const met = counted(this.#run, when)[when.nth - 1];
-    if (met === undefined) return undefined;
+  /** The baseline step at which the trigger planned for `target` fired. Undefined if the baseline has no such step. */
+  of(target: Step, when: PacketPoint): Hit | undefined {
+    const { client } = target;
+    const fired = counted(this.#run, when)[when.nth - 1];
+    if (fired === undefined) return undefined;
     if (!this.#aligned.has(client))
       this.#aligned.set(client, align(stepsOf(this.#run, client), stepsOf(this.#baseline, client)));
     const aligned = this.#aligned.get(client)!;
-    const step = aligned.get(met) ?? (kindOf(met, true) === kindOf(aim, true) ? aim : undefined);
-    return step && { step, wasRetried: repetitionsOf(met, this.#run).some((one) => !aligned.has(one)) };
+    const step = aligned.get(fired) ?? (kindOf(fired, true) === kindOf(target, true) ? target : undefined);
+    return step && { step, wasRetried: repetitionsOf(fired, this.#run).some((one) => !aligned.has(one)) };
   }
 }
 
@@ -50,8 +51,8 @@ export function counted({ steps }: Recording, when: PacketPoint): Step[] {
 
 /** The step at a trigger, if the same request follows soon. */
 export function retriedStep(run: Recording, when: PacketPoint): Step | undefined {
-  const met = counted(run, when)[when.nth - 1];
-  return met !== undefined && repetitionsOf(met, run).length > 0 ? met : undefined;
+  const fired = counted(run, when)[when.nth - 1];
+  return fired !== undefined && repetitionsOf(fired, run).length > 0 ? fired : undefined;
 }
 
 function repetitionsOf(step: Step, run: Recording): Step[] {

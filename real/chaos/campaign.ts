@@ -1,4 +1,7 @@
-/** The runs of one invocation: one without faults, then runs with faults at its points, until one fails. */
+/**
+ * Runs a user's command against real servers: once without faults, then with faults at the replies that the first run
+ * recorded (its points), until a run fails. "Copies" are concurrent instances of the command. "Struck" means injected.
+ */
 import type { Coverage } from "../../sim/search/coverage.ts";
 import { grouped } from "../../sim/base/text.ts";
 import type { Struck } from "../control/injector.ts";
@@ -20,7 +23,7 @@ export interface Ran {
   readonly outcome: Outcome;
   /** The run without faults that a search begins with. */
   readonly isBaseline: boolean;
-  /** By category: how many faults took effect. */
+  /** How many faults of each category took effect. */
   readonly struck: Readonly<Record<string, number>>;
   /** The scheduled faults that were never injected, or had no effect. */
   readonly missed: readonly Planned[];
@@ -99,22 +102,23 @@ export class Campaign {
   }
 
   #count(name: string, outcome: Outcome, isBaseline: boolean): Ran {
-    const categoryOfStruck = (one: Struck): string | null => {
+    const categoryOfInjected = (one: Struck): string | null => {
       const placed = this.#placer?.categoryOf(one.fault);
       return placed === undefined ? categoryOf(one) : placed;
     };
-    const acted = outcome.struck.filter(
+    const effective = outcome.struck.filter(
       (one) =>
-        !outcome.withoutEffect.has(one) && (categoryOfStruck(one) !== "container-removal" || outcome.removedContainer),
+        !outcome.withoutEffect.has(one) &&
+        (categoryOfInjected(one) !== "container-removal" || outcome.removedContainer),
     );
     const struck: Record<string, number> = {};
-    for (const category of acted.map(categoryOfStruck)) {
+    for (const category of effective.map(categoryOfInjected)) {
       if (category === null || category === "heal") continue;
       for (const tally of [struck, this.#struck]) tally[category] = (tally[category] ?? 0) + 1;
     }
-    const faults = acted.map(({ fault }) => fault);
+    const faults = effective.map(({ fault }) => fault);
     const missed = outcome.schedule.faults.filter(({ fault }) => !faults.includes(fault));
-    this.#placer?.learn(outcome, acted);
+    this.#placer?.learn(outcome, effective);
     this.#missed += missed.length;
     this.#entries += isBaseline ? 0 : outcome.entries;
     this.#together ||= outcome.together;

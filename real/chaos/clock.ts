@@ -27,12 +27,14 @@ export class RunClock {
     );
   }
 
-  /** Since the latest request, reply or line of output. */
+  /** The time since the latest request, reply or line of output. */
   get silence(): Millis {
     return this.elapsed - this.#activeAt;
   }
 
-  /** `isExpiring`: a session is being kept away until it expires. */
+  /**
+   * `isExpiring`: the proxy keeps a session from reconnecting until it expires. Call `struck` when a fault is injected.
+   */
   advance(now: Millis, isExpiring: boolean): void {
     if (isExpiring) this.#faultsEnd = Math.max(this.#faultsEnd, now + RECOVERY_MS);
     const overlap = Math.max(0, Math.min(now, this.#faultsEnd) - this.#now);

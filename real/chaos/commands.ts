@@ -1,4 +1,4 @@
-/** Starts a run's commands as clients of the proxy, and keeps the first exit that is a failure. */
+/** Starts the commands under test as clients of the fault proxy, and keeps the first exit that is a failure. */
 import { shellQuote } from "../../core/base/printable.ts";
 import { CommandHost } from "../control/command-host.ts";
 import type { Injector } from "../control/injector.ts";
@@ -20,7 +20,7 @@ const EXIT_SIGTERM = 143;
 
 export class Commands {
   readonly hosts: Map<string, CommandHost> = new Map();
-  /** For every command, besides its own name and connect string. */
+  /** The environment of every command, besides its own name and connect string. */
   env: NodeJS.ProcessEnv = {};
   failed: { readonly client: string; readonly how: string } | undefined;
   readonly #injector: Injector;
@@ -48,7 +48,7 @@ export class Commands {
     }
   }
 
-  /** The check is not a host of the world, so no fault can target it. */
+  /** Starts the user's check command. It is not registered as a host, so no fault can target it. */
   async startCheck(command: readonly string[]): Promise<CommandHost> {
     const ports = await this.#injector.ensemble.portsFor(CHECK);
     const host = this.#add(CHECK, command, [...ports.values()].map((port) => `127.0.0.1:${port}`).join(","));

@@ -1,4 +1,7 @@
-/** The routes of the control API (docs/chaos.md). */
+/**
+ * The HTTP routes through which a test injects a fault now (/strike) or at a trigger (/arm), and reports critical
+ * sections (/enter, /leave). `struck` lists injected faults. See docs/chaos.md.
+ */
 import * as v from "valibot";
 import type { Injector } from "../control/injector.ts";
 import { describeFault, describePlanned, FAULTS_MAX, faultSchema, plannedSchema } from "../control/records.ts";

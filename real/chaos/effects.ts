@@ -1,4 +1,4 @@
-/** Finds the injected faults that had no effect, and the client processes that signals do not reach. */
+/** Finds the injected faults (`Struck`) that had no effect, and the client processes that signals do not reach. */
 import path from "node:path";
 import { Reader } from "../../core/jute/reader.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
@@ -14,7 +14,7 @@ import { traitsOf } from "../../sim/faults/table.ts";
 /** Bytes that a process sent just before its pause arrive within this time. */
 const IN_FLIGHT_MS = 300;
 const DISCONNECT_MS = 3000;
-const WHY =
+const UNREACHABLE_HINT =
   "The command did not start that process, or it detached itself at once, as build daemons and containers do.";
 
 export class Effects {
@@ -22,7 +22,7 @@ export class Effects {
   readonly warnings: Set<string> = new Set();
   readonly #injector: Injector;
   readonly #hosts: ReadonlyMap<string, CommandHost>;
-  /** By client: its latest pause, once nothing can be in flight any more. */
+  /** Each client's latest pause, once none of its earlier bytes can be in flight any more. */
   readonly #pauses = new Map<string, Struck>();
 
   constructor(injector: Injector, hosts: ReadonlyMap<string, CommandHost>) {
@@ -52,7 +52,7 @@ export class Effects {
     if (this.#injector.struck.some(({ fault }) => holdsBytes(fault))) return;
     this.withoutEffect.add(pause);
     this.warnings.add(
-      `a pause does not count, because a process of ${client} was out of reach and kept sending. ${WHY}`,
+      `a pause does not count, because a process of ${client} was out of reach and kept sending. ${UNREACHABLE_HINT}`,
     );
   }
 
@@ -66,10 +66,12 @@ export class Effects {
     const left = (): string[] => sessions.attached.map(({ client }) => client).filter((name) => this.#hosts.has(name));
     await waitFor(() => signal.aborted || left().length === 0, DISCONNECT_MS, new AbortController().signal);
     for (const client of left())
-      this.warnings.add(`a process of ${client} was out of reach and was not ended: it is still connected. ${WHY}`);
+      this.warnings.add(
+        `a process of ${client} was out of reach and was not ended: it is still connected. ${UNREACHABLE_HINT}`,
+      );
   }
 
-  /** Reads the logs of the stopped servers, with `directory` as scratch space. */
+  /** Whether a server deleted a container. Reads the stopped servers' logs, with `directory` as scratch space. */
   removedContainer(directory: string): boolean {
     const logs = new Logs(path.join(directory, "containers"));
     logs.keep(this.#injector.ensemble.world.servers);

@@ -1,4 +1,4 @@
-/** The faults that are placed at a command's points, and their categories for `--faults` and the summary. */
+/** The faults that `vivarium chaos` injects at a reply to the command under test, and their categories. */
 import type { Millis } from "../../core/actor.ts";
 import type { Prng } from "../../core/base/prng.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -26,9 +26,9 @@ export const EAGER_CONTAINER_CHECK: Millis = 20;
 
 interface Site {
   readonly when: When;
-  /** A client, or `holder`. */
+  /** A client's name, or `holder` for the client that last entered a critical section. */
   readonly host: string;
-  /** `clients` counts all commands, not only the copies. */
+  /** Here `clients` counts all commands, not only the instances of the main one. */
   readonly settings: Settings;
   readonly prng: Prng;
 }
@@ -37,7 +37,7 @@ export function faultNames(only: readonly Category[], servers: number): FaultNam
   return [...only, ...(only.includes("partition") && servers > 1 ? (["leader-partition"] as const) : [])];
 }
 
-/** The first record is the one at the point. */
+/** The scheduled faults for `name`. The first is the one at the site's trigger. */
 export function recordsOf(name: FaultName, site: Site): Planned[] {
   return [{ when: site.when, fault: faultOf(name, site) }, ...(name === "outage" ? [lateReconnect(site)] : [])];
 }
@@ -74,8 +74,8 @@ function faultOf(name: FaultName, { host, settings: { sessionTimeout, servers },
 
 /**
  * A new leader restarts the timeouts of the sessions from before an outage, although their clients have abandoned them.
- * A client that relies on such a session's nodes fails when they vanish. So clients are let back just before that,
- * however brief their work.
+ * A client that relies on such a session's nodes fails when they vanish. So this partition keeps the clients away until
+ * just before those sessions expire, however brief their work.
  */
 function lateReconnect({ settings: { sessionTimeout, servers, clients }, prng }: Site): Planned {
   const when: When = servers > 1 ? { says: "NEWLEADER", nth: 1 } : { host: "server1", fact: "established", nth: 1 };
@@ -83,7 +83,7 @@ function lateReconnect({ settings: { sessionTimeout, servers, clients }, prng }:
   return { when, fault: { kind: "partition", groups: [numbered("client", clients), ["servers"]], lasts } };
 }
 
-/** For a fault from a file or the control API. Those outside the categories go by their kind. */
+/** The category of a fault from a file or the control API. A fault that fits none is named by its kind. */
 export function categoryOf({ when, fault }: Pick<Struck, "when" | "fault">): string {
   if (fault.kind === "slow") return "latency";
   if (fault.kind === "crash" && fault.host === "leader") return "leader-kill";

@@ -1,6 +1,6 @@
 /**
  * The phases of a chaos run after its commands have started: work under faults, heal, check, stop. Each can end in a
- * failure.
+ * failure. "Copies" are the concurrent instances of the command under test. `injector.struck` lists injected faults.
  */
 import type { Millis } from "../../core/actor.ts";
 import { list } from "../../sim/base/text.ts";
@@ -82,7 +82,7 @@ export class Phases {
     return failure;
   }
 
-  /** After {@link work} has passed. */
+  /** Heals the faults, runs the check command and stops the commands. Call it after {@link work} has passed. */
   async conclude(): Promise<Failure | undefined> {
     const { workload, commands } = this.#parts;
     if (workload.check === undefined && commands.unfinished.length === 0) return undefined;

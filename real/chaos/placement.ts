@@ -1,6 +1,7 @@
 /**
- * Builds each run's fault schedule from the planner's proposals. A real run takes seconds, so it gets several faults,
- * the least tried first. See docs/internals/search.md.
+ * Builds the fault schedule of each chaos run. The planner proposes pairs of a fault and a point (a reply to a client,
+ * or its entry to a critical section, in a recorded run). A real run takes seconds, so it gets several faults, the
+ * least tried first. `says` is a reply's text, and `struck` lists injected faults. See docs/internals/search.md.
  */
 import { Prng } from "../../core/base/prng.ts";
 import { pick } from "../../sim/base/random.ts";
@@ -22,7 +23,7 @@ import type { Step } from "./steps.ts";
 export interface Search {
   readonly runs: number;
   readonly faults: readonly Category[];
-  /** Infinity: the whole run. */
+  /** Faults are placed only in each client's first `span` writes or reads. Infinity: the whole run. */
   readonly span: number;
 }
 
@@ -30,10 +31,10 @@ type Recorded = Pick<Outcome, "schedule" | "recording" | "struck">;
 type Proposal = Placement<Recorded, Point>;
 
 /**
- * Runs rotate through these. A run never has two: a client that wakes from a pause inside a partition cannot know in
- * time that it lost its lock.
+ * Each run gets one of these in turn; "recovery" is a fault during the recovery from another. A run never has two: a
+ * client that wakes from a pause inside a partition cannot know in time that it lost its lock.
  */
-const TURNS = ["recovery", "expire", "outage", "partition", "pause"] as const;
+const ROTATION = ["recovery", "expire", "outage", "partition", "pause"] as const;
 const LONG = ["expire", "outage", "partition", "pause"] as const;
 const SHORT: readonly FaultName[] = ["leader-kill", "leader-partition", "latency", "container-removal"];
 const PROPOSALS = 5000;
@@ -41,7 +42,7 @@ const LOST_REPLIES_MAX = 16;
 /** Steps between two lost replies of a client, so that one operation does not use up its retries. */
 const LOST_REPLIES_APART = 4;
 /** Every write should lose its reply once within this share of the runs. The rest make up for triggers that missed. */
-const SWEEP = 0.6;
+const SWEEP_SHARE = 0.6;
 
 export class Placer {
   /** The points that `span` left out, and all others. */
@@ -57,7 +58,7 @@ export class Placer {
   readonly #lostPerRun: number;
   /** By fault name, then by point or kind of point. Scheduling a fault counts 1, and injecting it 1 more. */
   readonly #tries = new Map<string, Map<string | Point, number>>();
-  readonly #turns = new Map<FaultName, number>();
+  readonly #uses = new Map<FaultName, number>();
   readonly #lostReply = new Set<Point>();
   /** By the shape of a step: whether the client repeated the request when its reply was last lost. */
   readonly #retried = new Map<string, boolean>();
@@ -81,7 +82,7 @@ export class Placer {
     this.#planner.record(baseline, points);
     this.#atStep = new Map(points.filter(({ type }) => type !== "idle").map((point) => [point.step, point]));
     this.#writes = points.filter(({ type, faults }) => type === "write" && faults.includes("lost-reply"));
-    const wanted = (this.#writes.length + Object.keys(this.coverage).length) / (SWEEP * search.runs);
+    const wanted = (this.#writes.length + Object.keys(this.coverage).length) / (SWEEP_SHARE * search.runs);
     this.#lostPerRun = Math.min(Math.ceil(wanted), LOST_REPLIES_MAX);
   }
 
@@ -103,16 +104,16 @@ export class Placer {
 
   next(seed: number): Schedule {
     const all = Array.from({ length: PROPOSALS }, () => this.#planner.next() ?? []).flat();
-    const turn = TURNS[seed % TURNS.length]!;
+    const turn = ROTATION[seed % ROTATION.length]!;
     const deeper = all.filter(({ schedule }) => schedule !== this.#baseline);
-    if (turn === "recovery" && deeper.length > 0) return this.#deepen(this.#leastTried(deeper), seed);
+    if (turn === "recovery" && deeper.length > 0) return this.#extend(this.#leastTried(deeper), seed);
 
     const of = (name: FaultName): Proposal[] =>
       all.filter(({ fault, schedule }) => fault === name && schedule === this.#baseline);
     const chosen: Proposal[] = [];
     const possible = LONG.filter((name) => of(name).length > 0);
     const long = possible.find((name) => name === turn) ?? possible[seed % possible.length];
-    if (long !== undefined) chosen.push(this.#leastTried(this.#aimed(long, of(long))));
+    if (long !== undefined) chosen.push(this.#leastTried(this.#preferringEntries(long, of(long))));
     // Stale holders overlap only briefly after an outage, and another reconnect or a delay would outlast that.
     const isAlone = long === "outage" && chosen[0]!.point.type === "entry";
     const lost = isAlone ? [] : this.#lostReplies(of("lost-reply"));
@@ -127,10 +128,10 @@ export class Placer {
     return { ...this.#settings, ...(isEager && { containerCheck: EAGER_CONTAINER_CHECK }), seed, faults };
   }
 
-  /** Counts the faults that took effect (`acted`) in a run from {@link next}, and records the points of its recoveries. */
-  learn(run: Recorded, acted: readonly Struck[]): void {
+  /** Counts the faults that took effect in a run from {@link next}, and records the points of its recoveries. */
+  learn(run: Recorded, effective: readonly Struck[]): void {
     const alignment = new Alignment(this.#baseline.recording, run.recording);
-    for (const { fault, when } of acted) {
+    for (const { fault, when } of effective) {
       const placed = this.#placed.get(fault);
       if (placed === undefined || placed === "follows") continue;
       const mayMove = placed.schedule === this.#baseline && when !== undefined && "says" in when;
@@ -153,8 +154,8 @@ export class Placer {
     this.#planner.record({ schedule, recording, struck }, points);
   }
 
-  /** Repeats the faults that led to the point. */
-  #deepen(proposal: Proposal, seed: number): Schedule {
+  /** Repeats the faults that led to the proposal's point, and adds the proposed one. */
+  #extend(proposal: Proposal, seed: number): Schedule {
     const { schedule, struck } = proposal.schedule;
     const before = new Set(struck.slice(0, proposal.point.step.faults).map(({ fault }) => fault));
     return {
@@ -165,23 +166,23 @@ export class Placer {
   }
 
   /** Prefers the entry to a critical section for every second long fault, and for three of four outages. */
-  #aimed(name: FaultName, proposals: Proposal[]): Proposal[] {
-    const turns = this.#turns.get(name) ?? 0;
-    this.#turns.set(name, turns + 1);
+  #preferringEntries(name: FaultName, proposals: Proposal[]): Proposal[] {
+    const uses = this.#uses.get(name) ?? 0;
+    this.#uses.set(name, uses + 1);
     const entries = proposals.filter(({ point }) => point.type === "entry");
-    const isAimed = name === "outage" ? turns % 4 < 3 : turns % 2 === 0;
+    const prefersEntry = name === "outage" ? uses % 4 < 3 : uses % 2 === 0;
     // Earliest first, since no client waits behind the last holder.
-    return isAimed && entries.length > 0 ? entries.sort((a, b) => a.point.step.at - b.point.step.at) : proposals;
+    return prefersEntry && entries.length > 0 ? entries.sort((a, b) => a.point.step.at - b.point.step.at) : proposals;
   }
 
   #leastUsed(names: readonly FaultName[]): FaultName {
-    const turnsOf = (name: FaultName): number => this.#turns.get(name) ?? 0;
-    const least = Math.min(...names.map(turnsOf));
+    const usesOf = (name: FaultName): number => this.#uses.get(name) ?? 0;
+    const least = Math.min(...names.map(usesOf));
     const name = pick(
       this.#prng,
-      names.filter((one) => turnsOf(one) === least),
+      names.filter((one) => usesOf(one) === least),
     );
-    this.#turns.set(name, least + 1);
+    this.#uses.set(name, least + 1);
     return name;
   }
 
@@ -201,7 +202,7 @@ export class Placer {
       if (!("says" in when)) continue;
       const key = `${step.client} ${when.says}`;
       counted.set(key, (counted.get(key) ?? 0) + 1);
-      if (counted.get(key)! >= matches / (SWEEP * this.#search.runs))
+      if (counted.get(key)! >= matches / (SWEEP_SHARE * this.#search.runs))
         left = left.filter(({ point }) => !`${point.step.client} ${point.step.says}`.startsWith(key));
     }
     return chosen;

@@ -1,4 +1,7 @@
-/** The fault points of a recorded run: their kinds, and triggers that find them again in a run that differs a little. */
+/**
+ * Finds the points of a recorded run at which faults can be injected (replies, entries to critical sections, idle
+ * times), and triggers that find them again in a run that differs a little. `says` is a reply's text.
+ */
 import type { Millis } from "../../core/actor.ts";
 import { printable } from "../../core/base/printable.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -94,8 +97,8 @@ export function recoveryPointsOf({ steps }: Recording, nameOf: (step: Step) => F
 }
 
 /**
- * Counts only the lines with the same path, so that retries and polling elsewhere do not move it. Of the path it keeps what
- * `another` run has too. `matches`: how many of the recorded lines the trigger counts.
+ * The trigger for a point. It counts only the replies with the same path, so that retries and polling elsewhere do not
+ * move it, and keeps only the part of the path that `another` run has too. `matches`: how many replies it counts.
  */
 export function triggerOf(
   { step, at }: Point,

@@ -1,4 +1,4 @@
-/** The reports of a chaos campaign for CI: `report.json`, and the same as JUnit XML. */
+/** The report of `vivarium chaos` for CI: `report.json`, and the same as JUnit XML. */
 import { formatJunit } from "../../sim/explore/junit.ts";
 import type { TestCase } from "../../sim/explore/junit.ts";
 import { plural } from "../../sim/base/text.ts";

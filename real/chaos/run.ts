@@ -1,4 +1,6 @@
-/** One chaos run: a new ensemble, the commands, and one schedule. */
+/**
+ * One chaos run: starts real servers and the commands under test, and injects one schedule. "Struck" means injected.
+ */
 import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";
@@ -56,7 +58,7 @@ export interface Outcome {
   readonly pace: HangLimits;
   /** How often a critical section was entered. */
   readonly entries: number;
-  /** Whether two copies were ever connected at once. */
+  /** Whether two instances of the command were ever connected at once. */
   readonly together: boolean;
   readonly outputs: ReadonlyMap<string, string>;
   readonly failure: (Failure & Evidence) | undefined;
@@ -151,7 +153,7 @@ class Run {
     mkdirSync(this.#shared);
     const kept = new KeptFiles(statSync(this.#shared).mtimeMs);
     let failure: Failure | undefined;
-    let seen: Pick<Outcome, "lasted" | "recording" | "pace" | "together">;
+    let measured: Pick<Outcome, "lasted" | "recording" | "pace" | "together">;
     let waiting: readonly string[] = [];
     let warnings: readonly string[];
     try {
@@ -172,7 +174,7 @@ class Run {
       const together = this.#together;
       failure ??= await phases.conclude();
       if (failure === undefined) clock.active();
-      seen = {
+      measured = {
         recording,
         together,
         lasted: injector.now,
@@ -189,9 +191,10 @@ class Run {
       kept.add(this.#shared, "run-dir", -Infinity);
     }
     const rendered =
-      failure && this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: seen.lasted }, this.#directory);
+      failure &&
+      this.#trace.render(`Chaos seed ${schedule.seed}`, { ...failure, at: measured.lasted }, this.#directory);
     return {
-      ...seen,
+      ...measured,
       schedule,
       struck: injector.struck,
       withoutEffect: this.#effects.withoutEffect,
@@ -257,11 +260,11 @@ class Run {
     return this.#clock;
   }
 
-  #onPacket(from: string, to: string, says: string): void {
-    if (!says.startsWith("connect")) this.#effects.packetFrom(from);
-    if (says === "PING") return;
+  #onPacket(from: string, to: string, line: string): void {
+    if (!line.startsWith("connect")) this.#effects.packetFrom(from);
+    if (line === "PING") return;
     this.#clock?.active();
-    this.#step(to, says);
+    this.#step(to, line);
   }
   #step(client: string, line: string): void {
     if (this.#commands.hosts.has(client))

@@ -15,7 +15,7 @@ export interface Settings {
   readonly clients: number;
   /** Granted to every session, whatever it asks for. */
   readonly sessionTimeout: Millis;
-  /** How long after a pause a client does not count as a holder. */
+  /** How long after a pause a client is not counted as being inside a critical section. */
   readonly grace: Millis;
   /** Seconds after which a run counts as hung. */
   readonly timeout: number;
@@ -71,7 +71,7 @@ export function numbered(prefix: "server" | "client", length: number): string[] 
   return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
 }
 
-/** `given` overrides the file's settings. `others`: the commands besides the copies. Throws a {@link Refusal}. */
+/** `given` overrides the file's settings. `others`: the number of additional commands. Throws a {@link Refusal}. */
 export function readSchedule(file: string, given: Partial<Settings>, others: number = 0): Schedule {
   const refuse = (complaint: string): Error => new Refusal(`schedule ${file}: ${complaint}`);
   let input: unknown;

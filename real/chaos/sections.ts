@@ -1,4 +1,4 @@
-/** Critical sections that clients report through the control API. */
+/** Checks mutual exclusion in the critical sections that clients report through the control API. */
 import type { Millis } from "../../core/actor.ts";
 import type { CommandHost } from "../control/command-host.ts";
 import type { Injector } from "../control/injector.ts";
@@ -38,7 +38,7 @@ export class Sections {
     this.inside = [...this.inside, { ...entry, since: this.#injector.now }];
     this.entries++;
     this.#injector.holder = client;
-    // Before the triggers: a pause at this point would hide the overlap.
+    // Checks before fault triggers see the entry, because a pause at this point would hide the overlap.
     const overlap = this.#check(section);
     this.#log(client, `${ENTERS} ${section}`);
     return overlap;

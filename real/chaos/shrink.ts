@@ -1,4 +1,7 @@
-/** Shrinks the schedule of a run that is not deterministic, towards fewer faults and triggers that recur. */
+/**
+ * Shrinks the fault schedule of a failed run on real servers, towards fewer faults and triggers that recur. `struck`
+ * lists the faults that were injected. A `says` trigger fires at the nth reply with that text.
+ */
 import { ENTERS } from "../../sim/faults/when.ts";
 import type { Planned } from "../control/records.ts";
 import { ANY, HOLDER, resolveRoles } from "../control/records.ts";
@@ -12,7 +15,9 @@ export interface Trials {
   reproduce(schedule: Schedule): Promise<Outcome | undefined>;
   /** How often in a row a candidate must fail, so that one lucky run does not replace a reliable schedule. */
   readonly times: number;
-  /** Receives each smaller failure. `wasRun` is false for the original run, without the faults that never struck. */
+  /**
+   * Receives each smaller failure. `wasRun` is false for the original run, minus the faults that were never injected.
+   */
   found(outcome: Outcome, wasRun: boolean): void;
   /** Asked before each candidate. One that has started is finished, or a slow command could never be shrunk. */
   isOver(): boolean;
@@ -36,7 +41,7 @@ export async function shrink(failed: Outcome, trials: Trials): Promise<boolean> 
     return true;
   };
   let kept = all.filter(({ fault }) => failed.struck.some((one) => one.fault === fault));
-  // Faults that never struck played no part, so this run already stands for the schedule without them.
+  // Faults that were never injected played no part, so this run already stands for the schedule without them.
   if (kept.length < all.length) trials.found({ ...failed, schedule: { ...failed.schedule, faults: kept } }, false);
   for (const single of [...aimedAtFirstHolder(kept, failed.failure?.section), ...lastInjected(failed, kept)]) {
     if (!(await stillFails([single]))) continue;

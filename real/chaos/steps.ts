@@ -1,6 +1,6 @@
 /**
- * Records the steps of a run: the replies and watch events that commands receive, and their entries to critical
- * sections. points.ts turns them into fault points.
+ * Records the steps of a chaos run, at which later runs can inject faults: the replies and watch events that commands
+ * receive, and their entries to critical sections.
  */
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
@@ -13,9 +13,9 @@ export interface Step {
   readonly path: string;
   /** The text that a trigger matches: the decoded reply, without its result. */
   readonly says: string;
-  /** Since the first step. */
+  /** The time since the first step. */
   readonly at: Millis;
-  /** How many faults had struck before it. */
+  /** How many faults had been injected before it. */
   readonly faults: number;
 }
 

@@ -1,4 +1,4 @@
-/** Records a chaos run for its timeline and run page. */
+/** Records a chaos run's traffic, output and injected faults (`struck`), for its timeline and HTML page. */
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { ConnId } from "../../core/actor.ts";
@@ -56,13 +56,13 @@ export class Trace {
     let total = 0;
     this.#untap = network.onForward((side, to, bytes) => {
       if (!side.to.endsWith(`:${PORTS.client}`)) return;
-      const near = names.includes(to) ? side : side.peer!;
-      const client = near.host.name;
+      const clientEnd = names.includes(to) ? side : side.peer!;
+      const client = clientEnd.host.name;
       if (!known.has(client)) traffic.started(client);
       known.add(client);
-      if (!ids.has(near)) ids.set(near, ids.size as ConnId);
-      if (near === side) traffic.sent(client, ids.get(near)!, side.to, bytes);
-      else traffic.received(client, ids.get(near)!, bytes);
+      if (!ids.has(clientEnd)) ids.set(clientEnd, ids.size as ConnId);
+      if (clientEnd === side) traffic.sent(client, ids.get(clientEnd)!, side.to, bytes);
+      else traffic.received(client, ids.get(clientEnd)!, bytes);
       total += bytes.length;
       if (total > BYTES_MAX || this.#history.calls.length >= REQUESTS_MAX) this.#truncate();
     });
@@ -105,8 +105,8 @@ export class Trace {
         ? [`Recording stopped at its limit of ${REQUESTS_MAX} requests or ${BYTES_MAX >> 20} MiB.`]
         : []),
     ];
-    const played = scenario({ name, voters: servers.length, calmAt: Infinity });
-    const timeline = { ...buildTimeline(played, log, { violation, end: "" }, { full: true }), opening };
+    const described = scenario({ name, voters: servers.length, calmAt: Infinity });
+    const timeline = { ...buildTimeline(described, log, { violation, end: "" }, { full: true }), opening };
     return { timeline: `${formatTimeline(timeline)}\n`, page: { servers, clients, log, timeline, violation } };
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Millis } from "../../core/actor.ts";
 
-/** For servers to start and elect a leader on a busy machine. */
+/** The time limit for servers to start and elect a leader on a busy machine. */
 export const START_MS: Millis = 60_000;
 const POLL_MS = 5;
 

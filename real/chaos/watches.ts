@@ -1,4 +1,4 @@
-/** The watches that wait on each client connection, read from the traffic. The servers' `wchc` omits watches on children. */
+/** Tracks each client connection's pending watches from its traffic, because `wchc` omits child watches. */
 import type { Reader } from "../../core/jute/reader.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { EventType } from "../../core/protocol/headers.ts";
@@ -25,31 +25,31 @@ export interface Watch {
 
 export class Watches {
   readonly #network: Tappable;
-  /** By the client's end. */
+  /** Keyed by the client's end of the connection. */
   readonly #connections = new WeakMap<TappedEnd, ConnectionWatches>();
 
   constructor(network: Tappable) {
     this.#network = network;
     network.overhear((side, _to, bytes, start, end) => {
       if (serverAt(side.to, "client") === undefined) return;
-      const near = isInitiator(side) ? side : side.peer!;
-      if (!this.#connections.has(near)) this.#connections.set(near, new ConnectionWatches());
-      const { decoder } = this.#connections.get(near)!;
-      if (near === side) decoder.sent(bytes.subarray(start, end));
+      const clientEnd = isInitiator(side) ? side : side.peer!;
+      if (!this.#connections.has(clientEnd)) this.#connections.set(clientEnd, new ConnectionWatches());
+      const { decoder } = this.#connections.get(clientEnd)!;
+      if (clientEnd === side) decoder.sent(bytes.subarray(start, end));
       else decoder.received(bytes.subarray(start, end));
     });
   }
 
   of(client: string): Watch[] {
     const own = [...this.#network.standing()].filter(({ host }) => host.name === client);
-    return own.flatMap((near) => this.#connections.get(near)?.waiting ?? []);
+    return own.flatMap((clientEnd) => this.#connections.get(clientEnd)?.waiting ?? []);
   }
 }
 
 class ConnectionWatches implements ClientPackets {
   readonly decoder = new ClientDecoder(this);
   readonly #paths = { data: new Set<string>(), children: new Set<string>(), persistent: new Set<string>() };
-  /** By xid. */
+  /** The handler for each pending request's reply, by xid. */
   readonly #onReply = new Map<number, (err: number) => void>();
 
   get waiting(): Watch[] {

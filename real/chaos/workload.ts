@@ -6,9 +6,9 @@ import { Refusal } from "./refusal.ts";
 import type { Settings } from "./schedule.ts";
 
 export interface Workload {
-  /** The program and arguments of each copy. */
+  /** The program and arguments of the command under test, which each client runs. */
   readonly command: readonly string[];
-  /** Shell commands that run beside the copies, as further clients. */
+  /** Shell commands that run beside it, as further clients. */
   readonly with: readonly string[];
   /** A shell command that runs after the faults have healed. */
   readonly check?: string | undefined;

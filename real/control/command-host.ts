@@ -27,7 +27,7 @@ export class CommandHost implements AnyHost {
   readonly disk: AnyHost["disk"] = { copy: () => new Map(), replace: () => {} };
   /** The end of its standard output and error. */
   output = "";
-  /** By `performance.now()`. */
+  /** When its last pause ended, by `performance.now()`. */
   resumedAt: number = -Infinity;
   readonly #command: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
@@ -140,7 +140,7 @@ export class CommandHost implements AnyHost {
   findDescendants(): void {
     this.#tree?.scan();
   }
-  /** Only servers have ids. */
+  /** Does nothing: only a server can be given another myid. */
   pose(): void {}
 
   /** Resolves when its process is gone. */

@@ -10,7 +10,7 @@ export interface ProcessRow {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** A process can only inherit a session or start one. The group, where `ps` shows no session. */
+  /** The POSIX session, which a process can only inherit or start. Where `ps` shows none, the process group. */
   readonly session: number;
   /** Its start time, which distinguishes it from a later process with the same id. */
   readonly started: string;

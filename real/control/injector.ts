@@ -1,4 +1,4 @@
-/** Arms and injects faults (records.ts) on a real ensemble, and records which ones were injected. */
+/** Schedules (`arm`) and injects (`strike`) faults on a real ensemble, and records the injected ones (`struck`). */
 import type { Millis } from "../../core/actor.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { When } from "../../sim/faults/when.ts";
@@ -22,13 +22,13 @@ export class Injector {
   readonly sessions: ProxiedSessions;
   /** Connect strings by client. */
   readonly clients: Map<string, string> = new Map();
-  /** The latest {@link FAULTS_MAX}. */
+  /** The latest {@link FAULTS_MAX} injected faults. `holder` is the client that last entered a critical section. */
   readonly struck: Struck[] = [];
   holder: string | undefined;
   onStruck: (struck: Struck) => void = () => {};
   /** Receives timeline lines that the servers' event log does not have. */
   onNote: (client: string, text: string) => void = () => {};
-  /** With the number of matching lines so far, for `logs` triggers. */
+  /** The waiting faults, each with the number of output lines that have matched its `logs` trigger. */
   readonly #armed = new Map<Planned, number>();
 
   /** Create it before the servers start. */
@@ -38,7 +38,7 @@ export class Injector {
     ensemble.world.decodeAllPackets();
   }
 
-  /** Since the ensemble first served. */
+  /** The time since the ensemble first served. */
   get now(): Millis {
     return Math.floor((monotonicMicros() - this.ensemble.began) / MICROS_PER_MILLI);
   }
@@ -61,7 +61,7 @@ export class Injector {
     return name;
   }
 
-  /** Times and counts start now. */
+  /** Schedules a fault. Its trigger's times and counts start now. */
   arm(planned: Planned): void {
     const { when } = planned;
     this.#armed.set(planned, 0);
@@ -98,7 +98,7 @@ export class Injector {
   sessionsOf(client: string): Session[] {
     return this.sessions.open.filter((session) => session.client === client);
   }
-  /** Leaves the client's other sessions alone. */
+  /** Expires one session, and leaves the client's other sessions alone. */
   expire(session: Session): void {
     this.#record({ kind: "expire", host: session.client }, undefined);
     this.#expire(session);

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { Descendants, processTable } from "./descendants.ts";
 
 const SCAN_MS = 250;
-/** Each line lists the groups. Standard input closes when this process is gone. */
+/** A script that kills the groups in its last input line when its input closes, that is, when this process is gone. */
 const WATCHDOG = 'groups="-$0"; while read -r line; do groups=$line; done; for g in $groups; do kill -9 "$g"; done';
 /** Bounds the race with a command that keeps forking into new groups. */
 const STOP_ROUNDS_MAX = 10;
@@ -30,7 +30,7 @@ export class ProcessTree {
     watchdog.stdin.on("error", () => {});
     this.#watchdog = watchdog;
     this.closed = new Promise((resolve) => watchdog.once("close", resolve).once("error", resolve));
-    // The copies of a command share one reading of the table.
+    // Concurrent instances of a command share one reading of the process table.
     this.#timer = setInterval(() => this.scan(this.#scannedAt), SCAN_MS).unref();
   }
 

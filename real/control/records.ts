@@ -1,4 +1,7 @@
-/** Fault records for external clients: those of sim/faults that real processes support, `expire`, and roles as host names. */
+/**
+ * Validates and describes the faults for real processes: the simulator's that they support, and `expire`. A fault may
+ * name a role such as `leader` instead of a host. A `twin` runs with another server's myid.
+ */
 import * as v from "valibot";
 import type { Fault } from "../../sim/faults/table.ts";
 import { resolveRoles as resolveFaultRoles, SERVER_ROLES } from "../../sim/faults/roles.ts";

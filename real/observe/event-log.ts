@@ -1,4 +1,7 @@
-/** Collects the events of real servers for the checkers and the timeline, and tracks their current state. */
+/**
+ * Collects the events of real servers for the checkers and the timeline, and tracks their current state. Facts are the
+ * protocol events that servers report; `a` and `b` are their arguments. `struck` receives each injected fault.
+ */
 import { Roles } from "../../sim/ensemble/ensemble.ts";
 import { ROLE_CODES, SYNC_CODES } from "../../sim/world/host/facts.ts";
 import type { Exit } from "../../sim/world/host/types.ts";
@@ -16,7 +19,7 @@ export class ServerEvents implements WorldEvents {
   /** The last zxid that each server has applied. It is absent until the server has recovered. */
   readonly #last: Map<string, number> = new Map();
   /** The zxid of the snapshot that a server is receiving. It counts as applied once the server serves. */
-  readonly #sent: Map<string, number> = new Map();
+  readonly #snapshotZxids: Map<string, number> = new Map();
   /** The zxid that closed each session. */
   readonly #closed: Map<bigint, number> = new Map();
   readonly #opened = new Set<bigint>();
@@ -39,10 +42,10 @@ export class ServerEvents implements WorldEvents {
       case "recovered":
         return void this.#last.set(host, Number(a));
       case "synced":
-        return void (a === SYNC_CODES.snap && this.#sent.set(host, b));
+        return void (a === SYNC_CODES.snap && this.#snapshotZxids.set(host, b));
       case "role":
-        if (b > 0) this.#last.set(host, Math.max(this.#lastOf(host), this.#sent.get(host) ?? 0));
-        return void this.#sent.delete(host);
+        if (b > 0) this.#last.set(host, Math.max(this.#lastOf(host), this.#snapshotZxids.get(host) ?? 0));
+        return void this.#snapshotZxids.delete(host);
       case "committed":
         this.committed = Math.max(this.committed, Number(a));
         return;

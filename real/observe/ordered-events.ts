@@ -1,4 +1,4 @@
-/** Sorts the events of all server processes by one clock after a run, so that listeners get them in causal order. */
+/** Sorts the protocol events (facts) of all server processes by one clock after a run, for the checkers. */
 import { Reader } from "../../core/jute/reader.ts";
 import type { TxnEntry } from "../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../core/protocol/txns.ts";
@@ -35,7 +35,7 @@ export interface CheckInput {
 }
 
 export interface Checked {
-  /** How often each invariant's premise occurred. */
+  /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
   /** The history that all servers have. */
   readonly txns: readonly TxnEntry[];
@@ -44,7 +44,7 @@ export interface Checked {
 export class OrderedEvents {
   readonly #events: Event[] = [];
   #end: Micros = Infinity;
-  /** When each server adopted which epoch. */
+  /** When each server made which epoch its currentEpoch. */
   readonly #adopted: { readonly at: Micros; readonly host: string; readonly epoch: number }[] = [];
 
   /** `at`: by the monotonic clock that all processes share. */

@@ -1,6 +1,6 @@
 /**
- * The thread behind tree-view.ts: reads every server's tree on request. It connects directly, because the proxy's
- * thread is blocked while it waits.
+ * A worker thread that reads every server's tree on request, for tree-view.ts. It bypasses the fault proxy, because the
+ * proxy's thread is blocked while it waits for the answer.
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { isFinal, isZooKeeperError } from "../../core/client/index.ts";
@@ -8,7 +8,7 @@ import type { ZooKeeper } from "../../core/client/index.ts";
 import { open } from "../../net/client.ts";
 import type { ReadRequest, Seen, SeenNode, ViewSetup } from "./tree-view.ts";
 
-const OWN = "/zookeeper";
+const SYSTEM_PATH = "/zookeeper";
 const TEXT = new TextDecoder();
 
 class ServerReader {
@@ -78,7 +78,7 @@ async function readNodes(
       const names = found.children.toSorted((a, b) => (a < b ? -1 : 1));
       for (const name of names) next.push(path === "/" ? `/${name}` : `${path}/${name}`);
     }
-    level = next.filter((path) => path !== OWN);
+    level = next.filter((path) => path !== SYSTEM_PATH);
   }
 }
 

@@ -51,7 +51,7 @@ export class Direction {
     source.on("data", (chunk: Buffer) => this.#received(chunk));
     source.on("end", () => {
       this.#ended = true;
-      this.#pass(0, 0, () => void sink.end());
+      this.#runAfter(0, 0, () => void sink.end());
     });
     source.on("close", () => {
       this.#gone = !this.#severed;
@@ -87,26 +87,26 @@ export class Direction {
     this.#link.tap(chunk);
     const bytes = this.#rewrite === undefined ? chunk : this.#rewrite(chunk);
     const { segment } = this.#link;
-    for (let at = 0; at < bytes.length; at += segment) this.#carry(bytes.subarray(at, at + segment));
+    for (let at = 0; at < bytes.length; at += segment) this.#forward(bytes.subarray(at, at + segment));
     this.flow();
   }
-  #carry(bytes: Uint8Array): void {
-    this.#pass(this.#link.carry(bytes), bytes.length, () => {
+  #forward(bytes: Uint8Array): void {
+    this.#runAfter(this.#link.carry(bytes), bytes.length, () => {
       if (this.#sink.destroyed) return;
       if (!this.#sink.write(bytes)) this.#sinkFull = true;
       this.#link.forwarded(bytes);
     });
   }
 
-  #pass(later: Micros, length: number, act: () => void): void {
+  #runAfter(later: Micros, length: number, act: () => void): void {
     if (later === 0 && this.#waiting.length === 0) return act();
     const due = Math.max(performance.now() + later / MICROS_PER_MILLI, this.#waiting.at(-1)?.due ?? 0);
     this.#waiting.push({ due, length, act });
     this.#inFlight += length;
-    if (this.#timer === undefined) this.#timer = setTimeout(() => this.#arrive(), due - performance.now());
+    if (this.#timer === undefined) this.#timer = setTimeout(() => this.#runDue(), due - performance.now());
   }
 
-  #arrive(): void {
+  #runDue(): void {
     this.#timer = undefined;
     // Timers may come a little early.
     const now = performance.now() + 1;
@@ -116,7 +116,7 @@ export class Direction {
       act();
     }
     const next = this.#waiting[0];
-    if (next !== undefined) this.#timer = setTimeout(() => this.#arrive(), next.due - now);
+    if (next !== undefined) this.#timer = setTimeout(() => this.#runDue(), next.due - now);
     this.flow();
   }
 }

@@ -76,22 +76,22 @@ export class FaultProxy implements Network, Tappable {
   block(from: string, to: string): void {
     const key = `${from}>${to}`;
     this.#blocks.set(key, (this.#blocks.get(key) ?? 0) + 1);
-    this.#changed();
+    this.#refresh();
   }
   unblock(from: string, to: string): void {
     const key = `${from}>${to}`;
     const left = (this.#blocks.get(key) ?? 0) - 1;
     if (left > 0) this.#blocks.set(key, left);
     else this.#blocks.delete(key);
-    this.#changed();
+    this.#refresh();
   }
   impair(from: string, to: string, impairment: Impairment): End {
-    return this.#ending(this.#impairments.impair(from, to, impairment));
+    return this.#withRefresh(this.#impairments.impair(from, to, impairment));
   }
   refuse(refusal: Refusal): End {
     const end = this.#impairments.refuse(refusal);
-    this.#changed();
-    return this.#ending(end);
+    this.#refresh();
+    return this.#withRefresh(end);
   }
   garble(from: string, to: string, at: number): void {
     this.#impairments.garble(from, to, at);
@@ -117,10 +117,10 @@ export class FaultProxy implements Network, Tappable {
   heal(): void {
     this.#blocks.clear();
     this.#impairments.heal();
-    this.#changed();
+    this.#refresh();
   }
 
-  /** Adds a tap, which sees the simulator's addresses, until {@link End} is called. */
+  /** Adds a tap (a read-only observer of bytes) until {@link End} is called. It sees the simulator's addresses. */
   overhear(tap: Tap): End {
     this.#taps.add(tap);
     return () => void this.#taps.delete(tap);
@@ -138,23 +138,23 @@ export class FaultProxy implements Network, Tappable {
   setPresent(host: string, present: boolean): void {
     if (present) this.#absent.delete(host);
     else this.#absent.add(host);
-    this.#changed();
+    this.#refresh();
   }
 
   close(): void {
     this.#closed = true;
-    this.#changed();
+    this.#refresh();
     for (const connection of this.#connections.keys()) connection.reset();
   }
 
-  #ending(end: End): End {
+  #withRefresh(end: End): End {
     return () => {
       end();
-      this.#changed();
+      this.#refresh();
     };
   }
 
-  #changed(): void {
+  #refresh(): void {
     for (const route of this.#routes) {
       if (!this.#isOpen(route)) {
         route.server?.close();

@@ -1,6 +1,6 @@
 /**
- * Runs an Apache ZooKeeper server in place of one of ours. It reports no events, so only these are observed: the
- * four-letter word `srvr`, and the epoch that it keeps in a file.
+ * Runs an Apache ZooKeeper server in place of one of ours. It reports no protocol events (facts), so its role and epoch
+ * are polled from the four-letter word `srvr` and its currentEpoch file.
  */
 import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
@@ -46,10 +46,7 @@ const NO_EPOCH = { epoch: 0, since: 0 };
 /** Kills the process with this id when standard input closes, that is, when the parent exits. */
 const WATCHDOG = 'read _; kill -9 "$0"';
 
-/**
- * `directory`: an unpacked release; by default Debian's packages. APACHE_CLASSPATH comes first. Throws {@link
- * StartError}.
- */
+/** `directory`: an unpacked release; by default Debian's packages. APACHE_CLASSPATH comes first. Throws if missing. */
 export function apacheClassPath(directory: string | undefined = process.env["VIVARIUM_APACHE"]): string {
   const needed = directory === undefined ? DEBIAN_JARS : [path.join(directory, "lib")];
   const missing = needed.find((file) => !fs.existsSync(file));
@@ -104,7 +101,7 @@ export class ApacheProcess implements Launched {
   signal(signal: NodeJS.Signals): void {
     this.#child?.kill(signal);
   }
-  /** Starts the JVM. An Apache server never blocks at a trigger, so no other message is needed. */
+  /** Starts the JVM. An Apache server never waits for a fault to be injected, so later calls do nothing. */
   answer(): void {
     if (this.#child !== undefined) return;
     const log = fs.openSync(this.#server.logFile, "a");

@@ -14,7 +14,7 @@ export interface ServerEvents {
   started(server: RealServer): void;
   fact(server: RealServer, fact: Fact): void;
   logged(server: RealServer, log: Message & { readonly kind: "log" }): void;
-  /** It is blocked at a trigger until {@link RealServer.release}. */
+  /** It has reached a fault's trigger, a protocol event (`fact`), and is blocked until {@link RealServer.release}. */
   blocked(server: RealServer, fault: number): void;
   /** `killed`: by {@link RealServer.crash}. */
   ended(server: RealServer, ending: ProcessEnd, killed: boolean): void;
@@ -39,9 +39,9 @@ export class RealServer implements AnyHost {
   #over = false;
   /** Its process has been sent SIGTERM. */
   stopping = false;
-  /** By `performance.now()`; 0 while it is not paused. */
+  /** When the pause ends, by `performance.now()`; 0 while it is not paused. */
   #pausedUntil = 0;
-  #alias: number | undefined;
+  #myidOverride: number | undefined;
   /** Earliest restart, by `performance.now()`. Undefined: only on request. */
   #startAt: number | undefined;
   readonly #timers: Set<NodeJS.Timeout> = new Set();
@@ -94,7 +94,7 @@ export class RealServer implements AnyHost {
   startLater(delay: Micros): void {
     if (this.running) return;
     this.#startAt = Math.min(performance.now() + delay / MICROS_PER_MILLI, this.#startAt ?? Infinity);
-    this.#proceed();
+    this.#startIfDue();
   }
 
   /** SIGKILL. */
@@ -127,7 +127,7 @@ export class RealServer implements AnyHost {
   }
   /** Restarts it with another server's id; undefined restores its own. */
   pose(as: number | undefined): void {
-    this.#alias = as;
+    this.#myidOverride = as;
     if (!this.running) return;
     this.crash();
     this.start();
@@ -135,7 +135,7 @@ export class RealServer implements AnyHost {
   /** Resumes it, and restores its own id. */
   heal(): void {
     this.#resume();
-    if (this.#alias !== undefined) this.pose(undefined);
+    if (this.#myidOverride !== undefined) this.pose(undefined);
   }
   /** Unblocks it at a trigger. */
   release(): void {
@@ -151,18 +151,18 @@ export class RealServer implements AnyHost {
   }
 
   /** Starts the next process once it is time, it is ready, and the one before is gone. */
-  #proceed(): void {
+  #startIfDue(): void {
     if (this.#over || this.#startAt === undefined || this.#process !== undefined) return;
     this.prepare();
     if (!this.ready) return;
     const left = this.#startAt - performance.now();
-    if (left > 0) return this.#later(left, () => this.#proceed());
+    if (left > 0) return this.#later(left, () => this.#startIfDue());
     this.#startAt = undefined;
     this.disk.settle();
     this.#process = this.#next!;
     this.#next = undefined;
     this.#events.started(this);
-    this.#process.answer(JSON.stringify({ ...this.#startOptions(), alias: this.#alias }));
+    this.#process.answer(JSON.stringify({ ...this.#startOptions(), alias: this.#myidOverride }));
     if (this.#restarts-- > 0) this.prepare();
   }
 
@@ -177,7 +177,7 @@ export class RealServer implements AnyHost {
   #message(process: Launched, line: Message): void {
     if (line.kind === "fact") return this.#events.fact(this, line);
     if (line.kind === "log") return this.#events.logged(this, line);
-    if (line.kind === "ready") return this.#proceed();
+    if (line.kind === "ready") return this.#startIfDue();
     if (process === this.#process) this.#events.blocked(this, line.fault);
   }
 
@@ -192,6 +192,6 @@ export class RealServer implements AnyHost {
     const killed = this.#killed;
     this.#killed = false;
     this.#events.ended(this, ending, killed);
-    this.#proceed();
+    this.#startIfDue();
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The line protocol between a server process and its parent. The server reports each protocol event (fact), and blocks
- * at a trigger until the parent has injected the fault. Writes are synchronous, so a report survives an immediate
- * SIGKILL.
+ * The line protocol between a server process and its parent. The server reports each protocol event (a fact, with its
+ * arguments `a` and `b`), and blocks at a fault's trigger until the parent has injected the fault. Writes are
+ * synchronous, so a report survives an immediate SIGKILL.
  */
 import fs from "node:fs";
 import type { FactListener } from "../../sim/faults/simulator.ts";

@@ -15,7 +15,7 @@ export interface ServeOptions {
   readonly logLevel: LogLevel;
   /** Stop when the parent process exits. */
   readonly supervised: boolean;
-  /** Wraps the logging listener, to send the server's events elsewhere too. */
+  /** Wraps the listener that logs the server's protocol events (`Facts`), to send them elsewhere too. */
   readonly listening: (logging: Facts) => Facts;
 }
 

@@ -1,6 +1,7 @@
 /**
  * The entry point of a server process that controller.ts starts. It is `vivarium serve` with the scenario's settings on
- * top of zoo.cfg, and it reports every protocol event to its parent.
+ * top of zoo.cfg, and it reports every protocol event (fact) to its parent. `alias` is a wrong myid that a fault
+ * imposes.
  */
 import type { Facts } from "../../core/actor.ts";
 // Loaded before the process reports that it is ready, so that it starts without delay.

@@ -20,7 +20,7 @@ export function report(message: Report): void {
   if (process.connected) process.send!(message, undefined, undefined, () => {});
 }
 
-/** Wraps `facts` so that roles and election results are also reported to the parent. */
+/** Wraps a listener for protocol events (`facts`), so that roles and election results also go to the parent. */
 export function reportingFacts(facts: Facts): Facts {
   return {
     ...facts,

@@ -1,7 +1,8 @@
 /**
- * A learner acknowledges only what is durable (D2). The ACK of a txn follows the txn's fsync. The ACK of NEWLEADER
- * follows the fsync of everything that synchronized the learner, and then of the epoch. The check reads the disk's
- * state, not the server's own reports.
+ * Checks that a learner acknowledges only what is durable (invariant D2). The ACK of a txn follows the txn's fsync. The
+ * ACK of NEWLEADER follows the fsync of everything that synchronized the learner, and then of the epoch. The check
+ * reads the disk's state, not the server's own reports. Facts are the protocol events that servers report; `a` and `b`
+ * are their arguments. `promised` and `adopted` mean that acceptedEpoch and currentEpoch are durable.
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -13,7 +14,7 @@ import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
-const HEARS = ["promised", "logged", "synced", "adopted", "acknowledged", "role", "established"] as const;
+const SUBSCRIBED_EVENTS = ["promised", "logged", "synced", "adopted", "acknowledged", "role", "established"] as const;
 
 interface Server {
   observes: boolean;
@@ -31,9 +32,9 @@ interface Server {
 
 export class Acknowledgements implements Checker {
   readonly name = "D2";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #electorate: () => Electorate;
   readonly #servers = new DefaultMap<string, Server>(() => ({
     observes: false,
@@ -46,15 +47,15 @@ export class Acknowledgements implements Checker {
   }));
   /** Epochs whose leader has reached a quorum. */
   readonly #established: Set<number> = new Set();
-  premises = 0;
+  premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, truth: DiskTruth, electorate: () => Electorate) {
+  constructor(report: ReportViolation, disks: DiskTruth, electorate: () => Electorate) {
     this.#report = report;
-    this.#truth = truth;
+    this.#disks = disks;
     this.#electorate = electorate;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
     const value = Number(a);
     const server = this.#servers.of(host);
     switch (name) {
@@ -104,7 +105,7 @@ export class Acknowledgements implements Checker {
   #onAdopted(host: string, epoch: number): void {
     const server = this.#servers.of(host);
     server.adopted = epoch;
-    if (!server.resynced) this.#hasHistory(host, `adopted epoch ${epoch}`);
+    if (!server.resynced) this.#checkHistoryDurable(host, `adopted epoch ${epoch}`);
   }
 
   #onAcknowledged(host: string, zxid: number): void {
@@ -118,8 +119,9 @@ export class Acknowledgements implements Checker {
     if (isCounted ? epoch !== adopted : epoch > adopted) {
       this.#report("D2", `${host} acknowledged ${formatZxid(zxid)}, having adopted epoch ${adopted}`);
     }
-    if (counterOf(zxid as Zxid) === 0) return this.#hasHistory(host, `acknowledged NEWLEADER of epoch ${epoch}`);
-    if (this.#truth.holds(host, zxid)) return;
+    if (counterOf(zxid as Zxid) === 0)
+      return this.#checkHistoryDurable(host, `acknowledged NEWLEADER of epoch ${epoch}`);
+    if (this.#disks.holds(host, zxid)) return;
     this.#report("D2", `${host} acknowledged ${formatZxid(zxid)} before it was durable`);
   }
 
@@ -132,13 +134,13 @@ export class Acknowledgements implements Checker {
     return this.#electorate().voters.includes(host);
   }
 
-  #hasHistory(host: string, did: string): void {
+  #checkHistoryDurable(host: string, did: string): void {
     this.premises++;
     const { history, snapshot } = this.#servers.of(host);
-    if (history >= 0 && !this.#truth.holds(host, history)) {
+    if (history >= 0 && !this.#disks.holds(host, history)) {
       this.#report("D2", `${host} ${did} before ${formatZxid(history)} was durable`);
     }
-    if (snapshot >= 0 && this.#truth.snapshotOf(host) < snapshot) {
+    if (snapshot >= 0 && this.#disks.snapshotOf(host) < snapshot) {
       this.#report("D2", `${host} ${did} before snapshot ${formatZxid(snapshot)} was durable`);
     }
   }

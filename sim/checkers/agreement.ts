@@ -1,7 +1,8 @@
 /**
- * All servers apply one sequence of txns: a zxid has the same predecessor and yields the same tree everywhere (TLA+:
- * PrefixConsistency, Agreement, TotalOrder and GlobalPrimaryOrder are I3, I5, I6 and I8). This includes the uncommitted
- * txns that a server applies when its role ends.
+ * Checks that all servers apply one sequence of txns: a zxid has the same predecessor and yields the same tree
+ * everywhere (TLA+: PrefixConsistency, Agreement, TotalOrder and GlobalPrimaryOrder are I3, I5, I6 and I8). This
+ * includes the uncommitted txns that a server applies when its role ends. Facts are the protocol events that servers
+ * report; `a` and `b` are their arguments. A tip is the last zxid of a history.
  *
  * Snapshots are fuzzy: a tree loaded from one may contain changes after its zxid. Its digests are compared again only
  * past the newest change that it can contain.
@@ -14,7 +15,7 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
-const HEARS = ["applied", "recovered", "synced", "established", "adopted"] as const;
+const SUBSCRIBED_EVENTS = ["applied", "recovered", "synced", "established", "adopted"] as const;
 
 interface Server {
   /** The last zxid applied; -1 after a SNAP or TRUNC replaced the tree. */
@@ -32,17 +33,16 @@ interface Applied {
 
 export class Agreement implements Checker {
   readonly name = "I3 I5 I6 I8 D6";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #firstCounter: number;
   readonly #servers = new DefaultMap<string, Server>(() => ({ last: -1, newest: 0, fuzzyTo: 0 }));
   readonly #applied: Map<number, Applied> = new Map();
-  readonly #before: Map<number, number> = new Map();
+  readonly #predecessors: Map<number, number> = new Map();
   /** The last zxid of each epoch's initial history. */
   readonly #tips: Map<number, number> = new Map();
   #newest = 0;
-  /** Digests and predecessors compared. */
-  premises = 0;
+  premises = 0; // The number of checks made.
 
   /** `firstCounter`: the zxid counter that a server starts from when it first leads (testingonly.initialZxid). */
   constructor(report: ReportViolation, firstCounter = 0) {
@@ -58,7 +58,7 @@ export class Agreement implements Checker {
     const other = this.restores.get(zxid);
     if (other !== undefined) this.#report("I4", `${host} and ${other} each restored a tree as ${formatZxid(zxid)}`);
     this.restores.set(zxid, host);
-    this.#before.set(zxid, last);
+    this.#predecessors.set(zxid, last);
     this.#servers.of(host).last = zxid;
   }
 
@@ -104,14 +104,14 @@ export class Agreement implements Checker {
 
   /** For a txn that servers only recovered and never applied, it follows from the counter or the epoch's history. */
   #predecessor(zxid: number): number | undefined {
-    const seen = this.#before.get(zxid);
+    const seen = this.#predecessors.get(zxid);
     if (seen !== undefined) return seen;
     if (!this.isEpochStart(zxid) && !this.isEpochStart(zxid - 1)) return zxid - 1;
     const tip = this.#tips.get(epochOf(zxid as Zxid));
     return tip !== undefined && tip < zxid ? tip : undefined;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
     switch (name) {
       case "applied":
         return this.#onApplied(host, Number(a), b);
@@ -144,15 +144,15 @@ export class Agreement implements Checker {
     this.#newest = Math.max(this.#newest, zxid);
     // The start of an epoch is not a txn, so it is no predecessor. The txn after zxid 0 may have any counter
     // (testingonly.initialZxid).
-    if (last === 0 || (last > 0 && !this.isEpochStart(last))) this.#follows(host, zxid, last);
+    if (last === 0 || (last > 0 && !this.isEpochStart(last))) this.#checkPredecessor(host, zxid, last);
     else if (last < 0 || epochOf(last as Zxid) !== epochOf(zxid as Zxid)) this.premises++;
     if (zxid > server.fuzzyTo) this.#compare(host, zxid, digest);
   }
 
-  #follows(host: string, zxid: number, last: number): void {
-    const known = this.#before.get(zxid);
+  #checkPredecessor(host: string, zxid: number, last: number): void {
+    const known = this.#predecessors.get(zxid);
     if (known === undefined) {
-      this.#before.set(zxid, last);
+      this.#predecessors.set(zxid, last);
       return;
     }
     this.premises++;

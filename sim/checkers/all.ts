@@ -1,4 +1,8 @@
-/** Creates the checkers that watch an ensemble during a run. Some of them query each other's state. */
+/**
+ * Creates the checkers that watch an ensemble during a run. Some of them query each other's state. Facts are the
+ * protocol events that servers report; `a` and `b` are their arguments. `struck` receives injected faults, `did` disk
+ * operations, and a `twin` runs with another server's myid.
+ */
 import { RESTORE_STORED } from "../../core/storage/restore-files.ts";
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -23,7 +27,6 @@ export interface EnsembleCheckers {
   readonly commits: Commits;
   readonly repairs: Repairs;
   readonly all: readonly Checker[];
-  /** Register it with the simulator. */
   readonly listener: FactListener;
 }
 

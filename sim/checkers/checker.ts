@@ -1,4 +1,4 @@
-/** A checker receives protocol events (facts), reports violations and counts its checks. */
+/** A checker receives the protocol events (facts) that servers report, reports violations and counts its checks. */
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
 
@@ -7,6 +7,6 @@ export interface Checker extends FactListener {
   readonly name: string;
   /** The only facts that it receives. */
   readonly hears: readonly FactName[];
-  /** How many checks it made. If this is 0 after a campaign, the campaign never exercised the checker. */
+  /** How many checks it made. If this is 0 after many runs, they never exercised the checker. */
   readonly premises: number;
 }

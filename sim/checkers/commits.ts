@@ -1,7 +1,8 @@
 /**
  * Checks the commit rule (Zab, section 4). A leader commits a txn only when it is durable on a quorum of voters' disks,
  * and in order. A learner receives a COMMIT only for a committed txn. A committed txn is in every later leader's
- * history, is never truncated, and stays durable on a quorum.
+ * history, is never truncated, and stays durable on a quorum. Facts are the protocol events that servers report; `a`
+ * and `b` are their arguments.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -14,7 +15,7 @@ import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { votersIn } from "./voters.ts";
 
-const HEARS = ["committed", "established", "synced", "role", "adopted", "activated"] as const;
+const SUBSCRIBED_EVENTS = ["committed", "established", "synced", "role", "adopted", "activated"] as const;
 
 export const TOO_FEW_COPIES = "was not durable on a quorum";
 
@@ -27,9 +28,9 @@ interface Established {
 
 export class Commits implements Checker {
   readonly name = "Q1 D1 D8 I9";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #agreement: Agreement;
   readonly #electorate: () => Electorate;
   readonly #established: Established[] = [];
@@ -39,11 +40,11 @@ export class Commits implements Checker {
   readonly #leads: Map<string, number> = new Map();
   readonly #serving: Set<string> = new Set();
   #newest = 0;
-  premises = 0;
+  premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, truth: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
+  constructor(report: ReportViolation, disks: DiskTruth, agreement: Agreement, electorate: () => Electorate) {
     this.#report = report;
-    this.#truth = truth;
+    this.#disks = disks;
     this.#agreement = agreement;
     this.#electorate = electorate;
   }
@@ -53,7 +54,7 @@ export class Commits implements Checker {
     return this.#newest;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
     switch (name) {
       case "committed":
         return this.#onCommitted(host, Number(a));
@@ -93,10 +94,10 @@ export class Commits implements Checker {
     if (last !== undefined && zxid !== last + 1) {
       this.#report("Q1", `${host} committed ${formatZxid(zxid)} after ${formatZxid(last)}`);
     }
-    this.#hasQuorum(host, zxid, this.#electorate(), "");
-    const payload = this.#truth.payloads.get(zxid);
+    this.#checkQuorum(host, zxid, this.#electorate(), "");
+    const payload = this.#disks.payloads.get(zxid);
     const next = payload === undefined ? undefined : votersIn(payload);
-    if (next !== undefined) this.#hasQuorum(host, zxid, next, " of the new voters");
+    if (next !== undefined) this.#checkQuorum(host, zxid, next, " of the new voters");
     // A leader may commit after a later leader was established, but only if the later history contains the txn.
     for (const later of this.#established) {
       if (later.epoch > epoch && this.#agreement.contains(later.tip, zxid) === false) {
@@ -109,7 +110,7 @@ export class Commits implements Checker {
     this.#newest = Math.max(this.#newest, zxid);
   }
 
-  #hasQuorum(host: string, zxid: number, electorate: Electorate, of: string): void {
+  #checkQuorum(host: string, zxid: number, electorate: Electorate, of: string): void {
     const holders = this.#holders(zxid, electorate);
     if (electorate.isQuorum(holders)) return;
     const who = [...holders].join(", ") || "no server";
@@ -118,7 +119,7 @@ export class Commits implements Checker {
 
   /** A LOOKING server may use a configuration from a vote; a serving one only an applied one (ZOOKEEPER-2212). */
   #onActivated(host: string, version: number): void {
-    if (!this.#serving.has(host) || !this.#truth.payloads.has(version)) return;
+    if (!this.#serving.has(host) || !this.#disks.payloads.has(version)) return;
     this.premises++;
     const last = this.#agreement.lastOf(host);
     if (last < 0 || last >= version) return;
@@ -175,7 +176,7 @@ export class Commits implements Checker {
     const others = this.#holders(this.#newest);
     others.delete(host);
     if (this.#electorate().isQuorum(others)) return;
-    if (zxid < this.#newest && this.#truth.logged(host, this.#newest)) {
+    if (zxid < this.#newest && this.#disks.logged(host, this.#newest)) {
       this.#report(
         "D8",
         `${host} truncates its log to ${formatZxid(zxid)}, but ${formatZxid(this.#newest)} is committed`,
@@ -189,6 +190,6 @@ export class Commits implements Checker {
   }
 
   #holders(zxid: number, { voters } = this.#electorate()): Set<string> {
-    return new Set(voters.filter((voter) => this.#truth.vouchesFor(voter, zxid)));
+    return new Set(voters.filter((voter) => this.#disks.vouchesFor(voter, zxid)));
   }
 }

@@ -1,6 +1,7 @@
 /**
  * A client assumes that its session is alive while bytes arrive, so none may arrive long after the session has ended
- * (S1). The client's read timeout then detects the loss (K3).
+ * (invariant S1). The client's read timeout then detects the loss. `fact` receives the servers' protocol events, and
+ * `struck` each injected fault.
  *
  * A partitioned server cannot learn of the end. It is allowed two thirds of the session timeout, plus a tick for the
  * packets that its leader had queued. Time does not count while a fault delays a process, a disk or a link. A slow
@@ -52,21 +53,21 @@ export class DeadSessions implements FactListener {
     this.#report = report;
   }
 
-  /** Sessions that have ended. */
+  /** The number of sessions that have ended, and so were checked. */
   get premises(): number {
     return this.#ended.size;
   }
 
   watch(history: ClientHistory): void {
-    history.onHeard = (client) => this.#onHeard(client, history);
+    history.onHeard = (client) => this.#onClientReceived(client, history);
   }
 
   /** Only a serving leader or a standalone server is trusted here, because they apply only committed txns. */
-  fact(host: string, name: FactName, a: number | bigint, epoch: number): void {
-    if (name === "role") return void this.#roles.set(host, { role: Number(a), epoch });
+  fact(host: string, name: FactName, roleOrSession: number | bigint, epoch: number): void {
+    if (name === "role") return void this.#roles.set(host, { role: Number(roleOrSession), epoch });
     const own = this.#roles.get(host);
     if (this.#scenario.standalone !== true && (own?.role !== ROLE_CODES.leading || own.epoch === 0)) return;
-    const session = BigInt(a);
+    const session = BigInt(roleOrSession);
     if (name === "sessionOpened") this.#ended.delete(session);
     else if (!this.#ended.has(session)) this.#ended.set(session, { at: this.#world().now, epoch: own?.epoch ?? 0 });
   }
@@ -89,7 +90,7 @@ export class DeadSessions implements FactListener {
       this.#narrowUntil = Math.max(this.#narrowUntil, until);
   }
 
-  #onHeard({ client, session, server, timeout }: InSession, history: ClientHistory): void {
+  #onClientReceived({ client, session, server, timeout }: InSession, history: ClientHistory): void {
     const ended = this.#ended.get(session);
     if (ended === undefined) return;
     // A client that closes its session may read all its replies.
@@ -104,7 +105,10 @@ export class DeadSessions implements FactListener {
     this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 
-  /** A learner may get pings but no closeSession if its link is congested or its leader is deposed. C8 bounds that. */
+  /**
+   * A learner may get pings but no closeSession if its link is congested or its leader is deposed. The check for stale
+   * reads bounds that.
+   */
   #mayLag(server: string, ended: Ended): boolean {
     const own = this.#roles.get(server);
     if (own?.role !== ROLE_CODES.following && own?.role !== ROLE_CODES.observing) return false;

@@ -1,7 +1,8 @@
 /**
- * Tracks what is durable on each server from its disk operations alone, to catch a server that reports `durable` too
- * early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot that contains it
- * is. Also checks that a zxid has the same content on all servers (I4, I7).
+ * Tracks what is durable on each server from its disk operations alone (`did`), to catch a server that reports
+ * durability too early. A txn is durable when its log entry and the log's directory entry are synced, or a snapshot
+ * that contains it is. Also checks that a zxid has the same content on all servers (I4). `struck` receives injected
+ * faults.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import { adler32 } from "../../core/base/checksums.ts";
@@ -96,8 +97,7 @@ export class DiskTruth implements Checker {
   readonly #payloads: Map<number, Uint8Array> = new Map();
   /** Txns that a server logged under a zxid that `payloads` has for another txn. */
   readonly conflicts: { readonly host: string; readonly zxid: number; readonly payload: Uint8Array }[] = [];
-  /** How many log entries were compared between servers. */
-  premises = 0;
+  premises = 0; // The number of checks made.
 
   /** `filesOf`: what a server's disk holds after a crash. `oneVolume`: logs and snapshots share a directory. */
   constructor(report: ReportViolation, filesOf: FilesOf, oneVolume = true) {
@@ -177,7 +177,7 @@ export class DiskTruth implements Checker {
   snapshotOf(host: string): number {
     return this.#servers.of(host).snapshot;
   }
-  /** -1 before the first one. */
+  /** The durable epoch in that file; -1 before the first one. */
   epochOf(host: string, file: EpochFile): number {
     return this.#servers.of(host)[file];
   }

@@ -1,6 +1,7 @@
 /**
- * Checks Zab's two quorum rules for a new epoch against the voters' disks (Q2). A direct check is needed because
- * breaking either rule loses data only after several more faults.
+ * Checks Zab's two quorum rules for a new epoch against the voters' disks (invariant Q2): a server writes currentEpoch
+ * ("adopted") only after a quorum accepted the epoch, and a leader is established only after a quorum adopted it. A
+ * direct check is needed because breaking either rule loses data only after several more faults.
  */
 import type { FactListener } from "../faults/simulator.ts";
 import type { FactName } from "../world/host/facts.ts";
@@ -9,7 +10,7 @@ import type { Electorate } from "../ensemble/electorate.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 
 /** `inForce`: the newest configuration that any server has activated, even if the new leader is unaware of it. */
-export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, report: ReportViolation): FactListener {
+export function epochQuorums(inForce: () => Electorate, disks: DiskTruth, report: ReportViolation): FactListener {
   return {
     hears: ["adopted", "established"],
     fact(host: string, name: FactName, epoch: number | bigint): void {
@@ -18,7 +19,7 @@ export function epochQuorums(inForce: () => Electorate, truth: DiskTruth, report
       if (epoch === 0) return;
       const file = name === "adopted" ? "acceptedEpoch" : "currentEpoch";
       const electorate = inForce();
-      const holders = electorate.voters.filter((voter) => truth.epochOf(voter, file) >= epoch);
+      const holders = electorate.voters.filter((voter) => disks.epochOf(voter, file) >= epoch);
       if (electorate.isQuorum(new Set(holders))) return;
       report(
         "Q2",

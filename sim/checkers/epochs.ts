@@ -1,6 +1,6 @@
 /**
- * Epochs never decrease, in a server's reports or on its disk, even across crashes (D3): acceptedEpoch (promised) ≥
- * currentEpoch (adopted) ≥ the epoch of the last txn.
+ * Checks that epochs never decrease, in the events that a server reports (`fact`) or on its disk, even across crashes
+ * (invariant D3): acceptedEpoch ("promised") ≥ currentEpoch ("adopted") ≥ the epoch of the last txn.
  */
 import { epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -10,7 +10,7 @@ import { formatZxid } from "../base/names.ts";
 import type { DiskTruth } from "./disk-truth.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
-const HEARS = ["promised", "adopted", "logged"] as const;
+const SUBSCRIBED_EVENTS = ["promised", "adopted", "logged"] as const;
 
 interface Server {
   promised: number;
@@ -19,19 +19,19 @@ interface Server {
 
 export class MonotonicEpochs implements Checker {
   readonly name = "D3";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #servers = new DefaultMap<string, Server>(() => ({ promised: -1, adopted: -1 }));
-  premises = 0;
+  premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, truth: DiskTruth) {
+  constructor(report: ReportViolation, disks: DiskTruth) {
     this.#report = report;
-    this.#truth = truth;
+    this.#disks = disks;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint): void {
-    const value = Number(a);
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], epochOrZxid: number | bigint): void {
+    const value = Number(epochOrZxid);
     switch (name) {
       case "promised":
         return this.#onPromised(host, value);
@@ -49,7 +49,7 @@ export class MonotonicEpochs implements Checker {
     const server = this.#servers.of(host);
     if (epoch < server.promised) this.#report("D3", `${host} promised ${epoch} after ${server.promised}`);
     server.promised = Math.max(server.promised, epoch);
-    const durable = this.#truth.epochOf(host, "acceptedEpoch");
+    const durable = this.#disks.epochOf(host, "acceptedEpoch");
     if (durable !== epoch)
       this.#report("D3", `${host} promised epoch ${epoch}, but its durable acceptedEpoch is ${durable}`);
   }
@@ -60,7 +60,7 @@ export class MonotonicEpochs implements Checker {
     if (epoch < server.adopted) this.#report("D3", `${host} adopted ${epoch} after ${server.adopted}`);
     if (epoch > server.promised) this.#report("D3", `${host} adopted ${epoch}, having promised ${server.promised}`);
     server.adopted = Math.max(server.adopted, epoch);
-    const durable = this.#truth.epochOf(host, "currentEpoch");
+    const durable = this.#disks.epochOf(host, "currentEpoch");
     if (durable !== epoch)
       this.#report("D3", `${host} adopted epoch ${epoch}, but its durable currentEpoch is ${durable}`);
   }

@@ -1,6 +1,7 @@
 /**
- * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. The result is
- * correct, which would hide a bug in the writer or the reader. So each such report needs a fault that explains it (L4).
+ * A server that cannot read a snapshot takes an older one, and one that cannot understand a peer reconnects. The result
+ * is correct, which would hide a bug in the writer or the reader. So each such log message needs an injected fault
+ * (`struck`) or a failed disk operation (`did`) that explains it (invariant L4).
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { DiskRequest } from "../world/disk/disk.ts";
@@ -17,13 +18,13 @@ const PEER_ERRORS =
 
 export class Fallbacks implements FactListener {
   readonly hears: readonly FactName[] = [];
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
   readonly #diskFailed = new Set<string>();
   #garbled = false;
 
-  constructor(truth: DiskTruth, report: ReportViolation) {
-    this.#truth = truth;
+  constructor(disks: DiskTruth, report: ReportViolation) {
+    this.#disks = disks;
     this.#report = report;
   }
 
@@ -41,7 +42,7 @@ export class Fallbacks implements FactListener {
     if (level !== "warn" && level !== "error") return;
     const reason = fields["reason"] ?? fields["why"] ?? fields["failure"];
     const text = typeof reason === "string" ? `${message}: ${reason}` : message;
-    if (this.#garbled || this.#diskFailed.has(host) || this.#truth.mayBeDamaged(host)) return;
+    if (this.#garbled || this.#diskFailed.has(host) || this.#disks.mayBeDamaged(host)) return;
     if (DISK_ERRORS.test(text) || PEER_ERRORS.test(text))
       this.#report("L4", `${host} reports "${text}", which no fault explains`);
   }

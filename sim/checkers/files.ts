@@ -1,6 +1,7 @@
 /**
- * Autopurge removes only files that the retained snapshots make obsolete (F1), and removes all of those (F2). TRUNC,
- * SNAP and repair remove files while the `rewriting` marker file exists; F4, D1, D4 and D8 check those.
+ * Checks that autopurge removes only files that the retained snapshots make obsolete (invariant F1), and all of those
+ * (F2). TRUNC, SNAP and repair remove files while the `rewriting` marker file exists; after SNAP only the new snapshot
+ * may remain (F4). `did` receives each disk operation, and `fact` each role change.
  */
 import type { DiskOutcome, Millis } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -18,13 +19,13 @@ const MARKER = "data/version-2/rewriting";
 const MARKER_TEMPORARY = `${MARKER}.tmp`;
 const PURGE_TAKES: Millis = 1000;
 
-/** Register it before `truth`, which forgets a removed file. */
+/** Register it before the `DiskTruth`, which tracks durable files and forgets a removed one. */
 export class Files implements FactListener {
   readonly hears: readonly FactName[] = ["role"];
   readonly #retain: number;
   readonly #interval: Millis;
   readonly #world: () => Simulator;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #report: ReportViolation;
   /** When each server last finished a snapshot or changed its role. */
   readonly #changedAt = new Map<string, Micros>();
@@ -33,11 +34,11 @@ export class Files implements FactListener {
   /** The content of the last marker file that each running server wrote. */
   readonly #markers = new Map<string, string>();
 
-  constructor(config: Partial<ServerConfig>, world: () => Simulator, truth: DiskTruth, report: ReportViolation) {
+  constructor(config: Partial<ServerConfig>, world: () => Simulator, disks: DiskTruth, report: ReportViolation) {
     this.#retain = Math.max(3, config.snapRetainCount ?? 3);
     this.#interval = config.purgeInterval ?? 0;
     this.#world = world;
-    this.#truth = truth;
+    this.#disks = disks;
     this.#report = report;
   }
 
@@ -52,8 +53,8 @@ export class Files implements FactListener {
     if (verb === "readAt" && outcome.kind === "failed" && outcome.error !== "missing") this.#unreadable.add(host);
     const match = outcome.kind === "removed" ? HISTORY_FILE.exec(name) : null;
     if (match === null || this.#world().host(host).disk.file(MARKER) !== undefined) return;
-    if (this.#truth.mayBeDamaged(host) || this.#unreadable.has(host)) return;
-    if (match[1] === "log" && !this.#truth.hasDurableTxns(host, name)) return;
+    if (this.#disks.mayBeDamaged(host) || this.#unreadable.has(host)) return;
+    if (match[1] === "log" && !this.#disks.hasDurableTxns(host, name)) return;
     if (this.#interval <= 0) return this.#report("F1", `${host} removed ${name} although autopurge is off`);
     const zxid = Number.parseInt(match[2]!, 16);
     const { snapshots, logs, oldestKept } = this.#list(host);
@@ -81,7 +82,7 @@ export class Files implements FactListener {
     if (this.#interval <= 0) return;
     for (const [host, changedAt] of this.#changedAt) {
       const quietFor = (this.#world().now - Math.max(changedAt, healthySince)) / MICROS_PER_MILLI;
-      if (quietFor < 2 * this.#interval + PURGE_TAKES || this.#truth.mayBeDamaged(host)) continue;
+      if (quietFor < 2 * this.#interval + PURGE_TAKES || this.#disks.mayBeDamaged(host)) continue;
       const { snapshots, logs, oldestKept } = this.#list(host);
       if (snapshots.length <= this.#retain && logs.filter((zxid) => zxid <= oldestKept).length <= 1) continue;
       this.#report(

@@ -9,17 +9,17 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 
-const HEARS = ["role"] as const;
+const SUBSCRIBED_EVENTS = ["role"] as const;
 
 /** The log messages of a learner that received a packet out of order. */
 const OUT_OF_ORDER = / has to come$| had not proposed$/;
 
 export class Following implements Checker {
   readonly name = "I9 A3";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #agreement: Agreement;
-  premises = 0;
+  premises = 0; // The number of checks made.
 
   constructor(report: ReportViolation, agreement: Agreement) {
     this.#report = report;
@@ -43,16 +43,16 @@ export class Following implements Checker {
     if (OUT_OF_ORDER.test(reason)) this.#report("A3", `${host} leaves its leader because ${reason}`);
   }
 
-  /** The `role` fact carries an epoch once the server is serving. After SNAP or TRUNC the last txn is unknown (-1). */
+  /** A server reports its role with an epoch once it serves. After SNAP or TRUNC its last txn is unknown (-1). */
   #onServing(host: string, epoch: number): void {
-    const began = this.#agreement.tipOf(epoch);
+    const initialLastZxid = this.#agreement.tipOf(epoch);
     const last = this.#agreement.lastOf(host);
-    if (began === undefined || last < 0 || this.#agreement.isEpochStart(began)) return;
+    if (initialLastZxid === undefined || last < 0 || this.#agreement.isEpochStart(initialLastZxid)) return;
     this.premises++;
-    if (last >= began) return;
+    if (last >= initialLastZxid) return;
     this.#report(
       "I9",
-      `${host} serves in epoch ${epoch} with ${formatZxid(last)}; its leader began with ${formatZxid(began)}`,
+      `${host} serves in epoch ${epoch} with ${formatZxid(last)}; its leader began with ${formatZxid(initialLastZxid)}`,
     );
   }
 }

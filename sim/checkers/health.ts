@@ -1,4 +1,7 @@
-/** Records when each server was serving, and when a fault may have affected each host and link (overestimated). */
+/**
+ * Records when each server was serving, and when a fault may have affected each host and link (overestimated). `fact`
+ * receives each role change that a server reports, and `struck` each injected fault.
+ */
 import type { Millis } from "../../core/actor.ts";
 import type { Micros } from "../base/time.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
@@ -82,6 +85,6 @@ function affectedBy(fault: Fault): Affected["affects"] {
   }
   if ("from" in fault)
     return (one, other) => (one === fault.from && other === fault.to) || (one === fault.to && other === fault.from);
-  // A twin takes the connections of the server whose id it has.
+  // A server with a duplicate myid (`twin`) takes the connections of the server whose id it has.
   return (one, other) => fault.kind === "twin" || ("host" in fault && one === fault.host && other === one);
 }

@@ -1,6 +1,7 @@
 /**
  * A server starts with its whole log, or reports the corruption and does not start (D9, ZOOKEEPER-3231). The violation
- * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial.
+ * is unnoticed corruption. A torn tail is not corruption: the last, unacknowledged write may be partial. `fact` is
+ * called when a server reports that it has recovered up to a zxid.
  */
 import { adler32 } from "../../core/base/checksums.ts";
 import { ENTRY_END, ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES } from "../../core/storage/formats.ts";
@@ -12,37 +13,37 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import type { DiskTruth, FilesOf } from "./disk-truth.ts";
 
-const HEARS = ["recovered"] as const;
+const SUBSCRIBED_EVENTS = ["recovered"] as const;
 /** A txn header: session, cxid, zxid, time, type. */
 const HEADER_BYTES = 32;
 
 export class LogCorruption implements Checker {
   readonly name = "D9";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #filesOf: FilesOf;
-  premises = 0;
+  premises = 0; // The number of checks made.
 
-  constructor(report: ReportViolation, truth: DiskTruth, filesOf: FilesOf) {
+  constructor(report: ReportViolation, disks: DiskTruth, filesOf: FilesOf) {
     this.#report = report;
-    this.#truth = truth;
+    this.#disks = disks;
     this.#filesOf = filesOf;
   }
 
-  fact(host: string, _name: "recovered", a: number | bigint): void {
+  fact(host: string, _name: "recovered", recoveredZxid: number | bigint): void {
     // A killed process's writes may be only in the page cache, and the server is about to vote with them.
-    const [truth, zxid] = [this.#truth, Number(a)];
-    if (truth.logged(host, zxid) && !truth.holds(host, zxid) && !truth.mayBeDamaged(host))
+    const [disks, zxid] = [this.#disks, Number(recoveredZxid)];
+    if (disks.logged(host, zxid) && !disks.holds(host, zxid) && !disks.mayBeDamaged(host))
       this.#report("D2", `${host} starts from ${formatZxid(zxid)} before it is durable`);
-    const log = this.#truth.newestLogOf(host);
+    const log = this.#disks.newestLogOf(host);
     if (log === undefined) return;
     this.premises++;
     for (const [name, bytes] of this.#filesOf(host)) {
       if (!name.endsWith(log.file) || log.end >= bytes.length || isClean(bytes, log.end)) continue;
       const left = firstIntactZxid(bytes, log.end);
-      if (left === undefined || left <= Number(a)) continue;
-      const found = `${host} starts at ${formatZxid(Number(a))} although its log continues`;
+      if (left === undefined || left <= Number(recoveredZxid)) continue;
+      const found = `${host} starts at ${formatZxid(Number(recoveredZxid))} although its log continues`;
       this.#report("D9", `${found}: ${formatZxid(left)} follows a corrupt entry`);
     }
   }

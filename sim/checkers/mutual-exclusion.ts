@@ -10,7 +10,10 @@ export interface Inside {
   readonly awake: Millis;
 }
 
-/** Describes a violation: running holders of a critical section whose kinds are incompatible. Else undefined. */
+/**
+ * Describes a violation: running holders of a critical section whose kinds (reader, writer) do not `fit` together. A
+ * holder is ignored for `grace` ms after a pause. Undefined if there is none.
+ */
 export function overlapOf(
   inside: readonly Inside[],
   grace: Millis,

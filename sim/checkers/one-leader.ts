@@ -1,6 +1,7 @@
 /**
- * An epoch has at most one leader over a whole run. Only that leader proposes, with consecutive zxids (TLA+:
- * Leadership1, Leadership2 and LocalPrimaryOrder are I1, I2 and I7).
+ * Checks, from the protocol events that servers report (`fact`), that an epoch has at most one leader, and that only
+ * this leader proposes, with consecutive zxids (TLA+: Leadership1, Leadership2 and LocalPrimaryOrder are I1, I2 and
+ * I7).
  */
 import { counterOf, epochOf } from "../../core/base/zxid.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
@@ -8,24 +9,24 @@ import type { ReportViolation } from "../base/report-violation.ts";
 import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 
-const HEARS = ["established", "proposed"] as const;
+const SUBSCRIBED_EVENTS = ["established", "proposed"] as const;
 
 export class OneLeader implements Checker {
   readonly name = "I1 I2 I7 D5";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #leaders: Map<number, string> = new Map();
   /** The last zxid proposed in each epoch. */
   readonly #proposed: Map<number, number> = new Map();
-  premises = 0;
+  premises = 0; // The number of checks made.
 
   constructor(report: ReportViolation) {
     this.#report = report;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint): void {
-    if (name === "established") this.#onEstablished(host, Number(a));
-    else if (name === "proposed") this.#onProposed(host, Number(a));
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], epochOrZxid: number | bigint): void {
+    if (name === "established") this.#onEstablished(host, Number(epochOrZxid));
+    else if (name === "proposed") this.#onProposed(host, Number(epochOrZxid));
   }
 
   #onEstablished(host: string, epoch: number): void {

@@ -1,4 +1,8 @@
-/** After a crash a server recovers every txn that it reported as durable, and none that it never had (D4). */
+/**
+ * Checks that after a crash a server recovers every txn that it reported as durable, and none that it never had
+ * (invariant D4). Facts are the protocol events that servers report; `a` and `b` are their arguments. "adopted" means
+ * that currentEpoch is durable.
+ */
 import { ROLE_CODES, SYNC_CODES } from "../world/host/facts.ts";
 import type { Agreement } from "./agreement.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
@@ -6,7 +10,7 @@ import type { Checker } from "./checker.ts";
 import { formatZxid } from "../base/names.ts";
 import { DefaultMap } from "../base/default-map.ts";
 
-const HEARS = ["logged", "applied", "durable", "synced", "adopted", "recovered", "role"] as const;
+const SUBSCRIBED_EVENTS = ["logged", "applied", "durable", "synced", "adopted", "recovered", "role"] as const;
 
 interface Server {
   durable: number;
@@ -19,18 +23,18 @@ interface Server {
 
 export class CrashRecovery implements Checker {
   readonly name = "D4";
-  readonly hears: typeof HEARS = HEARS;
+  readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #agreement: Agreement;
   readonly #servers = new DefaultMap<string, Server>(() => ({ durable: 0, logged: 0, replacing: false, sent: -1 }));
-  premises = 0;
+  premises = 0; // The number of checks made.
 
   constructor(report: ReportViolation, agreement: Agreement) {
     this.#report = report;
     this.#agreement = agreement;
   }
 
-  fact(host: string, name: (typeof HEARS)[number], a: number | bigint, b: number): void {
+  fact(host: string, name: (typeof SUBSCRIBED_EVENTS)[number], a: number | bigint, b: number): void {
     const value = Number(a);
     const server = this.#servers.of(host);
     switch (name) {

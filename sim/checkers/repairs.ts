@@ -1,7 +1,8 @@
 /**
- * A server under repair does not lead, serve or report a history to a leader (R1). A server asks for a repair only if
- * its disk was damaged (R2). A voter that returns with an empty disk needs a repair too (R4). D1 and D2 check that a
- * repair restores all data.
+ * A server with damaged files is repaired from the leader. Until then it must not lead, serve or report a history
+ * (invariant R1). It asks for a repair only if its disk was damaged (R2). A voter that returns with an empty disk needs
+ * a repair too (R4). Facts are the protocol events that servers report; `a` and `b` are their arguments. `promised` and
+ * `adopted` mean that acceptedEpoch and currentEpoch are durable.
  */
 import { REPAIR_FINISHED, REPAIR_OF_EMPTY, REPAIR_STARTED } from "../../core/server/repair.ts";
 import { HISTORY_ENDS_EARLY } from "../../core/storage/history-marks.ts";
@@ -17,7 +18,7 @@ import type { DiskTruth } from "./disk-truth.ts";
 export class Repairs implements Checker {
   readonly name = "R1 R2";
   readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
-  premises = 0;
+  premises = 0; // The number of checks made.
   /** Running servers that wait for a repair. */
   readonly waiting: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
@@ -25,32 +26,32 @@ export class Repairs implements Checker {
   /** A server has run with another's id. */
   hasTwin = false;
   readonly #report: ReportViolation;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #lostPower = new Set<string>();
   /** Voters that have adopted no epoch since they lost their disks. */
   readonly #wiped = new Set<string>();
   #packets: PacketLog | undefined;
 
-  constructor(report: ReportViolation, truth: DiskTruth) {
+  constructor(report: ReportViolation, disks: DiskTruth) {
     this.#report = report;
-    this.#truth = truth;
+    this.#disks = disks;
   }
 
   log(host: string, _level: string, message: string, fields?: Readonly<Record<string, unknown>>): void {
     if (message === REPAIR_FINISHED) {
-      this.#truth.forgetLost(host);
+      this.#disks.forgetLost(host);
       this.#stopWaiting(host);
     }
     if (message !== REPAIR_STARTED && message !== REPAIR_OF_EMPTY) return;
     this.premises++;
     // With a duplicate myid, a server with an empty disk has the id of a member that has already joined.
-    if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#truth.noteDamage(host);
+    if (message === REPAIR_OF_EMPTY && this.hasTwin) this.#disks.noteDamage(host);
     // A power loss can tear a log's tail, but cannot lose synced data.
     const mayBeTorn = this.#lostPower.has(host) && !String(fields?.["damage"]).startsWith(HISTORY_ENDS_EARLY);
-    if (!this.#truth.mayBeDamaged(host) && !mayBeTorn) {
+    if (!this.#disks.mayBeDamaged(host) && !mayBeTorn) {
       this.#report("R2", `${host} reports damage, but no fault has touched its disk`);
     }
-    this.#truth.rememberHeld(host);
+    this.#disks.rememberHeld(host);
     this.waiting.add(host);
     if (this.network === undefined) return;
     this.#packets ??= new PacketLog(["quorum"], (from, to, packet) => {
@@ -65,11 +66,11 @@ export class Repairs implements Checker {
 
   fact(host: string, name: FactName, a: number | bigint, b: number): void {
     if (name === "role") return this.#onRole(host, a, b);
-    if (!this.#wiped.has(host)) return name === "recovered" ? this.#truth.forgetLost(host) : undefined;
+    if (!this.#wiped.has(host)) return name === "recovered" ? this.#disks.forgetLost(host) : undefined;
     if (name === "recovered" || a === 0) return;
     if (name === "adopted") this.#wiped.delete(host);
     if (this.waiting.has(host)) return;
-    this.#truth.forgetLost(host);
+    this.#disks.forgetLost(host);
     this.#report("R4", `${host} has lost its disk, and ${name} epoch ${a} like a new member`);
   }
 

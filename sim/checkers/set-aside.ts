@@ -1,6 +1,7 @@
 /**
  * A server moves its data files to a `set-aside` directory when they belong to another history. While there is only one
- * history, it may do so only if its snapshot contains txns that were never committed (H6).
+ * history, it may do so only if its snapshot contains txns that were never committed (H6). `did` receives each disk
+ * operation, and `fact` each established epoch.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf, epochOf } from "../../core/base/zxid.ts";

@@ -1,4 +1,4 @@
-/** A server takes a snapshot at least every `snapCount` txns (F3). */
+/** Checks that a server takes a snapshot every `snapCount` txns (invariant F3). `fact` receives protocol events. */
 import type { ServerConfig } from "../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { FactListener } from "../faults/simulator.ts";

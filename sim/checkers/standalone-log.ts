@@ -1,6 +1,7 @@
 /**
  * Checks a standalone server's recovery against the bytes that it appended to its log: nothing acknowledged is missing,
- * nothing is invented, and the tree equals the model's. It trusts only the log's format.
+ * nothing is invented, and the tree equals the model's. It trusts only the log's format. `did` receives each disk
+ * operation, and `fact` the server's reports of durable zxids. The ids in violations are those of invariants.ts.
  */
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PREFIX_BYTES, FILE_HEADER_BYTES } from "../../core/storage/formats.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -37,7 +38,7 @@ export class StandaloneLog implements FactListener {
   /** The log files whose header was written since the server started. */
   readonly #opened: Set<string> = new Set();
   /** The newest zxid that a client has seen in a reply, or that the server reported as durable. */
-  #promised = 0;
+  #acknowledged = 0;
   /** The newest zxid that the server has recovered, or reported as durable since it started. */
   #durable = 0;
   /** Entries after this zxid are being truncated. They are kept here, because a crash may still undo the truncation. */
@@ -56,10 +57,10 @@ export class StandaloneLog implements FactListener {
     this.#report = report;
   }
 
-  fact(host: string, name: FactName, a: number | bigint): void {
+  fact(host: string, name: FactName, durableZxid: number | bigint): void {
     if (host !== this.#server || name !== "durable") return;
-    this.#durable = Number(a);
-    this.#promise(this.#durable);
+    this.#durable = Number(durableZxid);
+    this.#noteAcknowledged(this.#durable);
   }
 
   onBackup(zxid: number): void {
@@ -108,7 +109,7 @@ export class StandaloneLog implements FactListener {
   /** A client received a reply. */
   acknowledge(reply: Call): void {
     this.acknowledgements++;
-    this.#promise(reply.zxid);
+    this.#noteAcknowledged(reply.zxid);
     if (!isWrite(reply.request) || (reply.type === OpCode.closeSession && !this.#began(reply.session))) return;
     // A write that a full disk refuses carries the last zxid, which may still be 0.
     if (reply.zxid === 0 && reply.err === Code.NOTREADONLY) return;
@@ -148,20 +149,20 @@ export class StandaloneLog implements FactListener {
     if (recovered === this.#stored?.lastZxid) {
       [this.#base, this.#model, this.#entries] = [this.#stored, this.#stored.clone(), []];
       this.restored.add(recovered);
-      this.#promise(recovered);
+      this.#noteAcknowledged(recovered);
     }
     this.#stored = undefined;
     const base = this.#base.lastZxid;
-    if (recovered < this.#promised) {
+    if (recovered < this.#acknowledged) {
       return this.#report(
         "D4",
-        `${this.#server} recovered to ${formatZxid(recovered)}, but ${formatZxid(this.#promised)} was acknowledged or reported durable`,
+        `${this.#server} recovered to ${formatZxid(recovered)}, but ${formatZxid(this.#acknowledged)} was acknowledged or reported durable`,
       );
     }
     if (recovered > this.#last)
       return this.#report("D4", `${this.#server} recovered to ${formatZxid(recovered)}, which was never written`);
     this.lost += this.#last - recovered;
-    this.kept += recovered - this.#promised;
+    this.kept += recovered - this.#acknowledged;
     this.#entries.length = recovered - base;
     this.#durable = recovered;
     if (this.#model.lastZxid > recovered) this.#model = this.#base.clone();
@@ -187,7 +188,8 @@ export class StandaloneLog implements FactListener {
   #logged(entry: TxnEntry): void {
     const { zxid } = entry.header;
     if (zxid === this.#truncatingAfter + 1) {
-      if (this.#promised >= zxid) this.#report("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
+      if (this.#acknowledged >= zxid)
+        this.#report("D2", `zxid ${formatZxid(zxid)} was acknowledged, discarded and reused`);
       this.#entries.length = this.#truncatingAfter - this.#base.lastZxid;
     }
     this.#truncatingAfter = NOT_TRUNCATING;
@@ -197,7 +199,7 @@ export class StandaloneLog implements FactListener {
     this.#entries.push(entry);
   }
 
-  #promise(zxid: number): void {
-    if (zxid > this.#promised) this.#promised = zxid;
+  #noteAcknowledged(zxid: number): void {
+    if (zxid > this.#acknowledged) this.#acknowledged = zxid;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Tracks the current voters: the initial ones, until a reconfig txn names others. The first server to activate a
- * configuration is the leader that committed it.
+ * Tracks the current voters: the initial ones, until a reconfig txn names others. Servers report to `fact` when they
+ * activate a configuration, and the first to do so is the leader that committed it.
  */
 import { decodeUtf8 } from "../../core/jute/utf8.ts";
 import { Reader } from "../../core/jute/reader.ts";
@@ -30,8 +30,8 @@ export class Voters implements FactListener {
     this.#payloadOf = payloadOf;
   }
 
-  fact(_host: string, name: FactName, a: number | bigint): void {
-    const version = Number(a);
+  fact(_host: string, name: FactName, activatedVersion: number | bigint): void {
+    const version = Number(activatedVersion);
     if (name !== "activated" || version <= this.#version) return;
     // The initial configuration has a version, but no txn.
     const payload = this.#payloadOf(version);

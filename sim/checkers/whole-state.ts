@@ -1,6 +1,7 @@
 /**
- * Compares a server's whole state with the model whenever it has recovered, has synchronized, or begins to serve (D6). A
- * digest leaves out ACLs and sessions, and the next SNAP would hide a difference from the check at the end.
+ * Compares a server's whole state with the model whenever it has recovered, has synchronized, or begins to serve (D6).
+ * A digest leaves out ACLs and sessions, and the next SNAP would hide a difference from the check at the end. Facts are
+ * the protocol events that servers report; `a` and `b` are their arguments.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -26,9 +27,8 @@ export interface ServerDatabase {
 /** Register it after the checkers, whose record of the history it reads. */
 export class WholeState implements FactListener {
   readonly hears: readonly FactName[] = ["recovered", "acknowledged", "role"];
-  /** States compared. */
-  premises = 0;
-  /** Set while probes run, because they forge histories. */
+  premises = 0; // The number of checks made.
+  /** Set while scripted protocol tests (probes) run, because they forge histories. */
   isOff = false;
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;

@@ -111,9 +111,7 @@ export class WatchModel {
     for (const path of recursive) this.add({ kind: "persistent recursive", path });
   }
 
-  /**
-   * Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is still consumed.
-   */
+  /** Returns whether a watch matched. Without READ permission no event is sent, but a one-shot watch is used up. */
   #fire(table: Table, type: number, path: string, zxid: number, acl: readonly Acl[]): boolean {
     const hit = this.#watches.some((watch) => isHit(watch, table, path));
     if (!hit) return false;

@@ -1,4 +1,4 @@
-/** Probes of logins, ACLs and the audit log. */
+/** Probes (scripted test clients) of logins, ACLs and the audit log. */
 import { encodeUtf8 } from "../../core/jute/utf8.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { Perms } from "../../core/protocol/data.ts";

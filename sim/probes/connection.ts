@@ -1,4 +1,4 @@
-/** A blocking client connection for probes: each read runs the simulation until the server replies or closes. */
+/** A blocking connection for scripted tests (probes): a read runs the simulation until the server replies or closes. */
 import type { ConnId, Millis } from "../../core/actor.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";
@@ -36,7 +36,7 @@ export class ProbeConnection {
   bytesSent = 0;
   /** The length of each frame read so far. */
   readonly frameLengths: number[] = [];
-  /** Of the last reply. */
+  /** The zxid of the last reply. */
   zxid = 0;
   readonly #host: ProbeHost;
   readonly #conn: ConnId;

@@ -1,4 +1,4 @@
-/** The assertions of probes. */
+/** The assertions of probes: scripted tests that run against simulated servers. */
 import { printable } from "../../core/base/printable.ts";
 
 /** Ends a probe: the server did not behave as specified. */

@@ -1,4 +1,4 @@
-/** Checks that the four-letter words report the probe's session and watch, and the server's settings. */
+/** Tests that the four-letter words report a client's session and watch, and the server's settings. */
 import { Code } from "../../core/protocol/codes.ts";
 import type { ProbeContext } from "./probe.ts";
 import { ProbeFailure } from "./expect.ts";

@@ -1,4 +1,4 @@
-/** The process that owns the probes' connections. */
+/** The simulated process that owns the connections of probes (scripted test clients). */
 import type { Actor, ConnId, Millis } from "../../core/actor.ts";
 import { PORTS } from "../wire/tap.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";

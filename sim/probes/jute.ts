@@ -1,4 +1,4 @@
-/** Encodes messages field by field, so that a probe cannot share a bug in the server's record layouts. */
+/** Encodes messages field by field, so that a test cannot share a bug in the server's record layouts. */
 import { printable } from "../../core/base/printable.ts";
 import type { Reader } from "../../core/jute/reader.ts";
 import { Writer } from "../../core/jute/writer.ts";

@@ -1,4 +1,7 @@
-/** Runs a scenario's probes (P1). The servers are healthy by then, so each request has exactly one correct outcome. */
+/**
+ * Runs a scenario's probes: scripted tests of healthy servers, where each request has exactly one correct outcome
+ * (invariant P1). Client probes run beside other clients; conformance probes get the servers to themselves.
+ */
 import { DEFAULT_SERVER_CONFIG } from "../../core/config.ts";
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";

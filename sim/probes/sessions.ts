@@ -1,4 +1,4 @@
-/** Probes of the handshake, of session expiry, and of clients that break the protocol. */
+/** Probes (scripted test clients) of the handshake, of session expiry, and of clients that break the protocol. */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { Code } from "../../core/protocol/codes.ts";
 import { readStat } from "../../core/protocol/data.ts";

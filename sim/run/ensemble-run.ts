@@ -1,4 +1,9 @@
-/** The state of one run of an ensemble: its servers, clients and checkers, and the first violation. The phases drive it. */
+/**
+ * The state of one simulated run of an ensemble: its servers, clients and checkers, and the first violation. The phases
+ * drive it. L1 and L3 are the liveness invariants. A waiver suspends the invariants that a fault beyond Zab's fault
+ * model, such as a lost disk, may break. Marks count the rare protocol branches that a run reached. `premises` counts
+ * the cases that were checked. Probes are scripted tests, and `truth` knows what is durable on each disk.
+ */
 import type { Actor, Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
 import type { EnsembleCheckers } from "../checkers/all.ts";
@@ -227,7 +232,7 @@ export class EnsembleRun {
   }
 }
 
-/** The epoch that each server has adopted. */
+/** Each server's currentEpoch, from the "adopted" events that it reports. */
 class Epochs implements FactListener {
   readonly hears: readonly FactName[] = ["adopted"];
   readonly #epochs: Map<string, number> = new Map();
@@ -235,9 +240,9 @@ class Epochs implements FactListener {
   of(server: string): number {
     return this.#epochs.get(server) ?? 0;
   }
-  fact(host: string, name: FactName, a: number | bigint): void {
+  fact(host: string, name: FactName, epoch: number | bigint): void {
     if (name !== "adopted") return;
-    this.#epochs.set(host, Number(a));
-    this.newest = Math.max(this.newest, Number(a));
+    this.#epochs.set(host, Number(epoch));
+    this.newest = Math.max(this.newest, Number(epoch));
   }
 }

@@ -1,4 +1,7 @@
-/** One run of a scenario, phase by phase. `runScenario` is the public form, with the probes. */
+/**
+ * Runs a scenario phase by phase. Faults heal at `calmAt`. A waiver suspends the invariants that a fault such as a lost
+ * disk ("memory") may break; L1 is liveness. Probes are scripted protocol tests.
+ */
 import type { CreateProbes } from "./probe-runner.ts";
 import { DEFAULT_CLIENT } from "../scenario/scenario.ts";
 import { EnsembleRun } from "./ensemble-run.ts";
@@ -19,7 +22,7 @@ import { withTripwires } from "../world/kernel/tripwires.ts";
 export function execute(given: Scenario, options: RunOptions, createProbes: CreateProbes): Report {
   // The liveness checks need a client.
   const scenario = given.clients.length > 0 ? given : { ...given, clients: [DEFAULT_CLIENT] };
-  // Installs the tripwires once for the whole run instead of once per wait.
+  // Installs the traps for real clocks and randomness once for the whole run, instead of once per wait.
   return withTripwires(() => {
     if (scenario.procedure !== undefined) return runProcedure(given, options);
     if (scenario.standalone === true) return runStandalone(scenario, options, createProbes);

@@ -1,6 +1,7 @@
 /**
- * Coverage marks: protocol branches that a campaign must reach to have tested them. They are recognized from servers'
- * facts and log lines and from the clients' history, so core needs no instrumentation for them.
+ * Counts coverage marks: protocol branches that a set of runs must reach to have tested them. They are recognized from
+ * log lines, the clients' history and facts, so the server needs no instrumentation for them. Facts are the protocol
+ * events that servers report; `a` and `b` are their arguments.
  */
 import type { Zxid } from "../../core/base/zxid.ts";
 import { counterOf } from "../../core/base/zxid.ts";
@@ -59,7 +60,7 @@ export const MARKS = [
   "container reaped",
   "TTL node reaped",
 ] as const;
-/** A campaign is not expected to need an operator, so that mark is counted but never missed. */
+/** Runs are not expected to need an operator, so that mark is counted but never reported as missing. */
 export type Mark = (typeof MARKS)[number] | "log cut by its operator";
 
 /** Labels for the keys that do not explain themselves. */

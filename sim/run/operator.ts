@@ -1,6 +1,7 @@
 /**
  * Simulates the operator of a run's servers. It restarts servers that exit, performs the manual repairs that a server
- * asks for, and reports exits that no fault explains (L2, R3).
+ * asks for, and reports exits that no fault explains (invariant L2) or that autoRepair should have avoided (R3).
+ * `fact`, `struck` and `did` receive protocol events, injected faults and disk operations.
  */
 import type { DiskOutcome } from "../../core/actor.ts";
 import type { ServerConfig } from "../../core/config.ts";
@@ -29,7 +30,7 @@ export class Operator implements FactListener {
   readonly refusing: Set<string> = new Set();
   readonly #corrupted: Set<string> = new Set();
   readonly #waivers: Waivers;
-  readonly #truth: DiskTruth;
+  readonly #disks: DiskTruth;
   readonly #marks: Marks;
   readonly #report: ReportViolation;
   /** Servers that were asked to stop. */
@@ -42,9 +43,9 @@ export class Operator implements FactListener {
   /** Servers that have completed recovery. */
   readonly #started: Set<string> = new Set();
 
-  constructor(waivers: Waivers, truth: DiskTruth, marks: Marks, report: ReportViolation) {
+  constructor(waivers: Waivers, disks: DiskTruth, marks: Marks, report: ReportViolation) {
     this.#waivers = waivers;
-    this.#truth = truth;
+    this.#disks = disks;
     this.#marks = marks;
     this.#report = report;
   }
@@ -76,7 +77,7 @@ export class Operator implements FactListener {
     this.#failed.set(host, !canWait || this.#failed.get(host) === true);
   }
 
-  /** `isProbed`: a probe starts the servers, and checks their exit codes itself. */
+  /** `isProbed`: a scripted test (probe) starts the servers, and checks their exit codes itself. */
   onExit(host: SimHost, exit: Exit, isProbed: boolean): void {
     const hadStarted = this.#started.delete(host.name);
     const wasAsked = this.#asked.delete(host.name);
@@ -87,7 +88,7 @@ export class Operator implements FactListener {
     if (asked) return host.startLater(RESTARTED_AFTER);
     if (!host.name.startsWith("server")) return this.#report("L2", `${host.name} ended: ${formatExit(exit)}`);
     const isDamaged = exit.kind === "halted" && exit.code === EXIT_DATA_DIRECTORY;
-    // Wipe a disk only if a fault has already waived its contents: the server's promises are stored there.
+    // The disk holds acknowledged data, so wipe it only if a fault already allows that loss (the "memory" waiver).
     if (isDamaged && isWaived(this.#waivers, "memory", host.name)) return this.#startEmpty(host);
     if (isDamaged && this.#repairable.has(host.name) && !hadStarted && failed === undefined)
       return this.#report("R3", `${host.name} needs an operator: ${exit.reason}`);
@@ -108,7 +109,7 @@ export class Operator implements FactListener {
   /** Replaces the unreadable disk with an empty one, so that the server gets all data from the others. */
   #startEmpty(host: SimHost): void {
     host.disk.replace(new Map());
-    this.#truth.reread(host.name, true);
+    this.#disks.reread(host.name, true);
     host.startLater(REPLACED_AFTER);
   }
 
@@ -122,7 +123,7 @@ export class Operator implements FactListener {
     if (file === undefined) return false;
     file.truncate(Number(found![2]));
     file.sync();
-    this.#truth.reread(host.name, true);
+    this.#disks.reread(host.name, true);
     this.#marks.mark("log cut by its operator");
     return true;
   }

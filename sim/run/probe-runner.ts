@@ -1,4 +1,4 @@
-/** What a run needs of the probes. They are passed in, so that the testing kit can run a scenario without loading them. */
+/** The interface of probes (scripted tests of healthy servers). It is passed in, so that a run need not load them. */
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import type { Micros } from "../base/time.ts";

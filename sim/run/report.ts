@@ -25,9 +25,9 @@ export interface RunOptions {
   readonly attach?: (world: Simulator, history: ClientHistory, truth: DiskTruth) => void;
   /** Receive every host's protocol events. */
   readonly listeners?: readonly FactListener[];
-  /** Skips the `idle` phase. */
+  /** Skips the final check of an idle ensemble. */
   readonly brief?: boolean;
-  /** The guarantees to waive. Default: those that the scenario's faults can break. */
+  /** The guarantees not to check. Default: those that the scenario's faults, such as a lost disk, can break. */
   readonly budget?: Waivers;
 }
 
@@ -45,8 +45,8 @@ export interface Report {
   readonly premises: ReadonlyMap<string, number>;
   /** The protocol branches that the run reached, and how often. */
   readonly marks: ReadonlyMap<Mark, number>;
-  /** What the faults that took effect have waived. */
+  /** The guarantees that were not checked, because faults that took effect can break them. */
   readonly waived?: Waivers;
-  /** The conformance probes that ran. */
+  /** The scripted protocol tests that ran. */
   readonly conformance?: readonly ProbeStart[];
 }

@@ -1,6 +1,8 @@
 /**
- * Runs a scenario on a standalone server. Every reply and every recovery is checked against the log. After the faults heal
- * clients must be served, and the server must stop gracefully and recover once more.
+ * Runs a scenario on a standalone server. Every reply and every recovery is checked against the log. After the faults
+ * heal (`calmAt`) clients must be served, and the server must stop gracefully and recover once more (invariant L1). A
+ * waiver suspends the invariants that a fault beyond Zab's fault model, such as a lost disk, may break. Probes are
+ * scripted tests, and `marks` and `premises` are coverage counters.
  */
 import type { Millis } from "../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../core/limits.ts";
@@ -52,22 +54,33 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
   const probes: ProbeRunner = createProbes(scenario, report);
   const log = new StandaloneLog(SERVER, report);
   // Only its record of the disk is used: a standalone server rightly reuses the zxids that a crash lost.
-  const truth: DiskTruth = new DiskTruth(
+  const disks: DiskTruth = new DiskTruth(
     () => {},
     (host) => world.host(host).disk.files(),
     scenario.oneVolume,
   );
-  const files: Files = new Files(scenario.config, () => world, truth, report);
+  const files: Files = new Files(scenario.config, () => world, disks, report);
   const admin = new Admin(() => world);
   admin.onBackup = (zxid) => log.onBackup(zxid);
   const marks = new Marks();
-  const operator: Operator = new Operator(waivers, truth, marks, report);
-  const dead: DeadSessions = new DeadSessions(scenario, () => world, report);
+  const operator: Operator = new Operator(waivers, disks, marks, report);
+  const deadSessions: DeadSessions = new DeadSessions(scenario, () => world, report);
   const ensemble: Ensemble = new Ensemble({
     ...scenario,
     ...featureSettings(scenario, probes.audit),
     servers: 1,
-    listeners: [waivers, files, log, truth, new Fallbacks(truth, report), marks, operator, admin, dead, ...listeners],
+    listeners: [
+      waivers,
+      files,
+      log,
+      disks,
+      new Fallbacks(disks, report),
+      marks,
+      operator,
+      admin,
+      deadSessions,
+      ...listeners,
+    ],
     onExit: (host, exit) => operator.onExit(host, exit, probes.provoked !== undefined),
     boot: (config, seed) =>
       admin.register(new StandaloneServer({ ...config, ensemble: undefined }, seed, mutants && { mutants })),
@@ -80,8 +93,8 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     () => 0,
   );
   history.onAnswer = (call) => log.acknowledge(call);
-  dead.watch(history);
-  options.attach?.(world, history, truth);
+  deadSessions.watch(history);
+  options.attach?.(world, history, disks);
   const clients = startClients(scenario, ensemble, history, report, admin);
 
   let checkedRun = 0;
@@ -131,7 +144,7 @@ export function runStandalone(scenario: Scenario, options: RunOptions, createPro
     ensemble.stop(SERVER);
     expect("the server does not stop when asked to", () => !server.running);
     expect("the server does not restart", () => server.running && checkedRun === server.runs);
-    if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, truth);
+    if (violation === undefined && operator.refusing.size === 0) probes.runConformance(ensemble, disks);
     checkBusyWaiting(ensemble, report);
   };
 

@@ -11,7 +11,7 @@ import { Script } from "../workload/program.ts";
 import { programOf } from "../workload/recipes.ts";
 import type { ScenarioClient } from "../workload/scenario-client.ts";
 
-/** Starts a scenario's clients, each on its own host. */
+/** Starts a scenario's clients, each on its own host. A client runs its steps, or a recipe such as a lock (`plays`). */
 export function startClients(
   scenario: Scenario,
   ensemble: Ensemble,

@@ -64,7 +64,7 @@ const SMALL = 6;
 /** Virtual time that a trial gets beyond what the best failure suggests. */
 const GRACE: Millis = 1000;
 
-/** Ways to make a trial cheaper than a full run. `brief` skips the checks after the faults heal. */
+/** Ways to make a trial cheaper than a full run. `brief` skips the final check of an idle ensemble. */
 interface Shortcuts {
   readonly brief?: boolean;
   /** A run that has not failed by then is abandoned. */

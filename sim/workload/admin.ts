@@ -1,6 +1,4 @@
-/**
- * Runs a scenario's `backup` and `restore` steps, as the AdminServer of the client's server would, and records them.
- */
+/** Runs and records a scenario's `backup` and `restore` steps, as the AdminServer of the client's server would. */
 import type { Actor } from "../../core/actor.ts";
 import type { Zxid } from "../../core/base/zxid.ts";
 import { ZXID_ZERO } from "../../core/base/zxid.ts";

@@ -1,7 +1,8 @@
 /**
  * A simulated client. It runs its program's steps, keeps its session alive across servers, sets its watches again after
  * a reconnect, and records its requests and replies. It implements the wire protocol itself, so that its history does
- * not depend on core/client.
+ * not depend on core/client. It reports replies out of order (invariant C2), a decreasing zxid (C3) and a wrong expiry
+ * (E2).
  */
 import type { ConnId, Context, Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
@@ -48,7 +49,7 @@ export class SimClient implements ScenarioClient {
   #wasStarted = false;
   #watches: ClientWatches = new ClientWatches();
   #users: readonly string[] = [];
-  #next: string | undefined;
+  #nextServer: string | undefined;
   #server = "";
   #conn: ConnId | undefined;
   #connection: Connection | undefined;
@@ -62,11 +63,11 @@ export class SimClient implements ScenarioClient {
   #eventZxid = 0;
   #xid = 0;
   #sent: Call[] = [];
-  #rearming: Rearmed | undefined;
+  #restoringWatches: Rearmed | undefined;
   /** The unanswered keep-alives on this connection, oldest first. */
   #keepAlives: KeepAlive[] = [];
   /** Set while connected to a read-only server. The program waits meanwhile. */
-  #visit: ReadOnlyVisit | undefined;
+  #readOnlyCheck: ReadOnlyVisit | undefined;
   #receivedAt: Millis = 0;
   #sentAt: Millis = 0;
   /** When the last packet in its session arrived. */
@@ -178,8 +179,8 @@ export class SimClient implements ScenarioClient {
       this.#forgetSession();
       this.#program.onLost?.(true, cx.now - this.#origin);
     }
-    this.#server = this.#next ?? [...servers.keys()][prng.below(servers.size)]!;
-    this.#next = undefined;
+    this.#server = this.#nextServer ?? [...servers.keys()][prng.below(servers.size)]!;
+    this.#nextServer = undefined;
     this.#conn = cx.connect(servers.get(this.#server)!);
     this.#receivedAt = cx.now;
     this.#wakeAt = cx.now + this.#readTimeout + 1;
@@ -211,7 +212,7 @@ export class SimClient implements ScenarioClient {
   #runStep(cx: Context, act: Act): void {
     switch (act.op) {
       case "reconnect":
-        this.#next = this.#options.servers.has(act.to ?? "") ? act.to : undefined;
+        this.#nextServer = this.#options.servers.has(act.to ?? "") ? act.to : undefined;
         return this.#disconnect(cx);
       case "abandon":
         this.#forgetSession();
@@ -220,11 +221,11 @@ export class SimClient implements ScenarioClient {
       case "restore":
         return this.#options.admin?.ask(act.op, this.#options.name, this.#server);
       default:
-        return this.#ask(cx, act);
+        return this.#request(cx, act);
     }
   }
 
-  #ask(cx: Context, request: Request): void {
+  #request(cx: Context, request: Request): void {
     const type = typeOf(request);
     const xid = request.op === "addAuth" ? Xids.auth : ++this.#xid;
     if (request.op === "addAuth" && !this.#users.includes(request.user)) this.#users = [...this.#users, request.user];
@@ -245,8 +246,8 @@ export class SimClient implements ScenarioClient {
     if (this.#timeout === 0) return this.#onConnectResponse(cx, r);
     const { xid, zxid, err } = readReplyHeader(r);
     if (xid === Xids.ping) return this.#noteAnswered("ping");
-    if (this.#visit !== undefined) {
-      const wrong = this.#visit.onReply(xid, zxid, err);
+    if (this.#readOnlyCheck !== undefined) {
+      const wrong = this.#readOnlyCheck.onReply(xid, zxid, err);
       if (wrong !== undefined) this.#report("C2", `${wrong} at a read-only server`);
       return;
     }
@@ -261,9 +262,9 @@ export class SimClient implements ScenarioClient {
       this.#watches.onEvent(type, path ?? "");
       return this.#program.onEvent?.(type, path ?? "", cx.now - this.#origin);
     }
-    if (xid === Xids.setWatches && this.#rearming !== undefined) {
-      heard.push({ kind: "rearmed", at, zxid, watches: this.#rearming });
-      this.#rearming = undefined;
+    if (xid === Xids.setWatches && this.#restoringWatches !== undefined) {
+      heard.push({ kind: "rearmed", at, zxid, watches: this.#restoringWatches });
+      this.#restoringWatches = undefined;
       this.#noteAnswered("setWatches");
       // The reply says that nothing changed up to this zxid, so no server behind it may serve this client from now on.
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
@@ -302,7 +303,7 @@ export class SimClient implements ScenarioClient {
       // A read-only session cannot be resumed, so its id is not kept.
       this.#timeout = timeOut;
       this.#options.history.visited(this.#options.name, this.#server);
-      this.#visit = new ReadOnlyVisit((xid, request) => this.#send(cx, xid, request));
+      this.#readOnlyCheck = new ReadOnlyVisit((xid, request) => this.#send(cx, xid, request));
       return;
     }
     this.#noteAnswered("resume");
@@ -313,15 +314,15 @@ export class SimClient implements ScenarioClient {
     const { history, name } = this.#options;
     this.#connection = history.connected(name, sessionId, this.#server);
     // Authentication ends with the connection, so client libraries repeat it first.
-    for (const user of this.#users) this.#ask(cx, { op: "addAuth", user });
-    this.#rearm(cx);
+    for (const user of this.#users) this.#request(cx, { op: "addAuth", user });
+    this.#restoreWatches(cx);
     this.#program.onSession?.(sessionId, resumed, cx.now - this.#origin);
   }
 
-  #rearm(cx: Context): void {
+  #restoreWatches(cx: Context): void {
     const watches = this.#watches.toRearm(this.#lastZxid);
     if (watches === undefined) return;
-    this.#rearming = watches;
+    this.#restoringWatches = watches;
     this.#noteSent("setWatches");
     const out = this.#begin();
     writeRequestHeader(out, Xids.setWatches, OpCode.setWatches2);
@@ -375,8 +376,8 @@ export class SimClient implements ScenarioClient {
     for (const call of this.#sent) this.#checkExpected(call);
     this.#sent = [];
     this.#keepAlives = [];
-    this.#rearming = undefined;
-    this.#visit = undefined;
+    this.#restoringWatches = undefined;
+    this.#readOnlyCheck = undefined;
     this.#frames.clear();
     this.#wakeAt = cx.now + this.#options.prng.below(RECONNECT_DELAY);
     this.#program.onLost?.(expired, cx.now - this.#origin);

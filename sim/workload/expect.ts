@@ -8,7 +8,7 @@ import { formatAct } from "./steps.ts";
 
 export type StepResult = Pick<Call, "request" | "answered" | "err" | "body">;
 
-/** Used in place of an invariant's id. The expectation belongs to the scenario, so no fault waives it. */
+/** Used in place of an invariant's id. The expectation belongs to the scenario, so it applies whatever the faults. */
 export const EXPECTED_RESULT = "unexpected result";
 
 /** Undefined if the call went as its step expects. A call without a reply has lost its connection. */

@@ -11,7 +11,7 @@ import { Reader } from "../../core/jute/reader.ts";
 import { readMultiResponse } from "../../core/protocol/multi.ts";
 import { hasClass } from "./steps.ts";
 
-/** One request. Without a reply the result fields keep their initial values, and it took effect at most once. */
+/** One request, sent at `asked`. Without a reply its result fields keep their initial values; it ran at most once. */
 export interface Call {
   readonly client: string;
   readonly session: bigint;
@@ -96,7 +96,7 @@ export class ClientHistory {
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
   readonly keepAlives: KeepAlive[] = [];
-  /** One for each session of a client that uses the library. */
+  /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
   /** When a client first tried to resume each session, successfully or not. */
   readonly resumed: Map<bigint, Micros> = new Map();

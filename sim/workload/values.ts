@@ -1,6 +1,4 @@
-/**
- * Generates the values that clients write. Some could mislead the reader of a damaged log: zeros, and fake log entries.
- */
+/** Generates the values that clients write. Zeros and fake log entries among them test the reader of a damaged log. */
 import { allocateBytes } from "../../core/base/bytes.ts";
 import { adler32 } from "../../core/base/checksums.ts";
 import { Writer } from "../../core/jute/writer.ts";
@@ -13,7 +11,7 @@ export const FAKE_SESSION = 0x7f7f7f7f;
 const SPECIAL_BYTES_MIN = 128;
 const FAKE_PAYLOAD_BYTES = 36;
 
-/** The length decides: one in four is mostly zeros, one in four is log entries, the rest a pattern that a shift would break. */
+/** The length selects the value: 1 in 4 is mostly zeros, 1 in 4 log entries, the rest a position-dependent pattern. */
 export function generatedValue(length: number): Uint8Array {
   const bytes = allocateBytes(length);
   for (let i = 0; i < length; i++) bytes[i] = i * 7 + length;

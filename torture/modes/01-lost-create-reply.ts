@@ -8,10 +8,10 @@ export const lostCreateReply: Mode = mode({
   number: 1,
   title: "a lost create reply leaves an orphan node that blocks the lock",
   reported: "Netflix/curator#3, accumulo#637, zk-ruby#54",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     world.loseReply("ann", 1);

@@ -10,10 +10,10 @@ export const nodeOfExpiringSession: Mode = mode({
   number: 2,
   title: "a contender adopts the node of its previous, expiring session",
   reported: "CURATOR-498",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "one at a time: the lock",
-  naive: lockWithName,
-  careful: ({ recipes }) => recipes.lock,
+  naive: lockWithName, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");

@@ -8,10 +8,10 @@ export const twoHolders: Mode = mode({
   number: 3,
   title: "the holder's session expires, and two hold the lock",
   reported: "CURATOR-206, CURATOR-604, docker/libkv#156",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "one at a time: the lock",
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");

@@ -10,10 +10,10 @@ export const staleCandidate: Mode = mode({
   number: 4,
   title: "after a full outage, a stale node makes a candidate leader again",
   reported: "CURATOR-696, CURATOR-653, CURATOR-652, CURATOR-620, druid#16528",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "one at a time: leading",
-  naive: latchByName,
-  careful: ({ recipes }) => recipes.latch,
+  naive: latchByName, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.latch, // Must pass the same test.
   async test(world, latch) {
     await (await world.connect()).create("/latch");
     const leading = exclusive(world, "leading");

@@ -8,10 +8,10 @@ export const lostRelease: Mode = mode({
   number: 5,
   title: "a release is lost with its connection, and the lock stays taken",
   reported: "CURATOR-678, nakadi#1257",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     loseRequest(world, "ann", "delete /lock");

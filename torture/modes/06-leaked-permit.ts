@@ -10,10 +10,10 @@ export const leakedPermit: Mode = mode({
   number: 6,
   title: "a semaphore permit leaks when its session expires",
   reported: "CURATOR-595",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: countingSemaphore,
-  careful: ({ recipes }) => recipes.semaphore,
+  naive: countingSemaphore, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.semaphore, // Must pass the same test.
   async test(world, semaphore) {
     await (await world.connect()).create("/permits");
     for (const name of ["ann", "bob", "carl"]) {

@@ -9,11 +9,11 @@ export const lockAfterReconnect: Mode = mode({
   number: 7,
   title: "a lock waiter reconnects and waits forever",
   reported: "kazoo#170",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
   // The waiter relies on one watch, which is lost with the connection.
-  naive: (client) => naiveLock(withoutWatchRestore(client)),
-  careful: ({ recipes }) => recipes.lock,
+  naive: (client) => naiveLock(withoutWatchRestore(client)), // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     for (const name of ["ann", "bob", "carl"]) {

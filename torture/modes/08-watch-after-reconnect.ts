@@ -8,10 +8,10 @@ export const watchAfterReconnect: Mode = mode({
   number: 8,
   title: "watches are lost on reconnect",
   reported: "kazoo#151, kazoo#218, zk-ruby#3",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: WATCH_FIRES,
-  naive: withoutWatchRestore,
-  careful: (client) => client,
+  naive: withoutWatchRestore, // Must violate the property in `breaks`.
+  careful: (client) => client, // Must pass the same test.
   async test(world, client) {
     const zk = await world.connect();
     await zk.create("/watched");

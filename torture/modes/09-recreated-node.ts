@@ -10,10 +10,10 @@ export const recreatedNode: Mode = mode({
   number: 9,
   title: "a cache misses a node that was recreated with the same version",
   reported: "CURATOR-391",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: CACHE_CONVERGES,
-  naive: cacheOfVersions,
-  careful: ({ recipes }) => recipes.cache,
+  naive: cacheOfVersions, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.cache, // Must pass the same test.
   async test(world, cache) {
     const zk = await world.connect();
     await zk.create("/settings", "old");

@@ -12,10 +12,10 @@ export const changeBetweenWatches: Mode = mode({
   number: 10,
   title: "a change between two watches is missed",
   reported: "ZooKeeper's documentation, Things to Remember about Watches",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: mailbox,
-  careful: ({ recipes }) => recipes.queue,
+  naive: mailbox, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.queue, // Must pass the same test.
   async test(world, queue) {
     await (await world.connect()).create("/messages");
     const bob = world.process("bob", async (env) => {

@@ -15,10 +15,10 @@ export const missedCreateAndDelete: Mode = mode({
   number: 11,
   title: "a node is created and deleted while its watcher is disconnected",
   reported: "ZooKeeper's documentation, Gotchas",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: (client): Waiting => ({ client, wait: untilItExists }),
-  careful: (client): Waiting => ({ client, wait: untilChildrenChange }),
+  naive: (client): Waiting => ({ client, wait: untilItExists }), // Must violate the property in `breaks`.
+  careful: (client): Waiting => ({ client, wait: untilChildrenChange }), // Must pass the same test.
   async test(world, { client, wait }) {
     const zk = await world.connect();
     await zk.create("/signals");

@@ -9,10 +9,10 @@ export const unreportedExpiry: Mode = mode({
   number: 12,
   title: "a partitioned client is not told that its session expired",
   reported: "node-zookeeper-client#20, kazoo#89",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: EXPIRY_IS_REPORTED,
-  naive: withoutExpiryReport,
-  careful: (client) => client,
+  naive: withoutExpiryReport, // Must violate the property in `breaks`.
+  careful: (client) => client, // Must pass the same test.
   async test(world, client) {
     let isReported = false;
     const ann = world.process("ann", (env) => {

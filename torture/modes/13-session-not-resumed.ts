@@ -10,10 +10,10 @@ export const sessionNotResumed: Mode = mode({
   number: 13,
   title: "a reconnect opens a new session, and ephemeral nodes vanish",
   reported: "samuel/go-zookeeper#133",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: EPHEMERAL_SURVIVES,
-  naive: withoutSessionResume,
-  careful: (client) => client,
+  naive: withoutSessionResume, // Must violate the property in `breaks`.
+  careful: (client) => client, // Must pass the same test.
   async test(world, client) {
     const ann = world.process("ann", async (env) => {
       const zk = await client.connect(env, anyServer(world));

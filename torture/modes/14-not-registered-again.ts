@@ -10,10 +10,10 @@ export const notRegisteredAgain: Mode = mode({
   number: 14,
   title: "a service does not register again after its session expires",
   reported: "memq#55, fluss#1004, kazoo#491, galaxy#43",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: REGISTERED,
-  naive: registeredOnce,
-  careful: ({ recipes }) => recipes.registration,
+  naive: registeredOnce, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.registration, // Must pass the same test.
   plan: { faultPeriod: 5 * SESSION },
   async test(world, registration) {
     await (await world.connect()).create("/services");

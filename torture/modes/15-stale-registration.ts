@@ -11,10 +11,10 @@ export const staleRegistration: Mode = mode({
   number: 15,
   title: "a restarted service relies on the node of its old session",
   reported: "KAFKA-7165, KAFKA-14845, KAFKA-1387",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: REGISTERED,
-  naive: ignoringNodeExists,
-  careful: ({ recipes }) => recipes.registration,
+  naive: ignoringNodeExists, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.registration, // Must pass the same test.
   async test(world, registration) {
     await (await world.connect()).create("/services");
     eventually(world, REGISTERED, () => world.tree().has("/services/ann"));

@@ -12,10 +12,10 @@ export const deposedWriter: Mode = mode({
   number: 16,
   title: "a paused, deposed leader overwrites its successor's work",
   reported: "KAFKA-6082, KAFKA-4229",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: WRITES_ARE_FENCED,
-  naive: unfencedWriter,
-  careful: ({ recipes }) => recipes.lock,
+  naive: unfencedWriter, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     const zk = await world.connect();
     await zk.create("/lock");

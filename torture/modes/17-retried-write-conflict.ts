@@ -11,10 +11,10 @@ export const retriedWriteConflict: Mode = mode({
   number: 17,
   title: "a retried write conflicts with its own first attempt",
   reported: "HBASE-23261",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: ADDS_ONCE,
-  naive: compareAndSet,
-  careful: ({ recipes }) => recipes.counter,
+  naive: compareAndSet, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.counter, // Must pass the same test.
   async test(world, counter) {
     await (await world.connect()).create("/numbers");
     const adders = ["ann", "bob"].map((name) =>

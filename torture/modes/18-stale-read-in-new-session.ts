@@ -8,10 +8,10 @@ export const staleReadInNewSession: Mode = mode({
   number: 18,
   title: "a new session reads stale data from a lagging server",
   reported: "helix#1118, pravega#3985, ClickHouse#59735, zookeeper-client-rust#32",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: READS_OWN_WRITES,
   naive: (client) => withConnect(client, (env, options) => client.connect(env, { ...options, after: undefined })),
-  careful: (client) => client,
+  careful: (client) => client, // Must pass the same test.
   // Opening a global session goes through the leader, which would bring the lagging server up to date.
   plan: { ensemble: { localSessionsEnabled: true } },
   async test(world, client) {

@@ -15,10 +15,10 @@ export const syncOnDeposedLeader: Mode = mode({
   number: 19,
   title: "sync succeeds on a deposed leader, and the read is stale",
   reported: "ZOOKEEPER-1675, jepsen#399",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: READ_IS_CURRENT,
-  naive: (client): Reading => ({ client, read: afterSync }),
-  careful: (client): Reading => ({ client, read: afterWrite }),
+  naive: (client): Reading => ({ client, read: afterSync }), // Must violate the property in `breaks`.
+  careful: (client): Reading => ({ client, read: afterWrite }), // Must pass the same test.
   async test(world, { client, read }) {
     const old = world.leader!;
     const others = world.servers.filter((server) => server !== old);

@@ -7,10 +7,10 @@ export const deletedContainer: Mode = mode({
   number: 20,
   title: "a lock's empty container is deleted under the next contender",
   reported: "CURATOR-308, CURATOR-435, CURATOR-180, kazoo#563",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "ann fails",
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   plan: { config: { containerCheckInterval: 50 } },
   async test(world, lock) {
     await (await world.connect()).create("/lock", null, { mode: "container" });

@@ -10,10 +10,10 @@ export const leakedContainer: Mode = mode({
   number: 21,
   title: "a container that never had a child is never deleted",
   reported: "ZOOKEEPER-3546",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "no orphans below /locks",
-  naive: parentFirst,
-  careful: ({ recipes }) => recipes.lock,
+  naive: parentFirst, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   plan: { config: { containerCheckInterval: 50 } },
   async test(world, lock) {
     await (await world.connect()).create("/locks");

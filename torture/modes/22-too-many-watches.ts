@@ -14,10 +14,10 @@ export const tooManyWatches: Mode = mode({
   number: 22,
   title: "the setWatches request exceeds the server's size limit",
   reported: "go-zookeeper#167, ZOOKEEPER-706",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: WATCH_FIRES,
-  naive: () => NAIVE_LIBRARY,
-  careful: (client): ReadOnlyClient => client,
+  naive: () => NAIVE_LIBRARY, // Must violate the property in `breaks`.
+  careful: (client): ReadOnlyClient => client, // Must pass the same test.
   plan: { config: { juteMaxBuffer: 200_000 } },
   async test(world, client) {
     const zk = await world.connect();

@@ -14,10 +14,10 @@ export const oversizedReply: Mode = mode({
   number: 23,
   title: "a reply exceeds the client's size limit, and it retries forever",
   reported: "ZOOKEEPER-2940, ZOOKEEPER-3593, pulsar#22373",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: LIVENESS,
-  naive: () => NAIVE_LIBRARY,
-  careful: (client): ReadOnlyClient => client,
+  naive: () => NAIVE_LIBRARY, // Must violate the property in `breaks`.
+  careful: (client): ReadOnlyClient => client, // Must pass the same test.
   async test(world, client) {
     const zk = await world.connect();
     await zk.create("/many");

@@ -14,10 +14,10 @@ export const replacedServer: Mode = mode({
   number: 24,
   title: "a server's address changes, and the client keeps the old one",
   reported: "ZOOKEEPER-2184, ZOOKEEPER-2614, kazoo#794, vitess#4866, pravega#3651",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: FOLLOWS_DNS,
-  naive: resolvingOnce,
-  careful: (client) => client,
+  naive: resolvingOnce, // Must violate the property in `breaks`.
+  careful: (client) => client, // Must pass the same test.
   plan: { names: { [NAME]: "server1" }, faultPeriod: 6 * SESSION },
   async test(world, client) {
     await (await world.connect({ hosts: "server3:2181" })).create("/found");

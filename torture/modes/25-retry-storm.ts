@@ -20,10 +20,10 @@ export const retryStorm: Mode = mode({
   number: 25,
   title: "retries multiply into a retry storm",
   reported: "CURATOR-209",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: RETRIES_ARE_BOUNDED,
-  naive: (client): Poller => ({ client, poll: pollAndRetry }),
-  careful: (client): Poller => ({ client, poll: pollOneByOne }),
+  naive: (client): Poller => ({ client, poll: pollAndRetry }), // Must violate the property in `breaks`.
+  careful: (client): Poller => ({ client, poll: pollOneByOne }), // Must pass the same test.
   plan: { faultPeriod: LASTS + 1000 },
   async test(world, { client, poll }) {
     await (await world.connect()).create("/polled");

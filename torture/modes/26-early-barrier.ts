@@ -12,10 +12,10 @@ export const earlyBarrier: Mode = mode({
   number: 26,
   title: "any watch event opens a barrier before all members arrive",
   reported: "apache/curator#1290",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: BARRIER_WAITS,
-  naive: barrierOfEvents,
-  careful: ({ recipes }) => recipes.barrier,
+  naive: barrierOfEvents, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.barrier, // Must pass the same test.
   async test(world, barrier) {
     await (await world.connect()).create("/barrier");
     let arrived = 0;

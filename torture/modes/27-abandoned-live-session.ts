@@ -11,10 +11,10 @@ export const abandonedLiveSession: Mode = mode({
   number: 27,
   title: "a leader abandons a session that is still alive, and none leads",
   reported: "SOLR-18301, SOLR-18298",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LEADER_IS_ELECTED,
-  naive: impatientLatch,
-  careful: ({ recipes }) => recipes.latch,
+  naive: impatientLatch, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.latch, // Must pass the same test.
   async test(world, latch) {
     await (await world.connect()).create("/latch");
     const leading = new Set<string>();

@@ -12,10 +12,10 @@ export const nodeOfPreviousSession: Mode = mode({
   number: 28,
   title: "a service's node belongs to its previous session",
   reported: "helix#641",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: REGISTERED,
-  naive: changingSessions,
-  careful: ({ recipes }) => recipes.registration,
+  naive: changingSessions, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.registration, // Must pass the same test.
   async test(world, registration) {
     await (await world.connect()).create("/services");
     eventually(world, REGISTERED, () => world.tree().has("/services/ann"));

@@ -10,10 +10,10 @@ export const expiredClientHandle: Mode = mode({
   number: 29,
   title: "callbacks keep using the client of an expired session",
   reported: "bookkeeper#3418",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: CACHE_CONVERGES,
-  naive: cacheWithItsFirstClient,
-  careful: ({ recipes }) => recipes.cache,
+  naive: cacheWithItsFirstClient, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.cache, // Must pass the same test.
   plan: { faultPeriod: 5 * SESSION },
   async test(world, cache) {
     const zk = await world.connect();

@@ -8,10 +8,10 @@ export const restoredEnsemble: Mode = mode({
   number: 30,
   title: "servers restored from a backup refuse a client with a newer zxid",
   reported: "kazoo#42",
-  whose: "client",
+  whose: "client", // The client library must handle it.
   breaks: LIVENESS,
-  naive: withoutExpiryReport,
-  careful: (client) => client,
+  naive: withoutExpiryReport, // Must violate the property in `breaks`.
+  careful: (client) => client, // Must pass the same test.
   async test(world, client) {
     const ann = world.process("ann", async (env) => {
       const lost = new Promise<void>((resolve) => {

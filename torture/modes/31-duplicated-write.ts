@@ -10,10 +10,10 @@ export const duplicatedWrite: Mode = mode({
   number: 31,
   title: "a write with an unknown outcome is applied twice",
   reported: "ClickHouse#22304, aphyr's gist 6266347, FoundationDB's commit_unknown_result",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: DELIVERED_ONCE,
-  naive: retryingQueue,
-  careful: ({ recipes }) => recipes.queue,
+  naive: retryingQueue, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.queue, // Must pass the same test.
   async test(world, queue) {
     await (await world.connect()).create("/jobs");
     const ann = world.process("ann", async (env) => {

@@ -8,10 +8,10 @@ export const cancelledAcquire: Mode = mode({
   number: 32,
   title: "a cancelled lock attempt leaves a node that blocks others",
   reported: "Netflix/curator#274, spring-integration#2557",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: LIVENESS,
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     let isFree = false;

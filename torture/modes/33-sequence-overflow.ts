@@ -11,10 +11,10 @@ export const sequenceOverflow: Mode = mode({
   number: 33,
   title: "the sequence counter overflows at 2147483647",
   reported: "ZooKeeper's documentation, Sequence Nodes",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "carl fails",
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     await world.sleep(50);

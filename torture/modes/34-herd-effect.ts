@@ -13,10 +13,10 @@ export const herdEffect: Mode = mode({
   number: 34,
   title: "releasing a lock wakes every waiter (herd effect)",
   reported: "ZooKeeper's documentation, Recipes",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: NO_HERD,
-  naive: lockWatchingAllChildren,
-  careful: ({ recipes }) => recipes.lock,
+  naive: lockWatchingAllChildren, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     let notifications = 0;
     new PacketLog(["client"], (_from, _to, says) => void (notifications += says.startsWith("event") ? 1 : 0)).listen(

@@ -8,10 +8,10 @@ export const pause: Mode = mode({
   number: 35,
   title: "a process is paused past its session and still acts as the holder",
   reported: "kazoo#241",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "one at a time: the lock",
-  naive: naiveLock,
-  careful: ({ recipes }) => recipes.lock,
+  naive: naiveLock, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     // The grace period covers the first action after the pause, which only fencing can stop (mode 16).

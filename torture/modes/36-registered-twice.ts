@@ -11,10 +11,10 @@ export const registeredTwice: Mode = mode({
   number: 36,
   title: "a service registers on every reconnect and is listed twice",
   reported: "CURATOR-483",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: REGISTERED_ONCE,
-  naive: registeredOnConnection,
-  careful: ({ recipes }) => recipes.registration,
+  naive: registeredOnConnection, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.registration, // Must pass the same test.
   async test(world, registration) {
     await (await world.connect()).create("/services");
     const found = (): number => [...world.tree("/services").values()].filter(({ data }) => data === "ann").length;

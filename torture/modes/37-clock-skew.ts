@@ -10,10 +10,10 @@ export const clockSkew: Mode = mode({
   number: 37,
   title: "processes judge a timeout by their own clocks and disagree",
   reported: "ClickHouse#79071",
-  whose: "user",
+  whose: "user", // The application must handle it, not the client library.
   breaks: "one at a time: the lock",
-  naive: lockWithDeadline,
-  careful: ({ recipes }) => recipes.lock,
+  naive: lockWithDeadline, // Must violate the property in `breaks`.
+  careful: ({ recipes }) => recipes.lock, // Must pass the same test.
   async test(world, lock) {
     await (await world.connect()).create("/lock");
     const holding = exclusive(world, "the lock");

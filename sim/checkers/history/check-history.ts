@@ -1,6 +1,7 @@
 /**
  * Checks the clients' replies and watch events against the final transaction history, in one pass. For each txn it
- * first checks all observations of the preceding state, and then the txn against its request.
+ * first checks all observations of the preceding state, and then the txn against its request. The ids in violations,
+ * such as E1 (closed sessions are cleaned up), are those of ../invariants.ts.
  */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
@@ -70,8 +71,8 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     reads.onChange(path, change, zxid, node.acl, parent?.acl ?? node.acl);
   });
   const reads = new ReadsAndWatches(history.connections, model, options, count);
-  const begun = new Set<bigint>();
-  const isLocal = (session: bigint): boolean => options.localSessions && !begun.has(session);
+  const globalSessions = new Set<bigint>();
+  const isLocal = (session: bigint): boolean => options.localSessions && !globalSessions.has(session);
   const writes = new Writes(history.calls, model, options, count, isLocal);
   const { restored = [] } = options;
   const backups = new Map<number, TreeModel>();
@@ -93,7 +94,7 @@ export function checkHistory(history: ClientHistory, txns: readonly TxnEntry[], 
     advanceTo(header.zxid);
     reads.checkUntil(header.zxid);
     ({ zxid } = header);
-    if (header.type === OpCode.createSession) begun.add(header.clientId);
+    if (header.type === OpCode.createSession) globalSessions.add(header.clientId);
     if (isFromClosedSession(entry, model) && !isLocal(header.clientId)) {
       report("E1", `${formatZxid(zxid)} belongs to closed session ${formatSession(header.clientId)}`);
     }

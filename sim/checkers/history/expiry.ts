@@ -1,7 +1,8 @@
 /**
- * No session expires early (E2). The timeout counts from the latest of: the start of the leader's epoch, the
- * session's creation, the last packet that this leader answered or proposed for it, the last resume that it validated,
- * and the last packet that a healthy learner answered and had time to report. Packets are requests, pings and setWatches.
+ * Checks that no session expires early (invariant E2). The timeout counts from the latest of: the start of the leader's
+ * epoch, the session's creation, the last packet that this leader answered or proposed for it, the last resume that it
+ * validated, and the last packet that a healthy learner answered and had time to report. Packets are requests, pings
+ * and setWatches; each was sent at `asked`.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
@@ -19,7 +20,7 @@ import type { Scenario } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 
-/** The leader and start of each epoch, and when each txn was proposed and first committed. */
+/** Records, from the servers' protocol events, each epoch's leader and when each txn was proposed and committed. */
 export class Terms implements FactListener {
   readonly hears: readonly FactName[] = ["established", "proposed", "committed"];
   readonly leaders: Map<number, { readonly host: string; readonly since: Micros }> = new Map();
@@ -30,10 +31,11 @@ export class Terms implements FactListener {
   constructor(now: () => Micros) {
     this.#now = now;
   }
-  fact(host: string, name: FactName, a: number | bigint): void {
-    if (name === "established") this.leaders.set(Number(a), { host, since: this.#now() });
-    else if (name === "proposed") this.proposed.set(Number(a), this.#now());
-    else if (name === "committed" && !this.committed.has(Number(a))) this.committed.set(Number(a), this.#now());
+  fact(host: string, name: FactName, epochOrZxid: number | bigint): void {
+    if (name === "established") this.leaders.set(Number(epochOrZxid), { host, since: this.#now() });
+    else if (name === "proposed") this.proposed.set(Number(epochOrZxid), this.#now());
+    else if (name === "committed" && !this.committed.has(Number(epochOrZxid)))
+      this.committed.set(Number(epochOrZxid), this.#now());
   }
 }
 
@@ -47,7 +49,7 @@ export function checkExpiry(
   report: ReportViolation,
 ): number {
   const sessions = new Map<bigint, { readonly timeout: Millis; since: Micros }>();
-  const pace = clockRateOf(scenario);
+  const clockRate = clockRateOf(scenario);
   const touchReportTakes = touchDelayOf(scenario) * MICROS_PER_MILLI;
   // As in Java, an auth packet does not keep a session alive.
   const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
@@ -83,10 +85,14 @@ export function checkExpiry(
           : touchReport.to < at && health.isHealthy(packet.server, leader.host, epoch, touchReport, false);
       if (isHeard) heard = Math.max(heard, packet.asked);
     }
-    const had = ((at - heard) / MICROS_PER_MILLI) * pace;
-    if (Math.ceil(had) >= session.timeout) continue;
+    const silentFor = ((at - heard) / MICROS_PER_MILLI) * clockRate;
+    if (Math.ceil(silentFor) >= session.timeout) continue;
     const what = `session ${formatSession(clientId)} with a timeout of ${session.timeout} ms expired (${formatZxid(zxid)})`;
-    report("E2", `${what} only ${Math.floor(had)} ms after ${leader.host} became leader or last heard from it`, at);
+    report(
+      "E2",
+      `${what} only ${Math.floor(silentFor)} ms after ${leader.host} became leader or last heard from it`,
+      at,
+    );
   }
   return expired;
 }

@@ -1,6 +1,6 @@
 /**
- * An independent check of C1 that ignores zxids: check/ searches for a linearization of the writes, with its own
- * model and only call times, return times and results.
+ * Checks that writes are linearizable (invariant C1) without using zxids: the generic checker in check/ searches for a
+ * linearization, with its own model and only call times, return times and results.
  */
 import type { History, NodeWrite, Operation, ZooKeeperInput, ZooKeeperOutput } from "../../../check/index.ts";
 import { findOrder, zookeeper } from "../../../check/index.ts";

@@ -1,4 +1,4 @@
-/** A leader with a healthy quorum commits, whatever is wrong with the other servers meanwhile (L7). */
+/** Checks that a leader with a healthy quorum commits, whatever is wrong with the other servers (invariant L7). */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";

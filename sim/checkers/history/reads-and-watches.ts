@@ -1,7 +1,8 @@
 /**
  * Checks each client's replies and watch events, connection by connection, against the state at their zxid. A read
- * returns exactly the state after a prefix of the history (C4). A client gets the events for its watches and no others,
- * in history order, each before any reply that shows the change (W2, W5, W7, W10).
+ * returns exactly the state after a prefix of the history (invariant C4). A client gets the events for its watches and
+ * no others, in history order, each before any reply that shows the change (the W invariants). A connection's `heard`
+ * lists the packets that it received, and "rearmed" is the reply to setWatches.
  */
 import { counterOf } from "../../../core/base/zxid.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";

@@ -1,4 +1,4 @@
-/** Servers remove empty containers and expired TTL nodes within a bounded time (Java: ContainerManager). */
+/** Checks that servers remove empty containers and expired TTL nodes in time (Java: ContainerManager). */
 import type { Millis } from "../../../core/actor.ts";
 import type { ServerConfig } from "../../../core/config.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";

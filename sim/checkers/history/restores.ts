@@ -1,4 +1,7 @@
-/** A restore takes effect at most once, as its answer says, and undoes no write that was sent after it had ended (B1). */
+/**
+ * Checks that a restore from a backup takes effect at most once, consistently with its reply, and undoes no write that
+ * was sent after it had ended (invariant B1).
+ */
 import type { RestoreCall } from "../../workload/admin.ts";
 import type { Call } from "../../workload/history.ts";
 import { isWrite } from "../../workload/history.ts";

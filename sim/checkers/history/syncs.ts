@@ -1,6 +1,6 @@
 /**
- * A sync covers every write acknowledged before it was sent (C6). A leader that does not know it was deposed may
- * miss only its successors' commits (ZOOKEEPER-1675).
+ * Checks that a sync covers every write acknowledged before it was sent, listed in `call.known` (invariant C6). A
+ * leader that does not know it was deposed may miss only its successors' commits (ZOOKEEPER-1675).
  */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";

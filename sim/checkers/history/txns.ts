@@ -3,7 +3,7 @@ import { Code } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 
-/** The kinds of check that are counted, by the id in sim/checkers/invariants.ts where there is one. */
+/** The kinds of check that are counted for coverage. Ids name invariants: C is client consistency, W watches. */
 export const PREMISES = [
   "data model",
   "C1",

@@ -1,6 +1,6 @@
 /**
- * Checks writes (C2, C7, data model): each got an accurate reply, took effect once, in its client's order, and with
- * the result that ZooKeeper specifies.
+ * Checks that each write got an accurate reply and took effect once (invariant C7), in its client's order (C2), and
+ * with the result that ZooKeeper specifies ("data model"). E2 is about sessions that expire too early.
  */
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
@@ -105,9 +105,7 @@ export class Writes {
     if (wrong !== undefined) report(`, ${formatZxid(header.zxid)}, ${wrong}`);
   }
 
-  /**
-   * Every answered write is in the history unless its server refused it, and no write succeeds after SESSIONEXPIRED.
-   */
+  /** Checks that each answered write is in the history unless refused, and that none succeeds after SESSIONEXPIRED. */
   end(): void {
     for (const { calls, refused } of this.#sessions.values()) {
       for (const call of calls.values()) {
@@ -132,9 +130,7 @@ export class Writes {
     }
   }
 
-  /**
-   * A write in flight during a session move may arrive late and be refused. closeSession is accepted on any connection.
-   */
+  /** A write in flight during a session move may arrive late and be refused. closeSession works on any connection. */
   #inOrder(call: Call, entry: TxnEntry): void {
     if (isRefused(entry) || entry.header.type === OpCode.closeSession) return;
     const session = this.#sessions.of(call.session);

@@ -1,13 +1,15 @@
 /**
  * Tracks voters that have lost durable data. Such a voter is harmless if it next joins the established leader of the
  * newest epoch, which restores its history. It endangers committed writes only if it takes part in another epoch first.
+ * `fact` receives the servers' protocol events with their arguments: "promised" (acceptedEpoch is durable) and
+ * "established" have the epoch in `a`, "elected" the leader's id, and "role" the role in `a` and the epoch in `b`.
  */
 import type { FactName } from "../../world/host/facts.ts";
 import { ROLE_CODES } from "../../world/host/facts.ts";
 import { nameOf } from "../../base/names.ts";
 
 export class DataLoss {
-  /** Servers that a quorum may have counted while they lacked what they had promised. */
+  /** Servers that a quorum may have counted while they lacked data that they had acknowledged. */
   readonly counted: Set<string> = new Set();
   /** Servers that have not served since a loss, and whether each is past its start. */
   readonly #behind = new Map<string, boolean>();

@@ -1,4 +1,9 @@
-/** Which invariants each kind of waiver suspends. */
+/**
+ * Which invariants the checkers stop enforcing after a fault that Zab does not tolerate. Each such fault has a waiver:
+ * `uptime` (a server may exit), `memory` (it may lose durable data), `agreement` (its history may have a gap),
+ * `durability` (commits may be lost) or `truth` (messages are corrupted). Ids are those of ../invariants.ts: D is
+ * durability, Q quorums, I replication, E sessions and L liveness.
+ */
 import { INVARIANTS } from "../invariants.ts";
 import type { Waiver, Waivers } from "../../faults/waivers.ts";
 
@@ -7,7 +12,6 @@ import type { Waiver, Waivers } from "../../faults/waivers.ts";
  * may fail with an exception (L2), or take corruption for the end of its log (D9).
  */
 const NEARLY_ALL: readonly string[] = INVARIANTS.map(({ id }) => id).filter((id) => id !== "L2" && id !== "D9");
-/** The ids of the invariants that each waiver suspends. */
 const SUSPENDED: Readonly<Record<Waiver["what"], readonly string[]>> = {
   // L2 already allows an exit after a disk error, and still forbids an exception.
   uptime: [],

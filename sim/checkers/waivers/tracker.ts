@@ -1,7 +1,11 @@
 /**
- * Tracks which of a schedule's waivers are in force. A fault waives nothing until its damage can matter: a corrupt file
- * is read or is there at an exit, a skipped sync meets a power loss, or a disk is replaced. Durability is waived later
- * still: when a quorum has counted such a server, and the history has really forked or lost a commit.
+ * Tracks which waivers are in force. A waiver suspends the invariants that a fault beyond Zab's fault model, such as a
+ * lost disk, may break. A fault waives nothing until its damage can matter: a corrupt file is read or is there at an
+ * exit, a skipped sync meets a power loss, or a disk is replaced. Durability is waived later still: when a quorum has
+ * counted such a server, and the history has really forked or lost a commit. The kinds are `uptime` (a server may
+ * exit), `memory` (it may lose data), `agreement` (its history may have a gap) and `durability` (commits may be lost).
+ * A strict run waives nothing. `fact`, `struck` and `did` receive protocol events, injected faults and disk operations.
+ * R4 says that wiped voters abstain, and Q2 that epochs need a quorum.
  */
 import type { Millis } from "../../../core/actor.ts";
 import { waiversFor } from "../../scenario/bounds.ts";
@@ -41,25 +45,27 @@ export class WaiverTracker implements Waivers, FactListener {
     "adopted",
   ];
   readonly #isStrict: boolean;
-  readonly #written: readonly ScheduledFault[];
-  /** A fault that names a role is in its schedule only once it has struck, with the hosts that it struck. */
+  readonly #schedule: readonly ScheduledFault[];
+  /**
+   * A fault that names a role, such as `leader`, joins this scenario only once it is injected, with the actual hosts.
+   */
   #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Waivers | undefined;
-  readonly #struck = new Set<Fault>();
+  readonly #injected = new Set<Fault>();
   /** Misdirections that wait for an append. */
   readonly #armed = new Set<Misdirect>();
   readonly #corrupt: { readonly fault: Rot | Misdirect; readonly file: DiskFile }[] = [];
   readonly #exposed = new Set<Fault>();
   readonly #loss = new DataLoss();
   readonly #wipes: Wipes;
-  readonly #excused = new Map<string, WaivedViolation>();
+  readonly #waivedViolations = new Map<string, WaivedViolation>();
   #isHistoryLost = false;
 
   /** `fixed`: the caller's own waivers, which apply from the start instead. */
   constructor(scenario: Scenario, diskOf: (host: string) => Disk, fixed: Waivers | undefined) {
     this.#isStrict = scenario.strict === true;
-    this.#written = scenario.faults;
+    this.#schedule = scenario.faults;
     this.#scenario = { ...scenario, strict: false, faults: scenario.faults.filter(({ fault }) => !namesRole(fault)) };
     this.#diskOf = diskOf;
     this.#fixed = fixed;
@@ -70,7 +76,9 @@ export class WaiverTracker implements Waivers, FactListener {
     // The operator still has to know which servers may exit.
     if (this.#isStrict) return this.#inForce.filter(({ what }) => what === "uptime" || what === "memory");
     return this.#inForce.map((one) => {
-      const excused = [...this.#excused.values()].filter(({ invariant }) => !mustHold({ givesUp: [one] }, invariant));
+      const excused = [...this.#waivedViolations.values()].filter(
+        ({ invariant }) => !mustHold({ givesUp: [one] }, invariant),
+      );
       return excused.length === 0 ? one : { ...one, excused };
     });
   }
@@ -80,7 +88,7 @@ export class WaiverTracker implements Waivers, FactListener {
    * would hide what the ensemble loses by it. `at`: the end of the run.
    */
   deferredViolation(at: Millis): (WaivedViolation & { readonly at: Millis }) | undefined {
-    const [first] = this.#excused.values();
+    const [first] = this.#waivedViolations.values();
     return this.#isStrict && first !== undefined ? { ...first, at } : undefined;
   }
 
@@ -107,7 +115,7 @@ export class WaiverTracker implements Waivers, FactListener {
   excuses(invariant: string, what: string): boolean {
     if (this.#isStrict && !PER_SERVER.has(invariant)) return invariant === "R4" && !this.#onlyDetectableWipes;
     const waived = this.#waives(invariant, what);
-    if (waived && !this.#excused.has(invariant)) this.#excused.set(invariant, { invariant, what });
+    if (waived && !this.#waivedViolations.has(invariant)) this.#waivedViolations.set(invariant, { invariant, what });
     return waived;
   }
 
@@ -132,10 +140,10 @@ export class WaiverTracker implements Waivers, FactListener {
   }
 
   struck(fault: Fault, scheduled: Fault = fault): void {
-    const entry = scheduled === fault ? undefined : this.#written.find((one) => one.fault === scheduled);
+    const entry = scheduled === fault ? undefined : this.#schedule.find((one) => one.fault === scheduled);
     if (entry !== undefined)
       this.#scenario = { ...this.#scenario, faults: [...this.#scenario.faults, { ...entry, fault }] };
-    this.#struck.add(fault);
+    this.#injected.add(fault);
     if (fault.kind === "loseDisk") this.#wipes.wiped(fault.host);
     if (fault.kind === "misdirect") this.#armed.add(fault);
     if (fault.kind === "rot") this.#noteCorrupt(fault, this.#diskOf(fault.host).newest(fault.name));
@@ -172,7 +180,7 @@ export class WaiverTracker implements Waivers, FactListener {
   }
 
   #tookEffect(fault: Fault): boolean {
-    if (!this.#struck.has(fault)) return false;
+    if (!this.#injected.has(fault)) return false;
     if (fault.kind === "rot" || fault.kind === "misdirect") return this.#exposed.has(fault);
     if (fault.kind === "lyingSync") return this.#diskOf(fault.host).lostSyncedData;
     return fault.kind !== "oldDisk" || this.#diskOf(fault.host).wasReplaced;

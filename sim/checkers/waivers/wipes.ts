@@ -1,6 +1,7 @@
 /**
- * Whether the other members can tell that a voter has lost its disk (docs/repair.md). They can if every quorum includes a
- * voter whose disk lists it as joined. Such a loss waives nothing but what the voter's own disk has promised.
+ * Decides whether the other members can tell that a voter has lost its disk (docs/repair.md). They can if every quorum
+ * includes a voter whose disk lists it as joined. After such a loss, only the checks of that voter's own disk are
+ * suspended. A voter stops being empty when it writes a currentEpoch (`adopted`).
  */
 import { decodeUtf8 } from "../../../core/jute/utf8.ts";
 import { JOINED_MEMBERS } from "../../../core/server/joined-members.ts";

@@ -1,4 +1,8 @@
-/** Elects server1 and acts as its followers, to check which of their packets count towards each of Zab's quorums. */
+/**
+ * A test that elects server1 and acts as its followers, to check which of their packets count towards each of Zab's
+ * quorums. `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few
+ * disk writes.
+ */
 import { packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
@@ -30,16 +34,16 @@ export function probeAsFollowers(bed: Testbed): void {
   nonVoter.expectSilence("FOLLOWERINFO from a minority", SETTLING);
   const accepted = epoch + bed.prng.below(3);
   const begin = packZxid(accepted + 1, 0);
-  const promise = (follower: ProbeConnection, last: number, current: number): ProbeConnection => {
+  const ackEpoch = (follower: ProbeConnection, last: number, current: number): ProbeConnection => {
     expectPacket(follower, packet(T.leaderInfo, begin, 0x10000));
     return follower.sendBytes(packet(T.ackEpoch, last, current));
   };
-  promise(introduce(2, accepted), -1, epoch);
-  for (const follower of few) promise(follower, zxid, epoch);
+  ackEpoch(introduce(2, accepted), -1, epoch);
+  for (const follower of few) ackEpoch(follower, zxid, epoch);
   nonVoter.expectSilence("ACKEPOCH from a minority and a damaged server");
-  promise(introduce(2), zxid + 1, epoch).expectClosed("ACKEPOCH with a longer history", DELIVERY);
-  promise(introduce(2), zxid, epoch + 1).expectClosed("ACKEPOCH with a later epoch", DELIVERY);
-  const last = promise(introduce(2), zxid, epoch);
+  ackEpoch(introduce(2), zxid + 1, epoch).expectClosed("ACKEPOCH with a longer history", DELIVERY);
+  ackEpoch(introduce(2), zxid, epoch + 1).expectClosed("ACKEPOCH with a later epoch", DELIVERY);
+  const last = ackEpoch(introduce(2), zxid, epoch);
   for (const follower of [...few, last]) {
     expectPacket(follower, packet(T.diff, zxid));
     expectPacket(follower, packet(T.newLeader, begin, encodeUtf8(configText(bed))));

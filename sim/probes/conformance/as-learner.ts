@@ -1,4 +1,8 @@
-/** Acts as a non-voting learner, and checks how the leader synchronizes it, what it forwards, and when it drops it. */
+/**
+ * A test that acts as a non-voting learner, and checks how the leader synchronizes it, what it forwards, and when it
+ * drops it. `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few
+ * disk writes. `VIVARIUM_MARK` says that the learner accepts TRUNC.
+ */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf, packZxid } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

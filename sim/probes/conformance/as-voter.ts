@@ -1,4 +1,7 @@
-/** Acts as all other voters towards server1, and checks each rule of Fast Leader Election. */
+/**
+ * A test that acts as all other voters towards server1 ("it"), and checks each rule of Fast Leader Election. A greeting
+ * is an election connection's initial message. `DELIVERY` is the time for a round trip.
+ */
 import type { Millis } from "../../../core/actor.ts";
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";

@@ -1,4 +1,4 @@
-/** A tree large enough for its tables to grow and its memory to be reused, read back after each kind of recovery. */
+/** Tests a tree large enough for its tables to grow and its memory to be reused, after each kind of recovery. */
 import { Reader } from "../../../core/jute/reader.ts";
 import { readMultiResponse } from "../../../core/protocol/multi.ts";
 import { OpCode } from "../../../core/protocol/op-codes.ts";
@@ -21,7 +21,7 @@ export function probeBulk(bed: Testbed): void {
     return { op, path, data: lengths.set(path, drawLength()).get(path)! };
   };
   let client = bed.session();
-  // The `hash` word keeps the digest of every 128th zxid.
+  // The four-letter word `hash` reports the digest of every 128th zxid.
   const txns = 140;
   for (let i = 0; i < txns; i++) client.send({ op: "multi", ops: [drawChange(), drawChange()] });
   for (let i = 0; i < txns; i++) client.expectReply("a multi");

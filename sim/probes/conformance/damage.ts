@@ -1,4 +1,7 @@
-/** Damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md states. */
+/**
+ * A test that damages a stopped follower's files in known ways. Each has one correct outcome, which docs/repair.md
+ * states. `SETTLING` is the time for a few disk writes. A seal is the checksum after a snapshot's section.
+ */
 import type { Zxid } from "../../../core/base/zxid.ts";
 import { epochOf } from "../../../core/base/zxid.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

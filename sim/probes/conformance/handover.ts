@@ -1,4 +1,7 @@
-/** Checks sessions that move between servers, and local sessions, which can move only after an upgrade. */
+/**
+ * Tests sessions that move between servers, and local sessions, which can move only after an upgrade. `bed` controls
+ * the simulated servers, and `bed.word` sends a four-letter word.
+ */
 import { Code } from "../../../core/protocol/codes.ts";
 import { readStat } from "../../../core/protocol/data.ts";
 import { pick } from "../../base/random.ts";

@@ -57,7 +57,7 @@ const INVALID_RANGES = [
   "::1g",
 ];
 
-/** Of `super:test`. */
+/** The digests of `super:test`. */
 const DIGESTS = [
   ["SHA-256", "wjySwxg860UATFtciuZ1lpzrCHrPeov6SPu/ZD56uig="],
   ["SHA-512", "cMAGk13FCMtJkaVQImGEKhjqoGELCiVjYdIhiD8stB1FnIpdGeFvKwAHh5mf4tUYmBR2ZY9181dZTXEHMlkVhg=="],

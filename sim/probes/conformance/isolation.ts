@@ -1,4 +1,7 @@
-/** Checks when a partitioned server leaves its role, what it answers afterwards, and which server leads next. */
+/**
+ * Tests when a partitioned server leaves its role, what it answers afterwards, and which server leads next. `bed.word`
+ * sends a four-letter word. `SETTLING` is the time for a few disk writes. `united` says that servers share a leader.
+ */
 import { Code } from "../../../core/protocol/codes.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";

@@ -1,4 +1,8 @@
-/** Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero. */
+/**
+ * Checks every value of `mntr` after a known workload. A value that the workload does not explain must be zero.
+ * `bed.word` sends a four-letter word. `DELIVERY` and `SETTLING` are the times for a round trip and for a few disk
+ * writes.
+ */
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { STAT_BYTES, readStat } from "../../../core/protocol/data.ts";
@@ -53,7 +57,7 @@ export function probeMetrics(bed: Testbed): void {
       [`avg_${name}`]: [sum / n - 1e-4, sum / n + 1e-4],
     });
     if (!/latency|fsynctime/.test(name)) return;
-    // Of fewer than 20 values the high percentiles are the largest, to the histogram's precision.
+    // With fewer than 20 values, the high percentiles equal the maximum, to the histogram's precision.
     expect({ [`p50_${name}`]: [min, Math.min(max, (2 * sum) / n)] });
     for (const part of ["p95", "p99", "p999"]) expect({ [`${part}_${name}`]: [max * 0.96, max] });
   };
@@ -80,7 +84,7 @@ export function probeMetrics(bed: Testbed): void {
   const replies = client.frameLengths.filter((_, i) => !events.includes(i));
   const configBytes = readStat(client.call({ op: "exists", path: "/zookeeper/config" })).dataLength;
   expect({
-    // With mntr itself, and with the reply to srst.
+    // The counts include the mntr request itself and the reply to srst.
     packets_received: replies.length + 1,
     packets_sent: replies.length + events.length + 1,
     bytes_received_count: client.bytesSent - sized(0, 0, "/zookeeper/config", false).length + 4,

@@ -1,4 +1,4 @@
-/** The messages of the election port and the quorum port, for probes that act as a server. */
+/** Builds and checks election and quorum packets, for tests that act as a server. `bed` controls the other servers. */
 import { Reader } from "../../../core/jute/reader.ts";
 import { PeerState } from "../../../core/protocol/election-messages.ts";
 import { PacketType, packetName } from "../../../core/protocol/quorum-packets.ts";
@@ -33,7 +33,7 @@ export function sendVote(bed: Testbed, voter: ProbeConnection, vote: Ballot): vo
 
 export function expectVote(bed: Testbed, voter: ProbeConnection, what: string, vote: Ballot): void {
   const expected = jute(ballot(vote), 2, configText(bed), VIVARIUM_MARK);
-  // The sender's member report follows VIVARIUM_MARK, and is not compared.
+  // What the sender knows of the members follows VIVARIUM_MARK, and is not compared.
   expectBytes(what, restOf(voter.frame(what)).subarray(0, expected.length), expected);
 }
 
@@ -79,7 +79,7 @@ export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, 0, 1, 2 ** 30],
 ].map((rest) => jute(PacketType.ping, rest));
 
-/** Follows VIVARIUM_MARK: the learner understands Vivarium's own packet types and its leader's lineage. */
+/** Sent after VIVARIUM_MARK: the learner understands Vivarium's own packet types, and its leader's history id. */
 export const EXTENSIONS: Field = 2;
 /** Appended to FOLLOWERINFO: the learner is a Vivarium server, and may be sent a TRUNC. */
 export const VIVARIUM_MARK: Field = 0x56495641;

@@ -1,4 +1,4 @@
-/** A quota on an existing subtree: its usage, its limits, its metrics and its warnings. */
+/** Tests a quota on an existing subtree: its usage, limits, metrics and warnings. `bed` controls the servers. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { expectEqual } from "../expect.ts";
 import type { Testbed } from "./testbed.ts";

@@ -1,4 +1,4 @@
-/** The exact text of the four-letter words and of the audit log. */
+/** Tests the exact text of the four-letter words (`bed.word`) and the audit log. `#` in a template is any number. */
 import type { Millis } from "../../../core/actor.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../core/config.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

@@ -1,4 +1,4 @@
-/** Requests that no client library sends, each with the code that Apache's server answers. */
+/** Tests requests that no client library sends, each with the error code that Apache's server returns. */
 import { Code } from "../../../core/protocol/codes.ts";
 import { EventType } from "../../../core/protocol/headers.ts";
 import { OpCode, opName } from "../../../core/protocol/op-codes.ts";

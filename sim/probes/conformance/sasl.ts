@@ -1,4 +1,4 @@
-/** DIGEST-MD5 as RFC 2831 computes it, for clients, and the refusal of servers that do not authenticate. */
+/** Tests DIGEST-MD5 logins of clients against RFC 2831, and that peers without a login are refused. */
 import { md5 } from "@noble/hashes/legacy.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";

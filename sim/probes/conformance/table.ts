@@ -1,6 +1,6 @@
 /**
- * The table of conformance probes. Each gets the servers to itself, with an empty tree and its own settings, so it can
- * predict exact counts, times and packets.
+ * The table of conformance probes: scripted protocol tests. Each gets the servers to itself, with an empty tree and its
+ * own settings, so it can predict exact counts, times and packets.
  */
 import { FAST_NETWORK } from "../../world/network/network.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
@@ -28,7 +28,9 @@ interface Conformance {
   readonly run: (bed: Testbed) => void;
   /** The scenarios in which it can run. Default: any with a fixed membership. */
   readonly fits?: (scenario: Scenario) => boolean;
-  /** Invariants that this probe breaks on purpose, by damaging files or acting as a faulty peer. */
+  /**
+   * The ids (checkers/invariants.ts) of the invariants that it breaks on purpose, by damaging files or as a bad peer.
+   */
   readonly provokes?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Gives a conformance probe control of a scenario's servers: restarts with other settings, metrics, logs and files. */
+/** Gives a scripted protocol test (a probe) control of the simulated servers: restarts, metrics, logs and files. */
 import type { Millis } from "../../../core/actor.ts";
 import type { SessionId } from "../../../core/base/ids.ts";
 import type { Prng } from "../../../core/base/prng.ts";
@@ -25,7 +25,7 @@ import { sized } from "../jute.ts";
 export const TICK: Millis = 200;
 export const SYNC_TIME: Millis = 3 * TICK;
 export const INIT_TIME: Millis = 7 * TICK;
-/** For the disk writes of a few txns, or of a small snapshot. */
+/** The time for the disk writes of a few txns, or of a small snapshot. `DELIVERY` is the time for a round trip. */
 export const SETTLING: Millis = 100;
 const START_WITHIN: Millis = 10_000;
 
@@ -199,7 +199,7 @@ export class Testbed {
     return this.connect(server).word(word);
   }
 
-  /** `mntr`, without the prefix of its keys. */
+  /** Sends the four-letter word `mntr`, and returns its values without the `zk_` prefix. */
   metrics(server: string = this.server): Map<string, string> {
     return new Map(
       Array.from(this.word("mntr", server).matchAll(/^zk_(.*)\t(.*)$/gm), ([, key, value]) => [key!, value!]),

@@ -1,7 +1,8 @@
 /**
- * The phase for a scenario's `trouble` field (L3). The leader stays faulty, with as many other servers as a quorum can
- * spare. The healthy servers restart, and must elect a leader and keep it. With faulty links any server may be
- * affected, and any quorum may lead.
+ * Checks that a healthy quorum elects and keeps a leader (invariant L3) while the old leader has a permanent fault, the
+ * scenario's `trouble`. As many other servers as a quorum can spare have it too, and the healthy ones restart. With
+ * faulty links any server may be affected, and any quorum may lead. `strike` injects a fault, `led` lists the leader
+ * and its followers, and `united` says that the given servers share a leader.
  */
 import { chooseFaulty, currentTroubleName, faultsOf, TROUBLE_DELAY } from "../../scenario/troubles.ts";
 import type { EnsembleRun } from "../ensemble-run.ts";
@@ -28,16 +29,16 @@ export function failLeader(run: EnsembleRun): void {
   const restarted = isPartial ? names.filter(() => prng.chance(1, 2)) : seed % 2 === 0 ? healthy : names;
   for (const host of restarted) run.ensemble.strike({ kind: "crash", host, seed: 0, down: 50 });
   run.runTo(run.now + 100);
-  const isLed = (): boolean => {
+  const hasLeader = (): boolean => {
     return isPartial ? electorate.isQuorum(new Set(run.ensemble.led())) : run.ensemble.united(healthy);
   };
   const who = `${healthy.join(", ")} are healthy, ${faulty.join(", ")} faulty (${trouble})`;
-  // Each faulty server may be elected first, and may have promised a later epoch than the healthy ones established.
+  // Each faulty server may be elected first, and may have accepted a later epoch than the healthy ones established.
   // Their leader then steps down, once for each.
-  for (let ends = 0; ends <= faulty.length; ends++) {
-    run.expect("L3", `${who}, and there is no leader`, faulty.length * recoveryLimit, isLed);
-    if (run.runUntil(recoveryLimit / 2, () => !isLed()) !== "when") break;
-    if (ends === faulty.length) run.report("L3", `${who}, and they do not keep their leader`);
+  for (let stepDowns = 0; stepDowns <= faulty.length; stepDowns++) {
+    run.expect("L3", `${who}, and there is no leader`, faulty.length * recoveryLimit, hasLeader);
+    if (run.runUntil(recoveryLimit / 2, () => !hasLeader()) !== "when") break;
+    if (stepDowns === faulty.length) run.report("L3", `${who}, and they do not keep their leader`);
   }
   run.faulty = [];
   run.ensemble.heal();

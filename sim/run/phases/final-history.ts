@@ -1,4 +1,7 @@
-/** The last phase: checks the clients' results and every server's state against the committed history. */
+/**
+ * The last phase: checks the clients' results and every server's state against the committed history. `premises` counts
+ * the cases that were checked. Ids such as L1 (liveness) are those of checkers/invariants.ts.
+ */
 import { Reader } from "../../../core/jute/reader.ts";
 import type { TxnEntry } from "../../../core/protocol/txns.ts";
 import { readTxnEntry } from "../../../core/protocol/txns.ts";
@@ -23,10 +26,10 @@ export function checkFinalHistory(run: EnsembleRun): void {
   if (stalled !== undefined && stalled.invariant !== "L1" && stalled !== run.waivedStall) return;
   run.violation = undefined;
   const first = run.databaseOf(run.ensemble.names[0]!);
-  const tip = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
-  const chain = run.checkers.agreement.historyUpTo(tip, run.checkers.truth.payloads);
+  const lastZxid = stalled === undefined ? first!.tree.lastProcessedZxid : run.checkers.commits.newest;
+  const chain = run.checkers.agreement.historyUpTo(lastZxid, run.checkers.truth.payloads);
   if (chain !== undefined) checkChain(run, chain, stalled === undefined);
-  else if (stalled === undefined) run.report("I6", `the history up to ${formatZxid(tip)} cannot be reconstructed`);
+  else if (stalled === undefined) run.report("I6", `the history up to ${formatZxid(lastZxid)} cannot be reconstructed`);
   run.violation ??= stalled;
 }
 
@@ -41,7 +44,7 @@ function checkChain(run: EnsembleRun, chain: readonly number[], compare: boolean
   const { calls } = run.history;
   const restored = checkRestores(run.admin.restores, calls, (zxid) => chain.includes(zxid), report);
   run.premises.set("B1", run.admin.restores.length);
-  // A restore or a loss of data may begin another history.
+  // A restore or a loss of data (any waiver except `uptime`, which only lets a server exit) may begin another history.
   if (run.admin.restores.length === 0 && run.waivers.givesUp.every(({ what }) => what === "uptime"))
     run.setAside.check(chain, report);
   const { model, premises } = checkHistory(run.history, txns, { ...rules, restored, report });

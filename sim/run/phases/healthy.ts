@@ -1,4 +1,7 @@
-/** Phases without faults, in which sessions expire, files are purged, and no server leaves its role. */
+/**
+ * Phases without faults, in which sessions must expire on time (invariant E2), files are purged, no server leaves its
+ * role (L5), and every voter records which voters have joined (R4). `run.has` says whether the scenario has a phase.
+ */
 import type { Millis } from "../../../core/actor.ts";
 import { DISK_RETRY_INTERVAL } from "../../../core/limits.ts";
 import { joinedOn } from "../../checkers/waivers/wipes.ts";
@@ -11,7 +14,7 @@ const SNAPSHOT_WITHIN: Millis = 10_000;
 
 /** No server or link fails in this phase, so no server may leave its role, unless an epoch runs out of zxids. */
 export function stayHealthy(run: EnsembleRun): void {
-  // Without `service`, a fault may still have a late effect.
+  // Without the `service` phase, which waits for a fault's aftereffects, one may still occur.
   if (!run.has("service")) return;
   const { names, roles } = run.ensemble;
   const before = names.map((name) => roles.of(name));
@@ -44,7 +47,9 @@ function checkJoined(run: EnsembleRun): void {
   }
 }
 
-/** The first client crashes, and the others pause for over half their timeout. Only its session must expire. */
+/**
+ * Injects a crash of the first client, and pauses the others for over half their timeout. Only its session may expire.
+ */
 function expireSession(run: EnsembleRun): void {
   const [dying, ...others] = run.clients;
   if (run.isOver || dying === undefined) return;

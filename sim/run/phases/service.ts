@@ -1,4 +1,7 @@
-/** Phases in which a recovered ensemble must serve its clients promptly. */
+/**
+ * Phases in which a recovered ensemble must serve its clients (invariant L1) and deliver watch events (W11) promptly.
+ * `united` says that all servers share a leader, `strike` injects a fault, and `arm` injects one at a packet (`says`).
+ */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import { aftereffectsOf } from "../../scenario/bounds.ts";
@@ -9,7 +12,7 @@ import type { EnsembleRun } from "../ensemble-run.ts";
 
 /** How long a learner is paused, and how long other servers may take for a request meanwhile. */
 const PAUSED_FOR: Millis = 600;
-const PROMPTLY: Millis = 300;
+const REPLY_WITHIN: Millis = 300;
 /** From the reply to a change to its watch event: less than a client waits before it sends a ping. */
 const EVENT_WITHIN: Millis = 100;
 
@@ -20,7 +23,7 @@ export function serveClients(run: EnsembleRun): void {
   run.expect("L1", "a server with a half-open connection does not rejoin", recoveryLimit, () => run.ensemble.united());
   const all = run.clients.map((_, i) => i);
   // The first attempt may only find a connection broken, or a session moved by an earlier connect request.
-  const missed = ask(run, all, recoveryLimit) && ask(run, all, recoveryLimit);
+  const missed = sendRequests(run, all, recoveryLimit) && sendRequests(run, all, recoveryLimit);
   run.expect("L1", "clients are not served", recoveryLimit, () => run.isServed());
   if (missed !== undefined) run.report("L1", `a request of ${missed} gets no reply after all faults healed`);
 }
@@ -30,10 +33,10 @@ export function notifyWatchers(run: EnsembleRun): void {
   const { recoveryLimit } = run;
   const all = run.clients.map((_, i) => i);
   const path = "/calm0";
-  ask(run, all, recoveryLimit, [{ at: 0, op: "exists", path, watch: true }]);
+  sendRequests(run, all, recoveryLimit, [{ at: 0, op: "exists", path, watch: true }]);
   const term = termOf(run);
   const before = run.clients.map(({ eventsReceived }) => eventsReceived);
-  ask(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
+  sendRequests(run, [0], recoveryLimit, [{ at: 0, op: "create", path }]);
   // An ACL or a quota may have refused it.
   if (run.history.calls.at(-1)?.err !== Code.OK) return;
   const isNotified = (i: number): boolean => run.clients[i]!.eventsReceived > before[i]!;
@@ -61,13 +64,18 @@ export function pauseLearner(run: EnsembleRun): void {
   world.arm({ when: { says: "NEWLEADER", to: late, nth: 1 }, fault: { kind: "pause", host: late, lasts: PAUSED_FOR } });
   run.ensemble.strike({ kind: "cut", from: late, to: leader, how: "reset" });
   run.runUntil(recoveryLimit, () => run.ensemble.host(late).paused);
-  const missed = ask(run, asking, PROMPTLY);
+  const missed = sendRequests(run, asking, REPLY_WITHIN);
   if (missed !== undefined) run.report("L1", `${missed} is blocked by ${late}, which the quorum does not need`);
   run.expect("L1", `${late} does not rejoin`, recoveryLimit, () => run.ensemble.united() && run.isServed());
 }
 
 /** These clients send requests. Returns one that got no reply in time although the leader did not change. */
-function ask(run: EnsembleRun, asking: readonly number[], within: Millis, given?: readonly Step[]): string | undefined {
+function sendRequests(
+  run: EnsembleRun,
+  asking: readonly number[],
+  within: Millis,
+  given?: readonly Step[],
+): string | undefined {
   if (run.isOver) return undefined;
   const term = termOf(run);
   const expected = asking.map((i) => {

@@ -1,4 +1,7 @@
-/** The steps in which the operator waits for the servers, and the checks of what they then serve (H4, H5). */
+/**
+ * The steps of an operator's procedure that wait for the servers. They check that acknowledged writes are kept
+ * (`keeps`), and that the procedure does not get stuck (invariant H5). "The command" is `vivarium data accept-loss`.
+ */
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { ACCEPT_LOSS_REQUEST } from "../../../core/server/loss-request.ts";
 import type { ServerStatus } from "../../../core/server/monitoring/monitor.ts";

@@ -1,4 +1,7 @@
-/** A clone sends nothing to its source ensemble, whose servers keep their roles unless a fault is injected (H3). */
+/**
+ * Checks that a clone (an ensemble started from another's backup) sends nothing to its source, whose servers keep their
+ * roles unless a fault is injected (`struck`). This is invariant H3. `fact` receives protocol events.
+ */
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { FactListener, Simulator } from "../../faults/simulator.ts";
 import type { FactName } from "../../world/host/facts.ts";
@@ -24,7 +27,7 @@ export function checkClones(
   });
 }
 
-/** Timelines take the id in an `elected` fact for the number of a host, which is wrong for clones. */
+/** Timelines read the id in an "elected" event (argument `a`) as a host number, so this translates the clones' ids. */
 export function withHostNumbers(listener: FactListener, clones: readonly string[]): FactListener {
   const numberOf = (id: number | bigint): number => Number(/\d+/.exec(clones[Number(id) - 1] ?? `${id}`)![0]);
   return {

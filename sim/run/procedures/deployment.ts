@@ -1,4 +1,4 @@
-/** The machines of a procedure: their zoo.cfg files, and the supervisor that restarts the servers that should run. */
+/** The machines of an operator's procedure: their zoo.cfg files, and the supervisor that restarts their servers. */
 import type { Actor } from "../../../core/actor.ts";
 import type { EnsembleConfig, ServerConfig } from "../../../core/config.ts";
 import type { Mutants } from "../../../core/mutants.ts";

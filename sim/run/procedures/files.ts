@@ -28,7 +28,7 @@ export function currentFiles(disk: Disk): Files {
   return [...disk.files()].flatMap(([name, bytes]) => (CURRENT.test(name) ? [[name, bytes.slice()]] : []));
 }
 
-/** Each history that the server has set aside, by directory, with its files under their original names. */
+/** Each history that the server has moved aside instead of deleting, by directory, under the files' original names. */
 export function filesSetAside(disk: Disk): Map<string, Files> {
   const found = new Map<string, Files>();
   for (const [name, bytes] of disk.files()) {
@@ -71,7 +71,7 @@ export class FileReader {
     return this.#run(files, (io) => recover(io, this.#config)).result;
   }
 
-  /** A `snapshot` has the whole history, as one from the AdminServer does. */
+  /** The files of one part of a backup. A `snapshot` has the whole history, as one from the AdminServer does. */
   partOf(backup: Files, part: BackupPart): Files {
     if (part === "directory") return backup;
     if (part === "history") return backup.filter(([name]) => SNAPSHOT.test(name) || LOG.test(name));

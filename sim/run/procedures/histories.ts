@@ -1,6 +1,7 @@
 /**
- * Checks a run that may have several histories (H1, H2, H4). Every write creates a node of its own under the root, so a
- * tree shows which writes it has, and their zxids show the order.
+ * Checks a run in which restores may start several histories: no acknowledged write is deleted (invariant H1),
+ * histories never mix (H2), and required writes are served (H4). Every write creates a node of its own under the root,
+ * so a tree shows which writes it has, and their zxids show the order.
  */
 import { epochOf } from "../../../core/base/zxid.ts";
 import { StorageError } from "../../../core/storage/disk-runner.ts";

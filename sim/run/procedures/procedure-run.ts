@@ -1,4 +1,7 @@
-/** The state of one run of a procedure: its servers, clients and checkers, its clock, and the first violation. */
+/**
+ * The state of one simulated run of an operator's procedure: its servers, clients, checkers and first violation. All
+ * faults heal at `calmAt`. `marks` and `premises` are coverage counters.
+ */
 import type { Millis } from "../../../core/actor.ts";
 import { Code } from "../../../core/protocol/codes.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
@@ -29,7 +32,7 @@ export class ProcedureRun {
   readonly reader: FileReader;
   readonly histories: Histories;
   readonly writers: Writers;
-  /** For timelines and run pages. It checks nothing here, since histories may reuse zxids. */
+  /** Tracks what is on the disks, for timelines. It checks nothing here, since histories may reuse zxids. */
   readonly truth: DiskTruth;
   readonly marks: Marks = new Marks();
   /** Servers that were killed, or lost power, since they last served. */

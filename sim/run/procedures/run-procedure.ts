@@ -1,4 +1,4 @@
-/** Runs the steps of a scenario's operator procedure in order. */
+/** Runs the steps of an operator's procedure in order. L1 and H5 are the invariants that it must not get stuck. */
 import { checkBusyWaiting } from "../../checkers/busy-waiting.ts";
 import type { SimHost } from "../../world/host/host.ts";
 import type { Report, RunOptions } from "../report.ts";

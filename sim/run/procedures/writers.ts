@@ -1,4 +1,7 @@
-/** The clients of a procedure: client1, and client2 for a clone. Each job gets a new process, which has seen no zxid. */
+/**
+ * The clients of an operator's procedure: client1, and client2 for a cloned ensemble. Each job gets a new process,
+ * which has seen no zxid.
+ */
 import type { Millis } from "../../../core/actor.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Simulator } from "../../faults/simulator.ts";

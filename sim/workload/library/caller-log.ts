@@ -1,4 +1,4 @@
-/** What the caller of one library session observed, in order. K2 checks it against the history after the run. */
+/** What the caller of one client-library session observed, in order. Its watch events are checked after the run. */
 import type { Micros } from "../../base/time.ts";
 import type { Watch } from "../watches.ts";
 

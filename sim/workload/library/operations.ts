@@ -1,4 +1,4 @@
-/** Steps as calls of the client library, and the steps that it has no call for. */
+/** Translates a scenario's steps into calls of the client library, and says which steps it has no call for. */
 import { ZooKeeperError } from "../../../core/client/errors.ts";
 import type { WatchListener } from "../../../core/client/events.ts";
 import type { CreateMode, CreateOptions, Operation } from "../../../core/client/operations.ts";

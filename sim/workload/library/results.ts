@@ -1,4 +1,4 @@
-/** A call of the client library settles with what its server replied, or says whether it may have taken effect (K1). */
+/** Checks that a client-library call settles with what its server replied, or says whether it may have taken effect. */
 import { TransactionError, ZooKeeperError } from "../../../core/client/errors.ts";
 import { Reader } from "../../../core/jute/reader.ts";
 import { Code, codeName } from "../../../core/protocol/codes.ts";

@@ -1,6 +1,7 @@
 /**
- * Records the packets of one library connection in the clients' history, as `SimClient` records its own. The caller sees no
- * xids and no zxids, and the history checkers need them.
+ * Records the packets of one library connection in the clients' history, as `SimClient` records its own. The caller
+ * sees no xids and no zxids, and the history checkers need them. It reports requests that the caller did not make
+ * (invariant K1), replies out of order (C2) and a decreasing zxid (C3).
  */
 import type { ConnId } from "../../../core/actor.ts";
 import { SESSION_NONE } from "../../../core/base/ids.ts";
