@@ -11,7 +11,6 @@ export class RealClient extends LocalHost {
     this.client = client;
   }
 
-  /** Replaces its program. */
   play(program: Program): void {
     this.client.setProgram(program);
     this.run((cx) => this.client.wake(cx));

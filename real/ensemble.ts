@@ -61,10 +61,7 @@ export class RealEnsemble {
     return this.#locals;
   }
 
-  /**
-   * Starts the voter with the highest id just before the others, so that it leads first, as it usually does in the
-   * simulator.
-   */
+  /** Starts the voter with the highest id first, so that it leads, as it usually does in the simulator. */
   async start(expect: Expect): Promise<void> {
     const { events } = this;
     const { servers, struck } = this.world;

@@ -56,7 +56,6 @@ export class LocalHost implements AnyHost {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.start(), delay / MICROS_PER_MILLI);
   }
-  /** Runs `event` as one of the actor's events. */
   run(event: (cx: Context) => void): void {
     const pausable = this.#pausable;
     this.#host?.run((cx) => pausable?.dispatch(cx, event));

@@ -55,7 +55,6 @@ export interface RealOptions {
 }
 
 export interface RealReport {
-  /** The first violation. */
   readonly violation: Violation | undefined;
   readonly timeline: Omit<Timeline, "report">;
   readonly log: EventLog;
@@ -65,7 +64,6 @@ export interface RealReport {
   readonly marks: Report["marks"];
   /** The indexes of the scenario's faults that were injected. */
   readonly struck: ReadonlySet<number>;
-  /** The clients' requests and connections. */
   readonly history: Pick<ClientHistory, "calls" | "connections">;
   /** The worst timer delay. A large one can cause spurious timeouts between servers. */
   readonly lateness: Millis;
@@ -158,7 +156,6 @@ class RealRun {
   end(): Promise<void> {
     return this.#world.end(true);
   }
-  /** Kills the servers without waiting for them to exit. */
   abandon(): void {
     this.#ensemble.abandon();
   }

@@ -1,6 +1,4 @@
-/**
- * Formats the clients' results and watch events, one per line: `client1 create /a: OK`, `client2 getData /a: "blue"`.
- */
+/** Formats the clients' results and watch events, one per line, such as `client1 create /a: OK`. */
 import { Reader } from "../core/jute/reader.ts";
 import { Code, codeName } from "../core/protocol/codes.ts";
 import { readGetChildrenResponse, readGetDataResponse, readPathResponse } from "../core/protocol/responses.ts";

@@ -18,10 +18,7 @@ export function addressesOf(servers: readonly string[]): string {
   return servers.map((server) => `${server}:2181`).join(",");
 }
 
-/**
- * Resets the connection instead of delivering the client's nth request that starts with `request`. Call it before the
- * client connects.
- */
+/** Resets the connection instead of delivering the client's nth such `request`. Call it before the client connects. */
 export function loseRequest(world: World, client: string, request: string, nth: number = 1): void {
   for (const server of world.servers) {
     world.arm(

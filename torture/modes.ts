@@ -1,6 +1,4 @@
-/**
- * The failure modes: known bugs of ZooKeeper client code, as tests. To add one, add a file in modes/ and a row here.
- */
+/** Known bugs of ZooKeeper client code (failure modes), as tests. A new one needs a file in modes/ and a row here. */
 import type { Mode } from "./mode.ts";
 import { lostCreateReply } from "./modes/01-lost-create-reply.ts";
 import { nodeOfExpiringSession } from "./modes/02-node-of-expiring-session.ts";

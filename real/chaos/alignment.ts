@@ -44,7 +44,6 @@ export class Alignment {
   }
 }
 
-/** The steps that a trigger counts. */
 export function counted({ steps }: Recording, when: PacketPoint): Step[] {
   return steps.filter(({ client, says }) => client === when.to && says.startsWith(when.says));
 }

@@ -32,9 +32,7 @@ export class RunClock {
     return this.elapsed - this.#activeAt;
   }
 
-  /**
-   * `isExpiring`: the proxy keeps a session from reconnecting until it expires. Call `struck` when a fault is injected.
-   */
+  /** `isExpiring`: a session is kept from reconnecting until it expires. `struck` notes an injected fault. */
   advance(now: Millis, isExpiring: boolean): void {
     if (isExpiring) this.#faultsEnd = Math.max(this.#faultsEnd, now + RECOVERY_MS);
     const overlap = Math.max(0, Math.min(now, this.#faultsEnd) - this.#now);

@@ -14,7 +14,6 @@ export interface CommandsEvents {
   refused(refusal: Refusal): void;
 }
 
-/** The name of the check command, as a client. */
 export const CHECK = "check";
 const EXIT_SIGTERM = 143;
 

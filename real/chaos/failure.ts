@@ -31,7 +31,6 @@ export class SavedFailure {
   /** Set for a hang: shorter limits, so that a trial need not wait for the timeout. */
   #hangLimits: HangLimits | undefined;
 
-  /** Saves the failure in a new directory. */
   constructor(failed: Outcome, options: FailureOptions) {
     this.outcome = failed;
     this.#options = options;
@@ -110,10 +109,7 @@ export class SavedFailure {
   }
 }
 
-/**
- * Limits for detecting a hang early: twice what the command has needed so far, plus time for an abandoned session to
- * expire.
- */
+/** Early limits for a hang: twice what the command has needed so far, plus time for an abandoned session to expire. */
 export function hangLimitsFor(
   { pace, schedule }: Pick<Outcome, "pace" | "schedule">,
   passing: HangLimits | undefined,

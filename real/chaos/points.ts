@@ -118,7 +118,6 @@ export function triggerOf(
   return { when, matches: matching.length };
 }
 
-/** Whether two of the clients used the same node. */
 export function shareNodes({ steps }: Recording, clients: readonly string[]): boolean {
   const users = new Map<string, string>();
   return steps.some(({ client, op, path }) => {

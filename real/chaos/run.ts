@@ -1,6 +1,4 @@
-/**
- * One chaos run: starts real servers and the commands under test, and injects one schedule. "Struck" means injected.
- */
+/** One chaos run: starts real servers and the commands under test, and injects faults (listed in `struck`). */
 import { mkdirSync, statSync } from "node:fs";
 import path from "node:path";
 import type { Millis } from "../../core/actor.ts";

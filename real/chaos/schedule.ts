@@ -93,7 +93,6 @@ export function readSchedule(file: string, given: Partial<Settings>, others: num
   return { ...settings, ...read(v.object({ faults: v.array(planned) }), settings, refuse) };
 }
 
-/** One line per fault. */
 export function formatSchedule({ faults, ...settings }: Schedule): string {
   const head = Object.entries({ version: VERSION, ...settings }).map(([key, value]) => `  "${key}": ${value},\n`);
   const lines = faults.map((one) => `\n    ${JSON.stringify(one, plain)}`);

@@ -19,7 +19,6 @@ export interface Overlap {
 export class Sections {
   inside: readonly (Entry & { readonly since: Millis })[] = [];
   entries = 0;
-  /** The first overlap. */
   violation: Overlap | undefined;
   readonly #injector: Injector;
   readonly #commands: ReadonlyMap<string, CommandHost>;

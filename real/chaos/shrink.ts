@@ -15,9 +15,7 @@ export interface Trials {
   reproduce(schedule: Schedule): Promise<Outcome | undefined>;
   /** How often in a row a candidate must fail, so that one lucky run does not replace a reliable schedule. */
   readonly times: number;
-  /**
-   * Receives each smaller failure. `wasRun` is false for the original run, minus the faults that were never injected.
-   */
+  /** Receives each smaller failure. `wasRun` is false for the original run minus its faults that never fired. */
   found(outcome: Outcome, wasRun: boolean): void;
   /** Asked before each candidate. One that has started is finished, or a slow command could never be shrunk. */
   isOver(): boolean;

@@ -1,7 +1,4 @@
-/**
- * Records the steps of a chaos run, at which later runs can inject faults: the replies and watch events that commands
- * receive, and their entries to critical sections.
- */
+/** Records where later chaos runs can inject faults: replies, watch events, and entries to critical sections. */
 import type { Millis } from "../../core/actor.ts";
 import { ENTERS } from "../../sim/faults/when.ts";
 

@@ -32,7 +32,6 @@ const RESERVED: readonly (readonly [keys: RegExp, why: string])[] = [
   [/^(data(Log)?Dir|preAllocSize|peerType|standaloneEnabled|(server|group|weight)\..*)$/, "is set by chaos"],
 ];
 
-/** The program and arguments of each client. */
 export function commandsOf(workload: Workload, { clients }: Settings): (readonly string[])[] {
   return [...Array<readonly string[]>(clients).fill(workload.command), ...workload.with.map(inShell)];
 }

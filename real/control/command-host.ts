@@ -143,7 +143,6 @@ export class CommandHost implements AnyHost {
   /** Does nothing: only a server can be given another myid. */
   pose(): void {}
 
-  /** Resolves when its process is gone. */
   async end(): Promise<void> {
     this.crash();
     await this.#closed;

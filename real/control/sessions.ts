@@ -21,7 +21,6 @@ export interface Session {
 const HANDSHAKE_BYTES_MAX = 1024;
 
 export class ProxiedSessions {
-  /** Clients that have had a session. */
   readonly connected: Set<string> = new Set();
   onConnected: (client: string) => void = () => {};
   readonly #ensemble: RealEnsemble;

@@ -65,10 +65,7 @@ export class OrderedEvents {
     }
   }
 
-  /**
-   * Checks the events against each other, the logs and the client history. Checks of live disks or memory need the
-   * simulator.
-   */
+  /** Checks the events against each other, the logs and the client history, but not against disks or memory. */
   check({ scenario, history, logs, began, tip, report }: CheckInput): Checked {
     const agreement = new Agreement(report, scenario.ensemble.initialCounter);
     const following = new Following(report, agreement);

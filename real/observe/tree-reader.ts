@@ -15,7 +15,6 @@ class ServerReader {
   readonly #address: string;
   readonly #auth: string;
   #zk: ZooKeeper;
-  /** Reads in flight. */
   #reads = 0;
   #repliedAt = 0;
 
@@ -101,10 +100,7 @@ const flag = new Int32Array(answered);
 const readers = addresses.map((address) => new ServerReader(address, auth));
 const POLL_MS = 10;
 
-/**
- * The tree of the first server that has the requested zxid, or else the newest one returned. Paused servers are not
- * awaited.
- */
+/** The first tree that has the requested zxid, or else the newest one returned. Paused servers are not awaited. */
 function read({ below, zxid, maxSilence }: ReadRequest): Promise<Seen | undefined> {
   return new Promise((resolve) => {
     let newest: Seen | undefined;

@@ -18,7 +18,6 @@ export interface Seen {
   readonly nodes: ReadonlyMap<string, SeenNode>;
 }
 
-/** The data that the worker thread starts with. */
 export interface ViewSetup {
   /** `host:port` of each server. */
   readonly addresses: readonly string[];

@@ -25,7 +25,6 @@ export class Logs implements Disks {
   readonly #logs: Map<string, Log> = new Map();
   readonly #held: Set<string> = new Set();
 
-  /** `directory`: where logs are kept. */
   constructor(directory: string) {
     this.#directory = directory;
     fs.mkdirSync(directory, { recursive: true });

@@ -1,7 +1,4 @@
-/**
- * A proxied connection: the socket that a host opened (near), the socket to its target (far), and a {@link Direction}
- * each way.
- */
+/** A proxied connection: the socket that a host opened (near), the socket to its target (far), and both directions. */
 import type { Socket } from "node:net";
 import { connect } from "node:net";
 import type { Rewriter } from "./greeting.ts";

@@ -7,7 +7,6 @@ import type { Micros } from "../../sim/base/time.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";
 import type { Rewriter } from "./greeting.ts";
 
-/** The current state of the link in one direction. */
 export interface Link {
   readonly blocked: boolean;
   /** How many bytes may be in flight. */

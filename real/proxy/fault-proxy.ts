@@ -113,7 +113,6 @@ export class FaultProxy implements Network, Tappable {
   reset(matches: (near: TappedEnd) => boolean): void {
     for (const [connection, { near }] of this.#connections) if (matches(near)) connection.reset();
   }
-  /** Ends all blocks and impairments. */
   heal(): void {
     this.#blocks.clear();
     this.#impairments.heal();

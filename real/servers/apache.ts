@@ -17,10 +17,7 @@ import type { Launched, ProcessEvents } from "./server-process.ts";
 import { monotonicMicros } from "./messages.ts";
 import { fourLetterWord, modeOf } from "./four-letter-word.ts";
 
-/**
- * The jars of Debian's packages libzookeeper-java, libslf4j-java and liblog4j1.2-java. The first one's manifest lists
- * its dependencies.
- */
+/** The jars of Debian's libzookeeper-java (whose manifest lists the rest), libslf4j-java and liblog4j1.2-java. */
 export const DEBIAN_JARS: readonly string[] = ["zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar"].map(
   (jar) => `/usr/share/java/${jar}`,
 );

@@ -31,7 +31,6 @@ export class RealServer implements AnyHost {
   readonly #events: ServerEvents;
   /** The number of restarts still expected. */
   #restarts: number;
-  /** The current process. */
   #process: Launched | undefined;
   /** The next process, loaded in advance: loading takes longer than many faults keep a server down. */
   #next: Launched | undefined;
@@ -46,7 +45,6 @@ export class RealServer implements AnyHost {
   #startAt: number | undefined;
   readonly #timers: Set<NodeJS.Timeout> = new Set();
 
-  /** `startOptions` is called at each start. */
   constructor(
     name: string,
     server: LocalServer,
@@ -97,14 +95,12 @@ export class RealServer implements AnyHost {
     this.#startIfDue();
   }
 
-  /** SIGKILL. */
   crash(): void {
     if (!this.running) return;
     this.#killed = true;
     this.#startAt = undefined;
     this.#process!.signal("SIGKILL");
   }
-  /** SIGTERM. */
   requestStop(): void {
     this.stopping = this.running;
     this.#process?.signal("SIGTERM");

@@ -46,7 +46,6 @@ async function claimBlock(): Promise<number> {
   throw new StartError(message, ExitCode.unexpected);
 }
 
-/** Undefined if the port is in use. */
 function listen(port: number): Promise<Server | undefined> {
   const server = createServer();
   return new Promise((resolve) => {

@@ -46,7 +46,6 @@ export class Member {
     this.#events = events;
   }
 
-  /** Undefined while it has no process. */
   get pid(): number | undefined {
     return this.#child?.pid;
   }

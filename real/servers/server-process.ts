@@ -44,7 +44,6 @@ export class ServerProcess implements Launched {
   /** It has loaded its modules and waits to be started. */
   ready = false;
 
-  /** Spawns the process. */
   constructor(
     server: LocalServer,
     events: ProcessEvents,
@@ -69,7 +68,6 @@ export class ServerProcess implements Launched {
   answer(text: string): void {
     this.#channel!.write(`${text}\n`);
   }
-  /** `now`: SIGKILL instead of SIGTERM. */
   end(now: boolean): Promise<void> {
     return this.#member.stop(now);
   }

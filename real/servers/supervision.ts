@@ -35,10 +35,7 @@ export function reportingFacts(facts: Facts): Facts {
   };
 }
 
-/**
- * Stops the server when the parent exits, or just exits if there is no server yet. Returns a function that detaches
- * from the parent.
- */
+/** Stops the server, or exits if there is none yet, when the parent exits. Returns a function that detaches. */
 export function stopWithParent(running: () => RunningServer | undefined): () => void {
   const stop = (): void => {
     const server = running();

@@ -3,7 +3,6 @@ import * as v from "valibot";
 import type { GenericSchema } from "valibot";
 import type { Millis } from "../../core/actor.ts";
 
-/** Parses any input into a `T`. */
 export type Schema<T> = GenericSchema<unknown, T>;
 
 const FOREVER = "forever";

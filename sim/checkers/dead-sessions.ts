@@ -105,10 +105,7 @@ export class DeadSessions implements FactListener {
     this.#report("S1", `${what}, ${late} ms after its end; its timeout is ${timeout} ms`);
   }
 
-  /**
-   * A learner may get pings but no closeSession if its link is congested or its leader is deposed. The check for stale
-   * reads bounds that.
-   */
+  /** A congested link or a deposed leader may give a learner pings but no closeSession. Another check bounds that. */
   #mayLag(server: string, ended: Ended): boolean {
     const own = this.#roles.get(server);
     if (own?.role !== ROLE_CODES.following && own?.role !== ROLE_CODES.observing) return false;

@@ -24,12 +24,10 @@ const EPOCH_FILE = /\/(acceptedEpoch|currentEpoch)(\.tmp)?$/;
 
 type EpochFile = "acceptedEpoch" | "currentEpoch";
 
-/** The parts of a file name. */
 interface ParsedName {
   /** The path, with `log/` normalized to `data/`. */
   readonly name: string;
   readonly isLog: boolean;
-  /** The zxid, if the file is a snapshot. */
   readonly snapshot: number | undefined;
   readonly epoch: EpochFile | undefined;
   /** An epoch file that is still being written, and is renamed afterwards. */

@@ -19,7 +19,6 @@ export class Repairs implements Checker {
   readonly name = "R1 R2";
   readonly hears: readonly FactName[] = ["role", "recovered", "promised", "adopted"];
   premises = 0; // The number of checks made.
-  /** Running servers that wait for a repair. */
   readonly waiting: Set<string> = new Set();
   /** Set it to have packets checked. They are decoded only during a repair. */
   network: Tappable | undefined;

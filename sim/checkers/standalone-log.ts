@@ -80,7 +80,6 @@ export class StandaloneLog implements FactListener {
     return this.#entries;
   }
 
-  /** The zxid of the last entry. */
   get #last(): number {
     return this.#base.lastZxid + this.#entries.length;
   }

@@ -29,7 +29,6 @@ interface Hosts {
   /** The client's server, and all others. */
   readonly server: string;
   readonly others: readonly string[];
-  /** How long the faults last. */
   readonly lasts: Millis;
 }
 

@@ -1,7 +1,4 @@
-/**
- * Randomly chooses the optional checks (phases) that run after the faults heal. Most runs have only `quorum`, which
- * costs nothing unless a server is down.
- */
+/** Randomly chooses the optional checks (phases) after the faults heal. Most runs have only the cheap `quorum`. */
 import type { Prng } from "../../core/base/prng.ts";
 import { pick } from "../base/random.ts";
 import { FAST_NETWORK } from "../world/network/network.ts";

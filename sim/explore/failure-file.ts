@@ -18,7 +18,6 @@ export interface RecordedFailure {
   readonly build: string;
   readonly mutants: readonly MutantName[];
   readonly violation: Violation;
-  /** The trace hash. */
   readonly hash: string;
   /** Distinguishes an edited scenario from a changed build. */
   readonly scenarioHash: string;

@@ -67,10 +67,7 @@ export class ProcedureDraft {
       this.add({ op: "start", servers: [server], ...(after > 0 && { after }) });
     }
   }
-  /**
-   * Starts `first` and just enough others for a quorum, so that every quorum includes one of `first`. Then starts the
-   * rest.
-   */
+  /** Starts `first` and just enough others for a quorum, so every quorum includes one of `first`; then the rest. */
   startQuorumFirst(first: Servers, all: Servers, outcome: Outcome): void {
     const order = [...first, ...this.shuffled(all.filter((server) => !first.includes(server)))];
     const quorum = order.splice(0, Math.max(first.length, (all.length >> 1) + 1));

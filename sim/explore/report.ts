@@ -142,7 +142,6 @@ export function readReport(json: string): CampaignReport {
   throw new ReportError(`is not a report of a campaign: ${v.getDotPath(issue) ?? "as a whole"}: ${issue.message}`);
 }
 
-/** The report of a campaign that has not started. */
 export function newReport(choices: Choices, first: number, every: number): CampaignReport {
   return {
     choices,
@@ -174,10 +173,7 @@ export function changeSince({ build, choices, failures }: CampaignReport): strin
 export const FINGERPRINT_SEEDS: readonly number[] = [1, 3];
 let cachedFingerprint: string | undefined;
 
-/**
- * A hash of a few runs, which identifies a build's behaviour: a change of the protocol, the generators, the planner or
- * a latency changes it.
- */
+/** A hash of a few runs, which changes with the build's protocol, generators, planner or latencies. */
 export function fingerprint(): string {
   cachedFingerprint ??= FINGERPRINT_SEEDS.flatMap((seed) => exploreSeed(seed, {}).runs)
     .reduce((sum, { hash }) => BigInt.asUintN(64, sum + BigInt(hash)), 0n)

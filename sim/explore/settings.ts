@@ -1,6 +1,4 @@
-/**
- * Parses and formats `explore --set`: settings for all scenarios, such as `localSessionsEnabled=true,tickTime=2000`.
- */
+/** Parses and formats `explore --set`: settings for all scenarios, such as `syncLimit=2,tickTime=2000`. */
 import * as v from "valibot";
 import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
 import type { SettingsKind } from "../scenario/settings.ts";

@@ -109,7 +109,6 @@ export class Tally {
   }
 }
 
-/** A new object with the sums of `parts`. */
 export function addSearch(...parts: readonly (SearchSums | undefined)[]): SearchSums {
   const sum: SearchSums = { runs: 0, triggers: 0, struck: 0, excused: {}, faultPoints: {} };
   for (const part of parts) {

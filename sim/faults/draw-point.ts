@@ -38,7 +38,6 @@ const DISK: readonly (readonly [DiskVerb, name: string, nth: number])[] = [
   ["truncate", "", 2],
   ["remove", "", 6],
 ];
-/** Packets of the quorum port. */
 const PACKETS: readonly (readonly [says: string, nth: number])[] = [
   ["LEADERINFO", 3],
   ["ACKEPOCH", 3],

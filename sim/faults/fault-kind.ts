@@ -106,7 +106,6 @@ export interface FaultKind<F extends FaultRecord> {
   readonly waives: ((fault: F, schedule: readonly ScheduledFault[]) => readonly Waivable[]) | undefined;
   /** How it is injected into real processes, such as "SIGKILL"; see {@link RealFaultKind}. */
   readonly real?: string;
-  /** The hosts that the fault names. */
   hostsOf(fault: F): readonly string[];
   inject(this: void, world: FaultWorld, fault: F): void;
   /** One clause for a timeline: "server2 loses power". */
@@ -123,10 +122,7 @@ export interface RealFaultKind<F extends FaultRecord> extends Omit<FaultKind<F>,
   inject(world: AnyWorld, fault: F): void;
 }
 
-/**
- * Crashes a host, and restarts it after `down` or at its scheduled restart, whichever is later. A host that was down
- * for good stays down.
- */
+/** Crashes a host. It restarts after `down` or at its scheduled restart (possibly never), whichever is later. */
 export function restart(host: AnyHost, power: Survival | undefined, seed: number, down: Millis): void {
   const delay = Math.max(host.downFor ?? (host.running ? 0 : Infinity), down * MICROS_PER_MILLI);
   host.crash(power, new Prng(seed));

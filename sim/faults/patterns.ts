@@ -108,9 +108,7 @@ function crashEachLeader(prng: Prng, { voters }: Stage): ScheduledFault[] {
   return voters.map((host) => ({ when: { host, fact, nth }, fault: drawCrash(prng, host) }));
 }
 
-/**
- * A server is elected twice, and each time crashes after storing the new epoch, before any follower has accepted it.
- */
+/** A server is elected twice, and each time crashes after storing the new epoch, before a follower accepts it. */
 function crashAfterNewEpoch(prng: Prng, stage: Stage): ScheduledFault[] {
   const { voters } = stage;
   const host = voters.at(-1)!;
@@ -147,10 +145,7 @@ function rollingRestart(prng: Prng, stage: Stage): ScheduledFault[] {
   return stage.servers.map((host, i) => faultAt(instants[i]!, { kind: "stop", host }));
 }
 
-/**
- * A server that has just caught up becomes the leader of servers that are behind it. It may then be partitioned or
- * crash at its first proposal.
- */
+/** A server that has just caught up leads lagging ones. It may be partitioned or crash at its first proposal. */
 function leadAfterCatchUp(prng: Prng, stage: Stage): ScheduledFault[] {
   const { servers, voters } = stage;
   // With equal histories, the highest id wins the election.

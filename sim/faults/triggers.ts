@@ -23,7 +23,6 @@ interface Trigger {
 const NONE: readonly Fault[] = [];
 
 export class Triggers implements FactListener {
-  /** The waiting triggers of each host. */
   readonly #waiting: Map<string, Trigger[]> = new Map();
   /** The faults that were triggered during the current event. */
   #triggered: Fault[] = [];

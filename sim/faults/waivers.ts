@@ -13,7 +13,6 @@ export interface Waiver {
   readonly what: Waivable | "durability";
   /** The reason, as a clause. */
   readonly because: string;
-  /** The hosts that the fault affects. */
   readonly hosts: readonly string[];
   /** The first violation of each invariant that the waiver has covered in this run. */
   readonly excused?: readonly WaivedViolation[];

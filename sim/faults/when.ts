@@ -51,20 +51,14 @@ export interface WritePoint {
   readonly fromNow?: boolean;
 }
 
-/**
- * When a process under test logs its nth line that begins with `logs`, such as "enters" from `exclusive`. Only the
- * testing kit has such processes.
- */
+/** Testing kit only: when a process logs its nth line that begins with `logs`, such as "enters". */
 export interface LogPoint {
   readonly process: string;
   readonly nth: number;
   readonly logs: string;
 }
 
-/**
- * When a process under test passes a point of this kind for the nth time, such as "reply to create /lock". Only the
- * testing kit accepts it.
- */
+/** Testing kit only: when a process passes a point, such as "reply to create /lock", for the nth time. */
 export interface CallPoint {
   readonly process: string;
   readonly nth: number;

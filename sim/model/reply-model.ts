@@ -1,7 +1,4 @@
-/**
- * Reference model of replies: compares a reply's bytes with those that the tree model implies. The order of child names
- * is unspecified, so they are compared as sets.
- */
+/** Compares a reply's bytes with those that the reference tree implies. Child names may come in any order. */
 import { Reader } from "../../core/jute/reader.ts";
 import { Writer } from "../../core/jute/writer.ts";
 import { Code, codeName } from "../../core/protocol/codes.ts";

@@ -15,7 +15,6 @@ import type { TreeModel } from "./tree-model.ts";
 import { formatAcl, parentOf } from "./tree-model.ts";
 import { hasClass } from "../workload/steps.ts";
 
-/** Whether `acl` grants `perm` to any of `users`. */
 export function mayDo(
   acl: readonly Acl[],
   perm: number,

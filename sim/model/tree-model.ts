@@ -39,11 +39,9 @@ export interface ModelNode {
   /** As stored: creates of children only. */
   cversion: number;
   aversion: number;
-  /** Names of its children. */
   readonly children: Set<string>;
 }
 
-/** What a txn did to a node. */
 export type Change = "created" | "changed" | "deleted";
 
 const FIELDS = [
@@ -133,7 +131,6 @@ export class TreeModel {
     return owner !== 0n && owner !== CONTAINER_OWNER && BigInt.asUintN(64, owner) >> 56n !== 0xffn;
   }
 
-  /** The number of nodes below `path`, at any depth. */
   descendants(path: string): number {
     let count = 0;
     for (const name of this.nodes.get(path)?.children ?? []) {
@@ -142,10 +139,7 @@ export class TreeModel {
     return count;
   }
 
-  /**
-   * The first difference to a server's tree; undefined when they are the same. `ignored`: a node that servers write to
-   * without a txn (`/zookeeper/config`).
-   */
+  /** The first difference to a server's tree, if any. `ignored`: a node that servers write to without a txn. */
   difference(tree: DataTree, ignored?: string): string | undefined {
     for (const [path, node] of this.nodes) {
       if (path === ignored) continue;

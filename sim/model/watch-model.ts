@@ -51,7 +51,6 @@ const REMOVES: Readonly<Record<string, (watch: Watch) => boolean>> = {
 export class WatchModel {
   #watches: readonly Watch[] = [];
   readonly pending: PendingEvent[] = [];
-  /** The connection's authenticated users. */
   users: readonly string[] = [];
   readonly #rules: Pick<Rules, "skipAcl">;
 

@@ -34,7 +34,6 @@ export class ProbeConnection {
   /** Set by {@link handshake}. */
   session!: ConnectResponse;
   bytesSent = 0;
-  /** The length of each frame read so far. */
   readonly frameLengths: number[] = [];
   /** The zxid of the last reply. */
   zxid = 0;

@@ -9,7 +9,6 @@ export interface ProbeContext {
   readonly host: ProbeHost;
   readonly prng: Prng;
   readonly config: ServerConfig;
-  /** Connects to the server under test. */
   readonly connect: () => ProbeConnection;
   /** Its mode, as `srvr` prints it. */
   readonly mode: string;

@@ -43,7 +43,6 @@ const EVENTS_MAX = 2_000_000;
 /** Conditions are evaluated at this interval; most events change none of them. */
 const POLL_MICROS = 5000;
 
-/** The part of a server that a run inspects. */
 interface Inspectable extends Actor {
   readonly database: ServerDatabase | undefined;
 }

@@ -161,7 +161,6 @@ export class Marks implements FactListener {
     this.#endSync(host);
   }
 
-  /** Counts the marks in the clients' history. */
   countClientMarks({ calls, connections, visits }: Pick<ClientHistory, "calls" | "connections" | "visits">): void {
     this.mark("client of a read-only server", visits.length);
     const lastServers = new Map<bigint, string>();
@@ -181,7 +180,6 @@ export class Marks implements FactListener {
     }
   }
 
-  /** Counts the marks in the final transaction history. */
   countTxnMarks(txns: readonly TxnEntry[]): void {
     const reapMarks = new Map<string, Mark>();
     for (const { txn } of txns) {

@@ -17,7 +17,6 @@ export interface ProbeRunner {
   readonly audit: string[];
   /** Set once a conformance probe controls the servers: the invariants that its own misbehaviour breaks. */
   readonly provoked: readonly string[] | undefined;
-  /** How many probes have run. */
   readonly count: number;
   readonly conformance: readonly ProbeStart[];
   /** Runs the client probes beside the scenario's clients, with the scenario's settings. */
@@ -28,7 +27,6 @@ export interface ProbeRunner {
 
 export type CreateProbes = (scenario: Scenario, report: ReportViolation) => ProbeRunner;
 
-/** For a scenario that names no probe. */
 export const noProbes: CreateProbes = ({ probes = [] }) => {
   invariant(probes.length === 0, "a scenario with probes is run with runScenario");
   return { audit: [], provoked: undefined, count: 0, conformance: [], runClients() {}, runConformance() {} };

@@ -27,10 +27,7 @@ function agreedWithin({ config, ensemble }: Pick<Scenario, "config" | "ensemble"
   return 500 + tickOf(config) * (initLimit + syncLimit);
 }
 
-/**
- * The waivers that a scenario's faults need. With reconfig, any server may become a voter, so every disk counts and no
- * data loss is safe.
- */
+/** The waivers that a scenario's faults need. With reconfig any server may become a voter, so no data loss is safe. */
 export function waiversFor(scenario: Scenario, tookEffect: (one: ScheduledFault) => boolean = () => true): Waivers {
   const waivers = waiversOfFaults(scenario, tookEffect);
   // A strict scenario keeps only `uptime`, which lets a server exit when its disk fails and suspends no invariant.

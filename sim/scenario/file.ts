@@ -63,9 +63,7 @@ const CLOCK = exactly({
   timerSlack: atMost(natural, RANGE_MAX),
 });
 
-/**
- * The latest time at which faults may heal: 30 minutes. A longer run would hit the event limit and count as endless.
- */
+/** Faults must heal within 30 minutes. A longer run would hit the event limit and be reported as endless. */
 const HEAL_TIME_MAX: Millis = 1_800_000;
 /** Version 2 added `failure` (failure-file.ts). A file without `version` is version 1. */
 export const FORMAT_VERSION = 2;
@@ -200,7 +198,6 @@ function line(value: unknown): string {
   return JSON.stringify(value, plain, 1).replace(/\n\s*/g, " ").replace(/\[ /g, "[").replace(/ \]/g, "]");
 }
 
-/** The fields of `value` that differ from `defaults`. */
 export function withoutDefaults(value: object, defaults: object): object {
   const known = defaults as Readonly<Record<string, unknown>>;
   const kept = Object.entries(value).filter(

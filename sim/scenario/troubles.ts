@@ -38,7 +38,7 @@ export function currentTroubleName(name: TroubleName | EarlierTroubleName): Trou
 }
 
 const lasts = Infinity;
-/** The longest delay that any of them causes. */
+/** The longest delay that any of these faults causes. */
 export const TROUBLE_DELAY = 5000;
 
 const TROUBLES: Readonly<

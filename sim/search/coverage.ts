@@ -1,9 +1,7 @@
 /** Counts which faults were injected at which kinds of point (protocol step, disk operation or message). */
 import { grouped } from "../base/text.ts";
 
-/**
- * For each kind of point that a run passed and each fault: how often it was injected there. Counts of shards add up.
- */
+/** How often each fault was injected at each kind of point that a run passed. The counts of shards add up. */
 export type Coverage = Record<string, Record<string, number>>;
 
 const UNTRIED_SHOWN = 3;

@@ -92,7 +92,6 @@ export class ServerPoints implements FactListener {
     return this.#injected.has(fault);
   }
 
-  /** Reports no more points. */
   stop(): void {
     this.#isOn = false;
     this.#packetLog.stop();

@@ -71,10 +71,7 @@ function startedEarly(scenario: Scenario): Scenario {
   return first <= START ? scenario : movedBy(scenario, (at) => (at < first ? at : at - first + START));
 }
 
-/**
- * Scales `snapCount` and the triggers' `nth`. They count txns or events, so after a removal they would be reached later
- * or never.
- */
+/** Scales `snapCount` and the triggers' `nth`, which after a removal of txns would be reached later or never. */
 function adjusted(prng: Prng, candidate: Scenario, { scenario, struck }: Failure): Scenario {
   const writes = (of: Scenario): number => 1 + stepsOf(of).filter(writesTxn).length;
   const scaled = (count: number): number => Math.ceil((count * writes(candidate)) / writes(scenario));

@@ -44,7 +44,6 @@ export interface Failure {
 
 export interface SearchOptions {
   readonly mutants?: ReadonlySet<MutantName>;
-  /** The maximum number of runs. */
   readonly runs: number;
   /** Called before every run; false stops the search. */
   readonly goOn: () => boolean;
@@ -128,9 +127,7 @@ export class Search {
     const [problem] = problemsOf(candidate);
     return problem === undefined && this.#take(candidate, size, extraSeeds);
   }
-  /**
-   * Accepts a reordered form of the best scenario if it fails in the same way, even after a limit has ended the search.
-   */
+  /** Accepts a reordered form of the best scenario if it fails in the same way, even after the search has ended. */
   rewrite(candidate: Scenario): void {
     this.#best = this.#confirm(candidate) ?? this.#best;
   }
@@ -200,9 +197,7 @@ export class Search {
     }
   }
 
-  /**
-   * Tries each candidate of `propose` once. After a success it continues with the candidates of the smaller scenario.
-   */
+  /** Tries each candidate once. After a success it continues with the candidates of the smaller scenario. */
   pass(propose: (failure: Failure) => Iterable<Scenario>, extraSeeds = 0): void {
     let at = 0;
     while (at >= 0 && !this.over) at = this.#tryFrom(at, propose(this.#best), extraSeeds);

@@ -59,7 +59,6 @@ export function* commonFaults({ scenario, struck }: Failure): Iterable<Scenario>
 }
 const SPANS: readonly Millis[] = [100, 1000];
 
-/** The optional fields of a step. */
 const OPTIONAL = ["data", "version", "mode", "ttl", "acl", "stat", "watch", "recursive", "to"] as const;
 
 export function* simplerSteps({ scenario }: Failure): Iterable<Scenario> {

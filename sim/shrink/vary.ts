@@ -112,10 +112,7 @@ function varyStep(prng: Prng, step: Step, scenario: Scenario): Step {
   return { ...step, at, ops: step.ops.with(i, { op: "create", path: step.ops[i]!.path }) };
 }
 
-/**
- * Keeps a fault, redraws it, or replaces it with a crash or a partition. It may move it near another step or fault, or
- * to a protocol point.
- */
+/** Keeps a fault, regenerates it, or replaces it with a crash or a partition. It may also change its trigger. */
 function varyFault(
   prng: Prng,
   scheduled: ScheduledFault,

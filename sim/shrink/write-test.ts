@@ -21,7 +21,6 @@ export interface TestOptions {
   readonly mutants: readonly MutantName[];
   /** With how many of 20 seeds the scenario fails. */
   readonly seeds: number;
-  /** Where the simulator is imported from. */
   readonly from?: string;
 }
 

@@ -8,11 +8,9 @@ import type { ServerStates } from "./server-states.ts";
 import { plural } from "../base/text.ts";
 
 const LINES_MAX = 40;
-/** The last lines are always kept. */
 const LAST_LINES = 12;
 /** The longest sequence of lines whose repetition is collapsed. */
 const PERIOD_MAX = 3;
-/** Fewer repetitions are not collapsed. */
 const TIMES_MIN = 3;
 
 export function abridge(lines: readonly Line[], statesAt: (at: Micros) => ServerStates): Line[] {

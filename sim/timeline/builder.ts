@@ -16,7 +16,6 @@ import type { Line, Listing, Weight } from "./interval.ts";
 import { Interval } from "./interval.ts";
 import { byName, list, plural } from "../base/text.ts";
 
-/** A learner's synchronization: DIFF, TRUNC or SNAP. */
 interface Sync {
   readonly at: Micros;
   readonly how: number;

@@ -30,7 +30,6 @@ export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "told"; readonly connection: Connection; readonly event: ReceivedEvent }
 );
 
-/** The clients' requests, replies and watch events. */
 export type ClientEvents = Pick<ClientHistory, "calls" | "connections" | "visits">;
 /** The txns that are, or were, on the servers' disks. */
 export type Disks = Pick<DiskTruth, "payloads" | "holds"> & Partial<Pick<DiskTruth, "conflicts">>;

@@ -8,7 +8,6 @@ import { list } from "../base/text.ts";
 /** A server keeps at least the default number. */
 const COMMITTED_TXNS_MIN = DEFAULT_SERVER_CONFIG.commitLogCount;
 
-/** Returns one sentence for each such value. */
 export function formatIneffective(scenario: Scenario): string[] {
   return [...changedTimeouts(scenario), ...ignoredSettings(scenario), ...ignoredTtls(scenario)];
 }

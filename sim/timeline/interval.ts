@@ -79,7 +79,6 @@ export class Interval {
     this.#events.push({ at, text, weight: "minor" });
   }
 
-  /** The interval's lines, in order of time. */
   lines({ isKey, isStep }: Listing): Line[] {
     const parts = [...this.#parts.values()].filter((part) => isKey(part.operation) || !isRoutine(part));
     const keys = parts.filter(({ operation }) => isKey(operation));
@@ -119,7 +118,6 @@ class Arrivals {
   }
 }
 
-/** Singular and plural. */
 type Verb = readonly [one: string, more: string];
 const CONNECT: Verb = ["connects", "connect"];
 const RECONNECT: Verb = ["reconnects", "reconnect"];

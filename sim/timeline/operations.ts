@@ -105,7 +105,6 @@ export class Operations {
     const owner = this.#owners.get(id);
     return owner === undefined ? `session ${formatSession(id)}` : `${owner}'s session ${formatSession(id)}`;
   }
-  /** Every client that has had a session. */
   get clients(): ReadonlySet<string> {
     return new Set(this.#owners.values());
   }

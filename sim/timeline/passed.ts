@@ -32,7 +32,6 @@ export function formatPassed(end: string, waivers: Waivers, stalled: boolean): s
   ];
 }
 
-/** The faults that relax checks. */
 export function formatWaivers({ givesUp }: Waivers): string[] {
   const reasons = [...new Set(givesUp.map(({ because }) => because))];
   if (reasons.length === 0) return [];

@@ -14,7 +14,7 @@ export interface ServerState {
   epoch: number;
   /** The newest zxid that it has logged or received. */
   last: number;
-  /** The newest that it knows to be committed. */
+  /** The newest zxid that it knows to be committed. */
   committed: number;
 }
 
@@ -83,7 +83,6 @@ export class ServerStates {
     return this.format();
   }
 
-  /** A line for each server. */
   lines(): string[] {
     return this.all.map(({ server, is, epoch, last, committed }) => {
       const where = epoch > 0 ? ` in epoch ${epoch}` : "";

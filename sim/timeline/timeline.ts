@@ -130,9 +130,7 @@ function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 
-/**
- * Matches the events of the simulator's own checks after the faults heal (`calmAt`), which are omitted if they pass.
- */
+/** Matches the events of the final checks after the faults heal (`calmAt`), which are omitted if they pass. */
 function finalChecksOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
   let began = false;
   let over = false;

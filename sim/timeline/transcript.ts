@@ -14,7 +14,6 @@ export interface TranscriptLine {
 export interface Wanted {
   /** Events, in the format of docs/simulator.md. */
   readonly transcript?: boolean;
-  /** The packets between servers and clients. */
   readonly packets?: boolean;
   readonly from?: Micros;
   readonly until?: Micros;
@@ -64,7 +63,6 @@ function hostOf(line: string): string {
   return line.trimStart().split(/\s+/, 3)[2] ?? "";
 }
 
-/** The host of an address such as `server1:2888`. */
 function hostAt(address: string): string {
   return address.split(":")[0]!;
 }

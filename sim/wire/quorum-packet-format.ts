@@ -89,7 +89,6 @@ function detailsOfTxn(txn: Txn): string {
 /** The signature that every snapshot on the wire ends with, as a jute string. */
 const SIGNATURE: Uint8Array = Uint8Array.from("\0\0\0\x0aBenWasHere", (letter) => letter.charCodeAt(0));
 
-/** Reads past a snapshot's bytes. */
 export class SnapshotSkip {
   #bytes: Uint8Array = new Uint8Array(0);
   summary = "";

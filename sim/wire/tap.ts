@@ -4,7 +4,6 @@ import type { End } from "../world/network/impairments.ts";
 /** Every server listens on these ports, on a host of its own. */
 export const PORTS = { client: 2181, quorum: 2888, election: 3888 } as const;
 
-/** One end of a connection. */
 export interface TappedEnd {
   readonly host: { readonly name: string };
   /** The listener's address, on both ends. */
@@ -25,7 +24,6 @@ export function serverAt(address: string, port: keyof typeof PORTS): string | un
   return address.endsWith(suffix) ? address.slice(0, -suffix.length) : undefined;
 }
 
-/** Whether this end opened the connection. */
 export function isInitiator({ to, host }: TappedEnd): boolean {
   return !to.startsWith(`${host.name}:`);
 }

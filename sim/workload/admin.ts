@@ -31,7 +31,6 @@ export interface RestoreCall {
 export class Admin implements FactListener {
   readonly hears: readonly FactName[] = [];
   readonly restores: RestoreCall[] = [];
-  /** Called with the zxid of each backup. */
   onBackup: ((zxid: number) => void) | undefined;
   readonly #world: () => Simulator;
   readonly #servers = new WeakMap<Actor, Peer | StandaloneServer>();

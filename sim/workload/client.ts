@@ -31,7 +31,6 @@ import type { Act, Request } from "./steps.ts";
 import { ClientWatches } from "./watches.ts";
 
 export interface SimClientOptions extends ScenarioClientOptions {
-  /** Also accepts a read-only server. */
   readonly readOnly: boolean;
 }
 

@@ -34,7 +34,6 @@ export function credentialsOf(user: string): string {
   return `${user}:${user}`;
 }
 const DIGESTS = new DefaultMap((user: string) => digestId(credentialsOf(user), "SHA1"));
-/** A user's id in an ACL. */
 export function digestIdOf(user: string): string {
   return DIGESTS.of(user);
 }

@@ -20,14 +20,12 @@ export interface Call {
   readonly type: number;
   readonly request: Request;
   readonly server: string;
-  /** The connection's authenticated users. */
   readonly users: readonly string[];
   readonly asked: Micros;
   /** Infinity if there was no reply. */
   answered: Micros;
   zxid: number;
   err: number;
-  /** The reply's body. */
   body: Uint8Array;
   /** For a sync: the newest acknowledged write of each epoch when it was sent. */
   readonly known: readonly number[];
@@ -74,7 +72,6 @@ export interface Visit {
   readonly at: Micros;
 }
 
-/** A client that is connected. */
 export interface InSession {
   readonly client: string;
   readonly session: bigint;

@@ -14,7 +14,6 @@ export function livenessSteps(client: number, ensemble: Partial<EnsembleConfig>)
   ];
 }
 
-/** Whether new sessions can have ephemeral nodes. */
 export function canOwnEphemerals(ensemble: Partial<EnsembleConfig>): boolean {
   return ensemble.localSessionsEnabled !== true || ensemble.localSessionsUpgradingEnabled === true;
 }

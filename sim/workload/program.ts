@@ -4,13 +4,11 @@ import type { Call } from "./history.ts";
 import type { Step } from "./steps.ts";
 
 export interface Program {
-  /** It has no more steps. */
   readonly done: boolean;
   /** The next step, which runs once it is due and the client is connected; undefined if there is none yet. */
   next(): Step | undefined;
   /** The client has started that step. */
   taken(now: Millis): void;
-  /** One of its requests was answered. */
   onReply?(call: Call, now: Millis): void;
   onEvent?(type: number, path: string, now: Millis): void;
   /** The client has connected, with a new session unless `resumed`. */

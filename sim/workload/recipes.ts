@@ -72,7 +72,6 @@ abstract class Recipe implements Program {
     this.begin(resumed);
   }
 
-  /** Delays the next request until `at`. */
   protected pause(at: Millis): void {
     this.#at = at;
   }

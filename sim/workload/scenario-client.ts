@@ -8,7 +8,6 @@ import type { Program } from "./program.ts";
 
 export interface ScenarioClientOptions {
   readonly name: string;
-  /** Each server's client address, by name. */
   readonly servers: ReadonlyMap<string, Address>;
   /** Chooses the next server and the reconnect delay. */
   readonly prng: Prng;
@@ -34,7 +33,6 @@ export interface ScenarioClient extends Actor {
   readonly settled: boolean;
   /** Replies to its requests, over all sessions. */
   readonly answered: number;
-  /** Watch events received. */
   readonly eventsReceived: number;
   /** Sessions that expired without being closed or abandoned. */
   readonly expired: number;

@@ -230,7 +230,6 @@ function expectEntry(op: Act["op"]): v.ObjectEntries {
   };
 }
 
-/** By `op`. */
 export const STEP_SCHEMAS: ReadonlyMap<string, Schema<Step>> = new Map(
   Object.entries(STEPS).map(([op, entries]) => [
     op,

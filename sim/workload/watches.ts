@@ -78,7 +78,6 @@ export class ClientWatches {
     if (type === EventType.nodeChildrenChanged || type === EventType.nodeDeleted) this.#forget(["child"], path);
   }
 
-  /** Undefined if there are no watches. */
   toRearm(seen: number): Rearmed | undefined {
     if (Object.values(this.#paths).every((paths) => paths.size === 0)) return undefined;
     const of = (kind: Watch["kind"]): string[] => [...this.#paths[kind]];

@@ -8,13 +8,10 @@ import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { ModelNode, TreeModel } from "../../model/tree-model.ts";
 
-/** The time allowed for a commit. */
 const COMMITTED_WITHIN: Millis = 500;
 
 export interface EndOfRun {
-  /** How many nodes the servers have removed. */
   readonly removed: number;
-  /** When each txn was committed. */
   readonly committed: ReadonlyMap<number, Micros>;
   /** When the last leader began to lead. */
   readonly since: Micros;

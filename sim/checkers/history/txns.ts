@@ -18,7 +18,6 @@ export const PREMISES = [
   "removal by servers",
   "write without an answer",
 ] as const;
-/** Counts checks of an invariant. */
 export type Count = (invariant: (typeof PREMISES)[number] | "order not found in time", times?: number) => void;
 
 /** Every part of a failed multi is an error; an empty multi has no effect either. */

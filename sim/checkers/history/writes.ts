@@ -25,7 +25,6 @@ const REFUSALS_WITHOUT_TXN: ReadonlySet<number> = new Set([
   Code.EPHEMERALONLOCALSESSION,
 ]);
 
-/** One session's writes. */
 interface Session {
   readonly calls: Map<number, Call>;
   /** The first write that was refused with SESSIONEXPIRED. */

@@ -23,7 +23,6 @@ const SUSPENDED: Readonly<Record<Waiver["what"], readonly string[]>> = {
 /** Invariants about one server's own disk. Their violations begin with that server's name. */
 export const PER_SERVER: ReadonlySet<string> = new Set(["D2", "D3", "D4"]);
 
-/** Whether an invariant of invariants.ts must hold. */
 export function mustHold(waivers: Waivers, invariant: string): boolean {
   return !waivers.givesUp.some(({ what }) => SUSPENDED[what].includes(invariant));
 }

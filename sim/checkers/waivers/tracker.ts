@@ -46,9 +46,7 @@ export class WaiverTracker implements Waivers, FactListener {
   ];
   readonly #isStrict: boolean;
   readonly #schedule: readonly ScheduledFault[];
-  /**
-   * A fault that names a role, such as `leader`, joins this scenario only once it is injected, with the actual hosts.
-   */
+  /** A fault that names a role, such as `leader`, is added here when it is injected, with the actual hosts. */
   #scenario: Scenario;
   readonly #diskOf: (host: string) => Disk;
   readonly #fixed: Waivers | undefined;

@@ -9,7 +9,6 @@ import type { Electorate } from "../../ensemble/electorate.ts";
 import type { Disk } from "../../world/disk/disk.ts";
 import { nameOf } from "../../base/names.ts";
 
-/** The servers that `disk` lists as joined. */
 export function joinedOn(disk: Disk): string[] {
   const file = disk.file(JOINED_MEMBERS);
   const bytes = file?.read(0, file.filled) ?? new Uint8Array(0);

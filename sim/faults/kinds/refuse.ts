@@ -11,7 +11,7 @@ const PORTS = ["client", "quorum", "election"] as const;
 export interface Refuse {
   readonly kind: "refuse";
   readonly host: string;
-  /** Absent: all of them. */
+  /** The port that refuses. Absent: all ports. */
   readonly port?: (typeof PORTS)[number];
   /** `refused`: at once, with RST. `unreachable`: by a timeout. */
   readonly how: "refused" | "unreachable";

@@ -16,7 +16,6 @@ import type { Testbed } from "./testbed.ts";
 import { SETTLING } from "./testbed.ts";
 import { pick } from "../../base/random.ts";
 
-/** The exact value, or a range. */
 type Expected = number | readonly [number, number];
 
 export function probeMetrics(bed: Testbed): void {

@@ -67,7 +67,6 @@ export function expectPacket(peer: ProbeConnection, expected: Uint8Array): void 
   expectBytes(name, restOf(peer.read(name, expected.length - 4)), expected.subarray(4));
 }
 
-/** Malformed quorum packets. */
 export const MALFORMED_PACKETS: readonly Uint8Array[] = [
   [0n, -2, null],
   [0n, 2 ** 30],

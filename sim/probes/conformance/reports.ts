@@ -154,7 +154,7 @@ function expectSettings(bed: Testbed): void {
   );
 }
 
-/** Counts months, where the server uses a formula. */
+/** Formats a date as Java does. It counts through the months, independently of the server's formula. */
 function javaDate(wall: Millis): string {
   let day = Math.floor(wall / 86_400_000);
   const weekday = "Thu Fri Sat Sun Mon Tue Wed".split(" ")[day % 7]!;

@@ -28,9 +28,7 @@ interface Conformance {
   readonly run: (bed: Testbed) => void;
   /** The scenarios in which it can run. Default: any with a fixed membership. */
   readonly fits?: (scenario: Scenario) => boolean;
-  /**
-   * The ids (checkers/invariants.ts) of the invariants that it breaks on purpose, by damaging files or as a bad peer.
-   */
+  /** The ids of the invariants that it breaks on purpose, by damaging files or acting as a faulty peer. */
   readonly provokes?: readonly string[];
 }
 

@@ -47,9 +47,7 @@ function checkJoined(run: EnsembleRun): void {
   }
 }
 
-/**
- * Injects a crash of the first client, and pauses the others for over half their timeout. Only its session may expire.
- */
+/** Crashes the first client, and pauses the others for over half their timeout. Only the first session may expire. */
 function expireSession(run: EnsembleRun): void {
   const [dying, ...others] = run.clients;
   if (run.isOver || dying === undefined) return;

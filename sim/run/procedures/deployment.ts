@@ -76,7 +76,6 @@ export class Deployment {
     return "error" in config ? [] : config.voters;
   }
 
-  /** Undefined while the server is down. */
   statusOf(server: string): ServerStatus | undefined {
     return (this.ensemble.host(server).actor as Peer | StandaloneServer | undefined)?.monitor.status();
   }

@@ -22,7 +22,6 @@ import { PROCEDURE_PREMISE } from "../../scenario/procedure.ts";
 import { Writers } from "./writers.ts";
 
 const EVENTS_MAX = 2_000_000;
-/** Conditions are evaluated at this interval. */
 const POLL_MICROS = 1000;
 
 export class ProcedureRun {
@@ -92,7 +91,6 @@ export class ProcedureRun {
     this.violation ??= { invariant, what, at: this.now };
   };
 
-  /** Adds what the operator does to the timeline. */
   logAction(clause: string): void {
     this.world.note(OPERATOR, clause);
     for (const listener of this.#listeners) listener.log!(OPERATOR, "info", clause, undefined);

@@ -1,7 +1,4 @@
-/**
- * The clients of an operator's procedure: client1, and client2 for a cloned ensemble. Each job gets a new process,
- * which has seen no zxid.
- */
+/** The clients of an operator's procedure (client2 uses a cloned ensemble). Each job's process has seen no zxid. */
 import type { Millis } from "../../../core/actor.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import type { Simulator } from "../../faults/simulator.ts";
@@ -29,7 +26,6 @@ export class Writers {
     for (const name of clientsOf(scenario)) world.addHost({ name, boot: () => this.#clients.get(name)! });
   }
 
-  /** Steps that create nodes with new names. */
   creates(count: number, every: Millis): Step[] {
     return Array.from({ length: count }, (_, i) => ({ at: i * every, op: "create", path: `/n${++this.#nodes}` }));
   }

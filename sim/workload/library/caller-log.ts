@@ -13,7 +13,6 @@ export interface Listener extends Watch {
 export type Observation =
   /** A call settled with a reply as of `zxid`. */
   | { readonly kind: "result"; readonly at: Micros; readonly zxid: number }
-  /** The connection was lost. */
   | { readonly kind: "disconnected" }
   /** `gap`: the listener was notified that it may have missed changes. `ended`: of its removal or the session's end. */
   | { readonly kind: "set" | "gap" | "ended"; readonly listener: Listener }

@@ -45,7 +45,6 @@ export class LibraryClient implements ScenarioClient {
   #origin: Millis | undefined;
   /** The time of the current event, on the program's clock. */
   #now: Millis = 0;
-  /** When to open the next session. */
   #openAt: Millis = 0;
   /** The connection that a `reconnect` step left. Until the next attempt, the library knows only the step's server. */
   #left: Traffic | undefined;

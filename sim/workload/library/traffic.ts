@@ -31,10 +31,8 @@ import type {
   WatcherEvent,
 } from "../../../core/protocol/headers.ts";
 
-/** A call of the library that has not settled. */
 export interface PendingCall {
   readonly request: Request;
-  /** Set once the library has sent it. */
   sent?: Call;
 }
 
@@ -46,7 +44,7 @@ export interface Caller {
   users: readonly string[];
   /** The newest zxid of a reply. */
   lastZxid: number;
-  /** Prefixes the client's name. */
+  /** Reports a violation, with the client's name as a prefix. */
   report(invariant: string, what: string): void;
 }
 

@@ -1,6 +1,4 @@
-/**
- * The entries of one directory of a simulated disk: the current ones, and the durable ones that survive a power loss.
- */
+/** One directory of a simulated disk: its current entries, and the durable ones that survive a power loss. */
 import type { Prng } from "../../../core/base/prng.ts";
 import type { DiskFile, Survival } from "./file-image.ts";
 

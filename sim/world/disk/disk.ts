@@ -57,7 +57,6 @@ export interface DiskRequest {
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Directories by their paths. */
 export type DiskCopy = ReadonlyMap<string, Directory>;
 
 /** The host of a disk. */
@@ -81,7 +80,6 @@ const NOTIFY = 1;
 
 interface Pending {
   readonly request: DiskRequest;
-  /** The sequence number of the request. */
   readonly number: number;
   /** Set when the operation takes effect. */
   outcome: DiskOutcome;
@@ -175,7 +173,6 @@ export class Disk implements Subject {
       for (const file of directory.names.values()) file.sync();
     }
   }
-  /** Ends all faults. */
   heal(): void {
     this.#faults.heal();
     this.settleUp();

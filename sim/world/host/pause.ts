@@ -24,7 +24,6 @@ export class PauseQueue implements Subject {
   /** Counts restarts. Events of an earlier run of the process are dropped. */
   #run = 0;
 
-  /** `resumed` is called when a pause ends. */
   constructor(agenda: Agenda, resumed: () => void) {
     this.#agenda = agenda;
     this.#resumed = resumed;
@@ -71,7 +70,6 @@ export class PauseQueue implements Subject {
     this.#waiting = [];
     this.#stopped = this.#busy = false;
   }
-  /** Ends the pause and the slowness. */
   heal(): void {
     this.#perEvent = 0;
     this.resume();

@@ -25,7 +25,6 @@ const NO_SUBJECT: Subject = {
     invariant(false, "a recycled event has no subject");
   },
 };
-/** The most event objects that are kept for reuse. */
 const SPARE_EVENTS_MAX = 4096;
 
 export class Agenda {
@@ -39,11 +38,9 @@ export class Agenda {
   get now(): Micros {
     return this.#now;
   }
-  /** Events that are still to come. */
   get length(): number {
     return this.#heap.length;
   }
-  /** Events that happened so far. */
   get happened(): number {
     return this.#happened;
   }

@@ -59,7 +59,6 @@ export function takeTripped(): TripwireError | undefined {
   return error;
 }
 
-/** Runs `body` with the traps in place. */
 export function withTripwires<T>(body: () => T): T {
   if (depth++ === 0) install();
   try {

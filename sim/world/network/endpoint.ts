@@ -187,7 +187,6 @@ export class Side implements Subject {
     peer.pump();
   }
 
-  /** Resets both sides. */
   reset(): void {
     const peer = this.peer;
     this.#schedule(Kind.reset);
@@ -361,7 +360,6 @@ export class Side implements Subject {
   #schedule(kind: number, n = 0): void {
     this.#network.agenda.schedule(this.#network.agenda.now, this, kind, n);
   }
-  /** The bytes that this side sends. */
   get outgoing(): Pipe {
     return this.#out;
   }

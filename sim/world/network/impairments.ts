@@ -1,7 +1,4 @@
-/**
- * The active faults of links: added latency, limited bandwidth, refused connections and corrupted bytes. Blocked links
- * are in network.ts.
- */
+/** The active faults of links, except blocks: added latency, limited bandwidth, refusals and corrupted bytes. */
 import type { Millis, Port } from "../../../core/actor.ts";
 import type { Prng } from "../../../core/base/prng.ts";
 import type { Micros } from "../../base/time.ts";
@@ -30,7 +27,6 @@ interface Impaired extends Impairment {
   passedAt: Micros;
 }
 
-/** Ends a fault. */
 export type End = () => void;
 
 const NONE: readonly Impaired[] = [];
@@ -69,7 +65,6 @@ export class Impairments {
     this.#refusals = [...this.#refusals, refusal];
     return () => void (this.#refusals = this.#refusals.filter((other) => other !== refusal));
   }
-  /** Corrupts one byte of the next segment. */
   garble(from: string, to: string, at: number): void {
     this.#garbled.set(`${from}>${to}`, at);
     this.any = true;

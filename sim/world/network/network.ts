@@ -19,10 +19,7 @@ import type { NetworkUser } from "./endpoint.ts";
 export interface NetworkProfile {
   /** The one-way latency of a segment. Segments of one direction never overtake each other. */
   readonly latency: Range;
-  /**
-   * `whole`: one segment per event. `some`: sometimes two, often split inside the length prefix. `bytes`: a few bytes
-   * at a time.
-   */
+  /** `whole`: one segment per event. `some`: sometimes two, often split in the length. `bytes`: tiny segments. */
   readonly segmentation: "whole" | "some" | "bytes";
   /** The bytes that may be in flight or unread in one direction. The rest is queued at the sender. */
   readonly window: number;
