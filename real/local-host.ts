@@ -102,7 +102,6 @@ class Pausable implements Actor {
     this.actor = actor;
   }
 
-  /** Runs the event now, or when the pause ends. */
   dispatch(cx: Context, event: (cx: Context) => void): void {
     if (this.isPaused) this.#queued.push(event);
     else event(cx);

@@ -42,7 +42,6 @@ import { Walk } from "./observe/walk.ts";
 import type { RealWorld } from "./world.ts";
 
 export interface RealOptions {
-  /** Keep the servers' directories after the run. */
   readonly keep?: boolean;
   /** The factor by which all times of the scenario are stretched. Default 1. */
   readonly slower?: number;

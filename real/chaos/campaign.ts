@@ -132,7 +132,6 @@ export class Campaign {
     return ran;
   }
 
-  /** Warnings that the runs passed without testing much. */
   *#weakPassWarnings(): Iterable<string> {
     if (Object.keys(this.#struck).length === 0 && (this.#missed > 0 || this.#placer !== undefined))
       yield "no fault struck, so these runs tested no fault handling.";

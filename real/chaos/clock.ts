@@ -10,7 +10,6 @@ const REQUESTED_TIMEOUTS = 10;
 
 export class RunClock {
   elapsed: Millis = 0;
-  /** The time under faults, which does not count. */
   underFaults: Millis = 0;
   /** The longest {@link silence} that has ended. */
   longestSilence: Millis = 0;

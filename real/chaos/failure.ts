@@ -24,7 +24,6 @@ export interface FailureOptions {
 
 export class SavedFailure {
   readonly directory: string;
-  /** The run whose files are saved. */
   outcome: Outcome;
   readonly #options: FailureOptions;
   readonly #original: Schedule;

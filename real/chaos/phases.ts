@@ -24,7 +24,6 @@ export interface Failure {
   readonly signature: string;
   /** The clients whose output explains it. */
   readonly clients: readonly string[];
-  /** The critical section in which holders overlapped. */
   readonly section?: string;
 }
 
@@ -56,7 +55,6 @@ const ENDED_EARLY =
 export class Phases {
   readonly #parts: Parts;
   readonly #copies: readonly string[];
-  /** Warnings that the run passed without testing much. */
   readonly warnings: string[] = [];
 
   constructor(parts: Parts) {

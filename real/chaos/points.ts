@@ -14,7 +14,6 @@ import type { Step } from "./steps.ts";
 export interface Point extends FaultPoint {
   readonly faults: readonly FaultName[];
   readonly step: Step;
-  /** The step's index among its client's steps. */
   readonly index: number;
   readonly type: "write" | "entry" | "idle" | "other";
   /** The time of an idle point, which lies after its step. */

@@ -12,7 +12,6 @@ export interface ReportedFailure {
   readonly seed: number;
   readonly invariant: string;
   readonly what: string;
-  /** The command failed in the run without faults. */
   readonly withoutFaults: boolean;
   /** Lines: the end of the output that explains it, and the watches of a hang. */
   readonly details: readonly string[];

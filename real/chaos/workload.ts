@@ -14,9 +14,7 @@ export interface Workload {
   readonly check?: string | undefined;
   /** The first of the clients' ports. */
   readonly port?: number | undefined;
-  /** Lines for every zoo.cfg. */
   readonly set: readonly string[];
-  /** Files and directories to keep from a failing run. */
   readonly keep: readonly string[];
 }
 

@@ -38,7 +38,6 @@ export class Injector {
     ensemble.world.decodeAllPackets();
   }
 
-  /** The time since the ensemble first served. */
   get now(): Millis {
     return Math.floor((monotonicMicros() - this.ensemble.began) / MICROS_PER_MILLI);
   }

@@ -13,7 +13,6 @@ import type { RealEnsemble } from "../ensemble.ts";
 export interface Session {
   readonly id: bigint;
   readonly client: string;
-  /** The server that it last connected to. */
   readonly server: string;
   readonly timeout: Millis;
 }

@@ -72,7 +72,6 @@ export class ServerEvents implements WorldEvents {
   hasRecovered(server: string): boolean {
     return this.#last.has(server);
   }
-  /** The leader with the newest epoch. */
   get leader(): string | undefined {
     const leading = this.#names.filter((name) => this.#roles.of(name).code === ROLE_CODES.leading);
     return leading.toSorted((a, b) => this.#roles.of(b).epoch - this.#roles.of(a).epoch)[0];

@@ -37,7 +37,6 @@ export interface CheckInput {
 export interface Checked {
   /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;
-  /** The history that all servers have. */
   readonly txns: readonly TxnEntry[];
 }
 

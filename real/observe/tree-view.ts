@@ -42,7 +42,6 @@ export class TreeView {
   readonly #worker: Worker;
   readonly #port: MessagePort;
   readonly #flag: Int32Array = new Int32Array(new SharedArrayBuffer(4));
-  /** The last result for each subtree. */
   readonly #last: Map<string, Seen> = new Map();
   /** Resolves when the worker thread has connected. */
   readonly ready: Promise<unknown>;

@@ -48,7 +48,6 @@ export class Connection {
     this.#inbound?.flow();
   }
 
-  /** Both sides see a reset. */
   reset(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

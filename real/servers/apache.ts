@@ -86,7 +86,6 @@ export class ApacheProcess implements Launched {
   #child: ChildProcess | undefined;
   #gone: Promise<void> = Promise.resolve();
   #ending = false;
-  /** Its role and epoch at the last poll. */
   #role = "";
 
   constructor(classPath: string, server: LocalServer, events: ProcessEvents) {

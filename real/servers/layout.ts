@@ -24,7 +24,6 @@ export interface LayoutOptions {
   /** Undefined: 2181, or the next free range. 0: any free ports. */
   readonly basePort: number | undefined;
   readonly dataDir: string;
-  /** Give each server an AdminServer on loopback. */
   readonly admin?: boolean;
   /** Leave the client ports to a proxy; the servers listen on free ones. */
   readonly proxied?: boolean;

@@ -25,7 +25,6 @@ export interface StartOptions {
 
 /** A trigger: the fact after which a fault is injected. */
 export interface Point {
-  /** The fault's index in the scenario. */
   readonly fault: number;
   readonly when: Extract<When, { readonly fact: FactName }>;
   /** How many more times the fact must occur. */
@@ -54,7 +53,6 @@ export function monotonicMicros(): Micros {
   return Number(process.hrtime.bigint() / 1000n);
 }
 
-/** The fault's trigger, if it is a fact. */
 export function pointOf({ when, fault }: ScheduledFault, index: number): Point | undefined {
   if (!("fact" in when)) return undefined;
   return { fault: index, when, left: when.nth, killsServer: fault.kind === "crash" && fault.host === when.host };
@@ -78,7 +76,6 @@ export function parseMessage(text: string): Message {
   return { kind: "fact", at, name, a: isSession ? BigInt(a) : Number(a), b: Number(b) };
 }
 
-/** The server's end of the protocol. */
 export class ParentChannel implements FactListener {
   #points: readonly Point[] = [];
 

@@ -13,7 +13,6 @@ import { report, stopWithParent } from "./supervision.ts";
 
 export interface ServeOptions {
   readonly logLevel: LogLevel;
-  /** Stop when the parent process exits. */
   readonly supervised: boolean;
   /** Wraps the listener that logs the server's protocol events (`Facts`), to send them elsewhere too. */
   readonly listening: (logging: Facts) => Facts;

@@ -18,7 +18,6 @@ export interface ProcessEvents {
 
 /** A server's process: {@link ServerProcess}, or an Apache server. */
 export interface Launched {
-  /** It can be told to start. */
   readonly ready: boolean;
   readonly pid?: number | undefined;
   signal(signal: NodeJS.Signals): void;

@@ -1,7 +1,6 @@
 /** Text helpers for timelines and reports. */
 import type { Micros } from "./time.ts";
 
-/** A virtual time in seconds, to the millisecond. */
 export function seconds(at: Micros): string {
   const millis = Math.floor(at / 1000);
   return `${Math.floor(millis / 1000)}.${String(millis % 1000).padStart(3, "0")}`;

@@ -20,7 +20,6 @@ const SUBSCRIBED_EVENTS = ["applied", "recovered", "synced", "established", "ado
 interface Server {
   /** The last zxid applied; -1 after a SNAP or TRUNC replaced the tree. */
   last: number;
-  /** The newest zxid it ever applied. */
   newest: number;
   /** Digests up to this zxid are not comparable. Infinity while a snapshot arrives. */
   fuzzyTo: number;

@@ -53,7 +53,6 @@ interface FileState {
   syncFailed: boolean;
   /** An append has failed, so the server writes and syncs nothing more until it restarts. */
   appendFailed: boolean;
-  /** The content, if it is an epoch file. */
   text: string;
 }
 

@@ -16,7 +16,6 @@ export class OneLeader implements Checker {
   readonly hears: typeof SUBSCRIBED_EVENTS = SUBSCRIBED_EVENTS;
   readonly #report: ReportViolation;
   readonly #leaders: Map<number, string> = new Map();
-  /** The last zxid proposed in each epoch. */
   readonly #proposed: Map<number, number> = new Map();
   premises = 0; // The number of checks made.
 

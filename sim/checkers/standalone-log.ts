@@ -33,7 +33,6 @@ export class StandaloneLog implements FactListener {
   readonly #backups: Map<number, TreeModel> = new Map([[0, new TreeModel()]]);
   /** A restored tree that has passed its commit point, until the server serves again. */
   #stored: TreeModel | undefined;
-  /** The zxids of the restores that took effect. */
   readonly restored: Set<number> = new Set();
   /** The log files whose header was written since the server started. */
   readonly #opened: Set<string> = new Set();

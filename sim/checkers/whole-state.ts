@@ -33,7 +33,6 @@ export class WholeState implements FactListener {
   readonly #checkers: EnsembleCheckers;
   readonly #databaseOf: (host: string) => ServerDatabase | undefined;
   readonly #report: ReportViolation;
-  /** The zxid of the backup behind each restore. */
   readonly #backups = new Map<number, number>();
   /** Servers that are synchronizing and have not acknowledged NEWLEADER yet. */
   readonly #synchronizing = new Set<string>();

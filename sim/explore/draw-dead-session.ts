@@ -26,7 +26,6 @@ const STANDALONE_ONE_IN = 8;
 
 interface Hosts {
   readonly client: string;
-  /** The client's server, and all others. */
   readonly server: string;
   readonly others: readonly string[];
   readonly lasts: Millis;

@@ -42,7 +42,6 @@ export interface Outcome {
   /** The trace hash of the last run, which is the one that failed if any did. */
   readonly hash: number;
   readonly violation: Violation | undefined;
-  /** The scenario of the run that failed. */
   readonly scenario?: Scenario;
   readonly coverage: Coverage;
   readonly triggered: Triggered;
@@ -132,7 +131,6 @@ export function exploreSeed(
   }
 }
 
-/** The outcome of a seed that threw or hung. */
 export function abortedOutcome(seed: number, what: string): Outcome {
   const violation = { invariant: "the simulator", what, at: 0 };
   return { seed, runs: [], hash: 0, violation, coverage: {}, triggered: { generated: 0, struck: 0 } };

@@ -17,7 +17,6 @@ export interface Setup {
   readonly leader: string;
   /** Another server, which may be an observer. */
   readonly learner: string;
-  /** When the operation begins. */
   readonly at: Millis;
   /** The time after which a server drops an unresponsive peer. */
   readonly timeout: Millis;
@@ -33,7 +32,6 @@ export interface Operation extends Partial<Pick<Scenario, "config" | "ensemble" 
    */
   readonly acts?: RequestMix["acts"];
   readonly modes?: RequestMix["modes"];
-  /** Steps for the first client. */
   readonly steps?: readonly Step[];
   readonly sessionTimeout?: Millis;
   /** Another server probably leads afterwards. */

@@ -35,13 +35,11 @@ export interface Failure {
   readonly at: Millis;
   /** The trace hash of that seed's run, in hexadecimal. */
   readonly hash: string;
-  /** How many seeds failed like this. */
   readonly times: number;
   /** The next such seeds, up to {@link ALSO_MAX}. */
   readonly also: readonly number[];
 }
 
-/** Sums over all runs of all seeds. */
 export interface SearchSums {
   runs: number;
   /** Generated faults that wait for a protocol step, and how many of them were injected. */

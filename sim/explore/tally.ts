@@ -9,7 +9,6 @@ import type { Outcome } from "./explore-seed.ts";
 import type { CampaignReport, Failure, SearchSums, Seeds } from "./report.ts";
 import { ALSO_MAX } from "./report.ts";
 
-/** The most kinds of failure that a campaign collects. */
 const FAILURES_MAX = 30;
 
 export class Tally {

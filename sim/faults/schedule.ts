@@ -17,7 +17,6 @@ import type { When } from "./when.ts";
 /** One schedule in this many may lose committed writes. */
 const UNSAFE_ONE_IN = 40;
 
-/** `only`: the kinds to draw from. */
 export function drawFaults(
   prng: Prng,
   stage: Stage,

@@ -11,7 +11,6 @@ import { kindOf } from "./table.ts";
 export interface Waiver {
   /** `durability`: committed txns may be lost, which breaks nearly every invariant. */
   readonly what: Waivable | "durability";
-  /** The reason, as a clause. */
   readonly because: string;
   readonly hosts: readonly string[];
   /** The first violation of each invariant that the waiver has covered in this run. */

@@ -19,7 +19,6 @@ import { isInitiator, serverAt } from "../wire/tap.ts";
 interface Waiting<F> {
   readonly when: WritePoint;
   readonly fault: F;
-  /** Set when the request is sent. */
   request: { readonly session: bigint | undefined; readonly xid: number; readonly server: string } | undefined;
   /** Set when its txn is logged; -1 until then. */
   zxid: number;

@@ -53,7 +53,6 @@ export interface Expected {
   readonly err: number;
   /** QUOTAEXCEEDED is also acceptable. */
   readonly mayExceed?: boolean;
-  /** The path of a successful create. */
   readonly path?: string;
 }
 

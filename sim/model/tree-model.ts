@@ -66,7 +66,6 @@ const TTL_TOP = 0xff00_0000_0000_0000n;
 export class TreeModel {
   /** By path; the root is `/`. */
   readonly nodes: Map<string, ModelNode> = new Map();
-  /** The timeout of each open session. */
   readonly sessions: Map<bigint, number> = new Map();
   lastZxid = 0;
   /** The last txn that created, changed or deleted each path, or one of its children. */

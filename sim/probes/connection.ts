@@ -35,7 +35,6 @@ export class ProbeConnection {
   session!: ConnectResponse;
   bytesSent = 0;
   readonly frameLengths: number[] = [];
-  /** The zxid of the last reply. */
   zxid = 0;
   readonly #host: ProbeHost;
   readonly #conn: ConnId;

@@ -12,7 +12,6 @@ const EVENTS_MAX = 200_000;
 
 export class ProbeHost {
   readonly process: SimHost;
-  /** Incoming connections, oldest first. */
   readonly accepted: ProbeConnection[] = [];
   readonly #world: Simulator;
   readonly #connections = new Map<ConnId, ProbeConnection>();

@@ -16,7 +16,6 @@ export interface ProbeContext {
   readonly resumesAt: readonly string[];
   /** A path that no other client uses. */
   readonly path: string;
-  /** The audit events of all servers so far. */
   readonly audit: readonly string[];
 }
 

@@ -113,7 +113,6 @@ export const LOG_MARKS: readonly (readonly [part: string, mark: Mark])[] = [
   ["session expired", "session expired"],
 ];
 
-/** How far a server's last synchronization got. */
 type Sync = "begun" | "acknowledged";
 
 export class Marks implements FactListener {

@@ -33,7 +33,6 @@ export class Operator implements FactListener {
   readonly #disks: DiskTruth;
   readonly #marks: Marks;
   readonly #report: ReportViolation;
-  /** Servers that were asked to stop. */
   readonly #asked: Set<string> = new Set();
   /** Servers with a disk error since their start. False if only a snapshot write failed, which can be retried. */
   readonly #failed: Map<string, boolean> = new Map();

@@ -13,7 +13,6 @@ export interface ProbeStart {
 }
 
 export interface ProbeRunner {
-  /** Receives the servers' audit events. */
   readonly audit: string[];
   /** Set once a conformance probe controls the servers: the invariants that its own misbehaviour breaks. */
   readonly provoked: readonly string[] | undefined;

@@ -69,7 +69,6 @@ const TROUBLES: Readonly<
   },
 };
 
-/** The faults of one faulty server. */
 export function faultsOf(trouble: TroubleName, host: string, others: readonly string[], prng: Prng): readonly Fault[] {
   return TROUBLES[trouble](host, others, prng);
 }

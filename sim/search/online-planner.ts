@@ -33,7 +33,6 @@ const RECOVERY_FAULTS_MAX = 2;
 export class OnlinePlanner {
   readonly coverage: Coverage = Object.create(null) as Coverage;
   readonly #prng: Prng;
-  /** By kind, then by fault. */
   readonly #pairs = new Map<string, Map<string, Pair>>();
 
   constructor(prng: Prng) {

@@ -13,7 +13,6 @@ export interface FaultPoint {
 }
 
 export interface Placement<Schedule, Point> {
-  /** The schedule of the run that passed the point. */
   readonly schedule: Schedule;
   readonly point: Point;
   readonly fault: string;

@@ -32,7 +32,6 @@ export function* defaultEnvironment({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ENVIRONMENT) yield { ...scenario, [key]: DEFAULT_SCENARIO[key] };
 }
 
-/** Resets or rounds one setting at a time. */
 export function* defaultSettings({ scenario }: Failure): Iterable<Scenario> {
   for (const key of ["config", "ensemble", "network", "disk"] as const) {
     const settings: Readonly<Record<string, unknown>> = { ...scenario[key] };

@@ -82,7 +82,6 @@ export class Search {
   readonly #brief: boolean;
   /** A scenario from code may have values that no file can hold. */
   readonly #hasFile: boolean;
-  /** The candidates that were tried, with their seeds. */
   readonly #tried: Set<string> = new Set();
   #best: Failure;
   /** With how many of {@link COMPARED} seeds the best one fails, {@link RELIABLE} at most; undefined while it is large. */

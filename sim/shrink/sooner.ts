@@ -4,11 +4,9 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { DEFAULT_SCENARIO } from "../scenario/scenario.ts";
 import type { Failure } from "./search.ts";
 
-/** The lengths to which a long gap is cut. */
 const GAPS: readonly Millis[] = [100, 300, 1000];
 const UNITS: readonly Millis[] = [100, 50, 10, 1];
 
-/** Drops the steps and faults after the violation. */
 export function* untilFailure({ scenario, violation }: Failure): Iterable<Scenario> {
   const { at } = violation;
   const clients = scenario.clients.map((client) => ({

@@ -32,7 +32,6 @@ interface Server {
   last: number;
   /** An election result that has not been printed yet. */
   elected: { readonly at: Micros; readonly leader: string } | undefined;
-  /** The leader that it elected last. */
   chosen: string;
   /** A synchronization that has not been printed yet. */
   sync: Sync | undefined;

@@ -21,7 +21,6 @@ export type RunEvent = { readonly at: Micros } & (
   | { readonly kind: "ended"; readonly host: string; readonly exit: Exit }
   /** A server stops leading or following. */
   | { readonly kind: "left"; readonly host: string; readonly role: string; readonly reason: string }
-  /** A line that a process logged. */
   | { readonly kind: "said"; readonly host: string; readonly text: string }
   | { readonly kind: "repair"; readonly host: string; readonly text: string }
   | { readonly kind: "connected"; readonly connection: Connection }

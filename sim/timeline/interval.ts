@@ -98,7 +98,6 @@ export class Interval {
   }
 }
 
-/** Client connections, grouped by server. */
 class Arrivals {
   readonly #began: Map<string, Set<string>> = new Map();
   readonly #reconnected: Map<string, Set<string>> = new Map();

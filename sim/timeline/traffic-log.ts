@@ -22,7 +22,6 @@ import { serverAt } from "../wire/tap.ts";
 
 const SHOWN_MAX = 60;
 
-/** Receives the bytes on the connections of processes. */
 export interface TrafficListener {
   /** A process starts or restarts; its connection ids start over. */
   started(process: string): void;
@@ -84,7 +83,6 @@ export class TrafficLog implements TrafficListener {
   }
 }
 
-/** Undefined for requests that timelines omit. */
 function readRequest(type: number, r: Reader): Request | undefined {
   switch (type) {
     case OpCode.create:
@@ -147,7 +145,6 @@ function ofVersion(version: number): { version?: number } {
   return version === -1 ? {} : { version };
 }
 
-/** Text, if it is short and plain. */
 function shown(data: Uint8Array | null): { data?: StepData } {
   if (data === null) return {};
   const isText = data.length <= SHOWN_MAX && data.every((byte) => byte >= 0x20 && byte < 0x7f);

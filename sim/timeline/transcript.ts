@@ -17,7 +17,6 @@ export interface Wanted {
   readonly packets?: boolean;
   readonly from?: Micros;
   readonly until?: Micros;
-  /** Default: all hosts. */
   readonly hosts?: readonly string[];
 }
 

@@ -19,7 +19,6 @@ import type { FactName } from "../world/host/facts.ts";
 export interface RestoreCall {
   readonly client: string;
   readonly server: string;
-  /** The zxid of the backup. */
   readonly backup: number;
   /** The zxids under which the server stored it. A correct server stores it at most once. */
   readonly stored: number[];

@@ -64,7 +64,6 @@ function typeOfCreate({ mode, stat }: CreateStep): number {
   return stat === true ? OpCode.create2 : OpCode.create;
 }
 
-/** Writes the part after the request header. */
 export function writeBody(w: Writer, request: Request): void {
   switch (request.op) {
     case "create": {

@@ -56,7 +56,6 @@ export interface ReceivedEvent {
   readonly path: string;
 }
 
-/** One connection of one session. */
 export interface Connection {
   readonly client: string;
   readonly session: bigint;
@@ -172,7 +171,6 @@ export class ClientHistory {
   }
 }
 
-/** Whether a request becomes a txn. */
 export function isWrite(request: Request): boolean {
   return hasClass(request, "write");
 }

@@ -40,7 +40,6 @@ export function programOf(plan: RecipePlan): Program {
 abstract class Recipe implements Program {
   protected readonly plan: RecipePlan;
   protected left: number;
-  /** The name prefix of this session's nodes. */
   protected prefix = "";
   #waits = false;
   #at: Millis;

@@ -9,7 +9,6 @@ import type { Program } from "./program.ts";
 export interface ScenarioClientOptions {
   readonly name: string;
   readonly servers: ReadonlyMap<string, Address>;
-  /** Chooses the next server and the reconnect delay. */
   readonly prng: Prng;
   readonly program: Program;
   readonly history: ClientHistory;
@@ -23,7 +22,6 @@ export interface ScenarioClientOptions {
 
 export interface ScenarioClient extends Actor {
   readonly session: SessionId;
-  /** Its current or last server. */
   readonly server: string;
   /** The negotiated session timeout; 0 while disconnected. */
   readonly timeout: Millis;

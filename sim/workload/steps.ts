@@ -176,7 +176,6 @@ const multiOp = v.variant("op", [
   exactly({ op: oneOf(["delete", "check"]), path, version }),
 ]);
 
-/** The fields of each step besides `at`. */
 const STEPS = {
   create: CREATE,
   delete: { path, version },
@@ -217,7 +216,6 @@ const REPLIES: Partial<Record<Act["op"], v.ObjectEntries>> = {
   getChildren2: { children },
 };
 
-/** The entry for `expect`, if the step has a reply. */
 function expectEntry(op: Act["op"]): v.ObjectEntries {
   if (!isRequest({ op } as Act)) return {};
   const reply = REPLIES[op] && exactly(REPLIES[op]);

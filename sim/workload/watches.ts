@@ -20,7 +20,6 @@ export const REMOVES: Readonly<Record<(typeof WATCHER_TYPES)[number], readonly W
 
 const WATCH_KINDS = { getData: "data", exists: "data", getChildren: "child", getChildren2: "child" } as const;
 
-/** The watch that a request registered, if any. */
 export function watchOf({ request, err, answered }: Call): Watch | undefined {
   if (answered === Infinity || !("path" in request)) return undefined;
   const { op, path } = request;

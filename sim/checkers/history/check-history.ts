@@ -25,7 +25,6 @@ import { PREMISES, isRefused } from "./txns.ts";
 import { Writes } from "./writes.ts";
 
 export interface Checked {
-  /** The state that every server must have. */
   readonly model: TreeModel;
   /** How many checks were made, by invariant. */
   readonly premises: ReadonlyMap<string, number>;

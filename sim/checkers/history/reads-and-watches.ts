@@ -22,7 +22,6 @@ import type { HistoryOptions } from "./check-history.ts";
 import type { Count } from "./txns.ts";
 import { hasClass } from "../../workload/steps.ts";
 
-/** The checker's position in one client's history. */
 interface ClientCursor {
   readonly client: string;
   readonly connections: Connection[];

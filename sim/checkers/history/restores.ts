@@ -8,13 +8,11 @@ import { isWrite } from "../../workload/history.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
 import { formatZxid } from "../../base/names.ts";
 
-/** A restore that is part of the final history. */
 export interface Restored {
   readonly zxid: number;
   readonly backup: number;
 }
 
-/** Returns the restores that took effect, in order. */
 export function checkRestores(
   restores: readonly RestoreCall[],
   calls: readonly Call[],

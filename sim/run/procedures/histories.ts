@@ -11,7 +11,6 @@ import type { Disk } from "../../world/disk/disk.ts";
 import type { FileReader } from "./files.ts";
 import { currentFiles, DAMAGED_FILES, filesSetAside } from "./files.ts";
 
-/** What a server's disk held. */
 interface Copy {
   readonly zxid: number;
   readonly writes: readonly string[];

@@ -6,7 +6,6 @@ import type { Watch } from "../watches.ts";
 export interface Listener extends Watch {
   /** The zxid of the reply that set it. */
   readonly since: number;
-  /** The caller's authenticated users at that time. */
   readonly users: readonly string[];
 }
 

@@ -42,7 +42,6 @@ export interface Caller {
   readonly history: ClientHistory;
   /** The users that the caller has authenticated as, even if the library has not told the server. */
   users: readonly string[];
-  /** The newest zxid of a reply. */
   lastZxid: number;
   /** Reports a violation, with the client's name as a prefix. */
   report(invariant: string, what: string): void;
@@ -56,7 +55,6 @@ export class Traffic implements ClientPackets {
   readonly decoder: ClientDecoder = new ClientDecoder(this);
   /** Set once the server has accepted the session. */
   connection: Connection | undefined;
-  /** The server has refused the session as expired. */
   isExpired = false;
   /** The library must end the connection, and reads no further. */
   #isOver = false;

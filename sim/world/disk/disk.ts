@@ -59,7 +59,6 @@ export interface DiskRequest {
 
 export type DiskCopy = ReadonlyMap<string, Directory>;
 
-/** The host of a disk. */
 export interface DiskUser {
   /** It cannot receive completions now. */
   readonly paused: boolean;
@@ -81,7 +80,6 @@ const NOTIFY = 1;
 interface Pending {
   readonly request: DiskRequest;
   readonly number: number;
-  /** Set when the operation takes effect. */
   outcome: DiskOutcome;
   /** The file whose sync failed. The actor learns of the failure with the outcome. */
   failed: DiskFile | undefined;
@@ -107,7 +105,6 @@ export class Disk implements Subject {
   /** `log/…` means `data/…`: dataLogDir is not set. */
   readonly #oneVolume: boolean;
   readonly #directories: Map<string, Directory> = new Map();
-  /** By the names that requests use. */
   readonly #entries: Map<string, PathEntry> = new Map();
   #notifyUntil: Micros = 0;
   readonly #faults: DiskFaults = new DiskFaults();

@@ -37,7 +37,6 @@ export class Clock {
   readonly #profile: ClockProfile;
   #wallSteps: Millis = 0;
   #drift: number;
-  /** The drift that faults have added to the profile's. */
   driftAdded = 0;
   /** When the drift last changed, in virtual time and by this clock. */
   #since: Micros = 0;

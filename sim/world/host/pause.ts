@@ -19,7 +19,6 @@ export class PauseQueue implements Subject {
   /** A slow process is still handling an event. */
   #busy = false;
   #perEvent: Micros = 0;
-  /** When the last pause ended. */
   resumedAt: Micros = -Infinity;
   /** Counts restarts. Events of an earlier run of the process are dropped. */
   #run = 0;

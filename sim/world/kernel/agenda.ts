@@ -61,7 +61,6 @@ export class Agenda {
     this.#siftUp(event);
   }
 
-  /** Runs the next event. False if there is none. */
   step(): boolean {
     const heap = this.#heap;
     if (heap.length === 0) return false;

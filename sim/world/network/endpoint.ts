@@ -33,7 +33,6 @@ export interface NetworkUser {
   closed(side: Side, cause: CloseCause): void;
 }
 
-/** The events of one side of a connection. */
 export const Kind = {
   segment: 0,
   deliver: 1,

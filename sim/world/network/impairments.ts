@@ -6,7 +6,6 @@ import { MICROS_PER_MILLI } from "../../base/time.ts";
 
 /** Several impairments of one link add up. */
 export interface Impairment {
-  /** Every segment takes this much longer. */
   readonly by?: Micros;
   /** Jitter: up to this much more, skewed towards small values. */
   readonly tail?: Micros;

@@ -48,14 +48,12 @@ interface Listener {
 export class Network {
   readonly agenda: Agenda;
   readonly profile: NetworkProfile;
-  /** All taps combined. */
   tap: Tap | undefined;
   /** Sees the bytes of a pipe just before the receiving actor does. */
   onDelivery: ((pipe: Pipe, bytes: Uint8Array) => void) | undefined;
   #taps: readonly Tap[] = [];
   readonly #prng: Prng;
   readonly #listeners: Map<Address, Listener> = new Map();
-  /** Open endpoints, in order of creation. */
   readonly #sides: Set<Side> = new Set();
   /** The blocked links as `from>to`, with the number of faults that block each. */
   readonly #blocks: Map<string, number> = new Map();
@@ -162,7 +160,6 @@ export class Network {
   portAt(address: Address): Port | undefined {
     return this.#listeners.get(address)?.port;
   }
-  /** A connection attempt arrives at its destination. */
   arrive(side: Side): void {
     if (!side.open) return;
     const listener = this.#listeners.get(side.to);
