@@ -45,7 +45,7 @@ export interface RunningServer {
   readonly halted: Promise<Halt>;
   /** Stops it gracefully: acknowledged writes are durable, and pending replies are sent. */
   stop(): Promise<Halt>;
-  /** Ends it as a power cut would. */
+  /** Ends it at once, as SIGKILL would. */
   kill(): Promise<Halt>;
 }
 

@@ -64,8 +64,7 @@ export function register(command: Command): void {
       `
 Removes faults, requests, clients and servers, and rounds settings and times, as long as the same invariant is
 violated. Prints the timeline, and writes a scenario for "vivarium replay" and a vitest test that fails until the bug
-is fixed. Ctrl-C ends the search
-and keeps what it has found.
+is fixed. Ctrl-C ends the search and keeps what it has found.
 
 Examples:
   vivarium shrink data/failures/seed-4711.json         what "vivarium explore" has found
