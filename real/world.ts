@@ -195,7 +195,7 @@ export class RealWorld implements AnyWorld {
     const index = this.#scenario.faults.findIndex((one) => one.fault === fault);
     if (index >= 0) this.struck.add(index);
     const real = asReal(fault);
-    // The caller reports unknown hosts. A slow reader needs no process here, only its routes.
+    // The caller reports unknown hosts. A fault on links acts in the proxy, so it needs no process of its host.
     if ("host" in real && traitsOf(real).targets !== "links" && !this.#hosts.has(real.host)) return;
     this.#events.struck(real);
     (kindOf(real) as RealFaultKind<FaultRecord>).inject(this, real);
@@ -211,7 +211,7 @@ export class RealWorld implements AnyWorld {
   }
 
   #onFact(server: RealServer, fact: Fact): void {
-    // The server counts down its own copy. This one is for its next process.
+    // The server process counts its own events for a trigger. This count is passed to the process after a restart.
     for (const point of this.#factTriggers) if (point.when.host === server.name) reaches(point, fact.name, fact.a);
     this.#events.fact(server, fact);
     const reached = this.#lateTriggers.filter(

@@ -49,6 +49,7 @@ export interface RoleHost {
   readonly myId: number;
   readonly view: QuorumView;
   readonly epochs: Epochs;
+  /** The random ids of the leaders that wrote this server's history, which tell two histories apart. */
   readonly lineage: Lineage;
   readonly disk: DiskRunner;
   readonly repair: RoleRepair;
@@ -98,7 +99,10 @@ export interface RoleHost {
   leaveForConfig(cx: Context, designated: number | undefined): void;
   /** Like {@link leaveForConfig}: the leader has named `designated` to lead next, so that it can restore a backup. */
   handOver(cx: Context, designated: number): void;
-  /** Whether the server `id` lacks the packets for a restore: it last voted as Apache or an earlier release does. */
+  /**
+   * Whether server `id` cannot take part in a restore, because its last vote shows it to be Apache or an earlier
+   * release.
+   */
   lacksExtensions(id: number): boolean;
   /** The follower `id` has adopted this leader's history. */
   onJoined(cx: Context, id: number): void;

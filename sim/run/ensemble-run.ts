@@ -1,8 +1,6 @@
 /**
- * The state of one simulated run of an ensemble: its servers, clients and checkers, and the first violation. The phases
- * drive it. L1 and L3 are the liveness invariants. A waiver suspends the invariants that a fault beyond Zab's fault
- * model, such as a lost disk, may break. Marks count the rare protocol branches that a run reached. `premises` counts
- * the cases that were checked. Probes are scripted tests, and `truth` knows what is durable on each disk.
+ * The state of one simulated run of an ensemble: its servers, clients and checkers, and the first violation. The
+ * functions in phases/ advance it.
  */
 import type { Actor, Millis } from "../../core/actor.ts";
 import { Peer } from "../../core/server/peer.ts";
@@ -53,17 +51,21 @@ export class EnsembleRun {
   readonly checkers: EnsembleCheckers;
   readonly history: ClientHistory;
   readonly clients: ScenarioClient[];
+  /** Counts the rare protocol branches that the run reached. */
   readonly marks: Marks = new Marks();
   readonly setAside: SetAside = new SetAside();
   readonly epochs: Epochs = new Epochs();
   readonly terms: Terms = new Terms(() => this.ensemble.world.now);
   readonly admin: Admin = new Admin(() => this.ensemble.world);
+  /** For each checker, how many checks it made. */
   readonly premises: Map<string, number> = new Map();
+  /** The invariants that are suspended, because a fault such as a lost disk is beyond Zab's fault model. */
   readonly waivers: WaiverTracker;
   readonly files: Files;
   readonly states: WholeState;
   readonly health: Health;
   readonly snapshots: SnapshotPace;
+  /** Scripted clients and peers. They may break some invariants on purpose. */
   readonly probes: ProbeRunner;
   readonly operator: Operator;
   readonly voters: Voters;
@@ -197,6 +199,7 @@ export class EnsembleRun {
     if (end !== "when" && !condition()) this.report(invariant, `${otherwise} (${end}, ${within} ms)`);
   }
 
+  /** Returns "when" if the condition was met, or else the limit that ended the wait. */
   runUntil(within: Millis, condition: () => boolean): string {
     if (this.isOver) return "when";
     const { world } = this.ensemble;

@@ -24,9 +24,11 @@ import type { ProbeStart } from "../run/probe-runner.ts";
 export interface TimelineOptions extends RunOptions {
   /** Leave nothing out. */
   readonly full?: boolean;
-  /** Above this many requests between two milestones, they are counted instead of listed. Default 5. */
+  /**
+   * If there are more requests than this between two faults or leader changes, they are counted, not listed. Default 5.
+   */
   readonly toldMax?: number;
-  /** Overrides how readily the line of a fault or a logged text is omitted from a long timeline. */
+  /** The priority of a fault's or a log's line when a long timeline is shortened. Default: "turn", the middle one. */
   readonly weightOf?: (event: RunEvent) => Weight | undefined;
 }
 
@@ -130,7 +132,10 @@ function formatOpening(scenario: Scenario, faults: number, mutants: ReadonlySet<
   return [`${name}: ${counts}.`, ...(about === "" ? [] : [about])];
 }
 
-/** Matches the events of the final checks after the faults heal (`calmAt`), which are omitted if they pass. */
+/**
+ * Matches the events of the checks that follow the healing of all faults, which are omitted if they pass. Those checks
+ * inject faults of their own: they begin by cutting a learner's connection, and end with the crash of a client.
+ */
 function finalChecksOf({ calmAt }: Scenario, probedSince: number): (event: RunEvent) => boolean {
   let began = false;
   let over = false;
@@ -145,7 +150,7 @@ function finalChecksOf({ calmAt }: Scenario, probedSince: number): (event: RunEv
   };
 }
 
-/** Invariants about one reply or watch event. The timeline ends at the violating one. */
+/** The ids of the invariants about one reply or watch event. The timeline ends at the violating one. */
 const REPLY_INVARIANTS: ReadonlySet<string> = new Set(["C4", "C6", "W2", "W5", "W7", "W10"]);
 
 function untilViolatingReply(events: readonly RunEvent[], { invariant, at }: Violation): readonly RunEvent[] {

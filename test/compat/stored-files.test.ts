@@ -40,10 +40,13 @@ test("a data directory from an earlier release opens with every znode's data, st
   expect(JSON.parse(json)).toEqual(JSON.parse(read("tree.json")));
 });
 
-test.each(["scenario.json", "drawn-scenario.json"])("the old file %s keeps every field and replays", (file) => {
-  expect(JSON.parse(writeScenario(readScenario(read(file))))).toMatchObject(JSON.parse(read(file)));
-  expect(node([VIVARIUM, "replay", file]).status).toBe(0);
-});
+test.each(["scenario.json", "drawn-scenario.json"])(
+  "the scenario %s from 0.1.0 is rewritten with every field, and replays",
+  (file) => {
+    expect(JSON.parse(writeScenario(readScenario(read(file))))).toMatchObject(JSON.parse(read(file)));
+    expect(node([VIVARIUM, "replay", file]).status).toBe(0);
+  },
+);
 
 test("a scenario file from an earlier release still exposes the bug that it was written for", () => {
   const { status, stdout } = node([VIVARIUM, "replay", "scenario.json", "--mutant", "diff-when-absent"]);

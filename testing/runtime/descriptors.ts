@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { devNull } from "node:os";
 
 const { closeSync, fstatSync, openSync } = fs;
-/** How many descriptors of earlier runs stay reserved. Those of the latest run all do. */
+/** How many descriptors of earlier runs stay reserved, besides all those of the latest run. */
 const RESERVED_MAX = 6;
 /** Free numbers below the wanted one that may have to be filled first. */
 const GAPS_MAX = 256;

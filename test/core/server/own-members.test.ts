@@ -53,7 +53,7 @@ test.each([
   ["a b c", true],
   ["x y z", false],
   ["0.0.0.0 y z", false],
-])("with no record of its members, hosts %s decide if a logged reconfig applies: %s", (hosts, counts) => {
+])("without ownMembers, a logged reconfig applies only if zoo.cfg shares a host with it (%s: %s)", (hosts, counts) => {
   const logged = members("0.0.0.0 b c d e", LOGGED.version);
   expect(start(new MemoryDisk(), members(hosts), { wasMember: true, logged }).counts).toBe(counts);
 });

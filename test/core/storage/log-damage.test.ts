@@ -188,16 +188,13 @@ test("log damage: whichever unsynced sectors survive a power loss, the server st
   );
 });
 
-test.each([5, 20, 70])(
-  "log damage: a %i MiB hole is reported; after power loss, only if too big to be unsynced",
-  (size) => {
-    const { log, ends, diskWith } = written([0, 0, 0]);
-    const changed = new Uint8Array(size * MiB + log.length);
-    changed.set(log.subarray(0, ends[1]));
-    changed.set(log.subarray(ends[2]), size * MiB + ends[2]!);
-    expect(recover(diskWith(changed), configFor(size > 16))).toEqual(DAMAGED);
-  },
-);
+test.each([5, 20, 70])("log damage: %i MiB of zeros in the middle of a log are reported as corruption", (size) => {
+  const { log, ends, diskWith } = written([0, 0, 0]);
+  const changed = new Uint8Array(size * MiB + log.length);
+  changed.set(log.subarray(0, ends[1]));
+  changed.set(log.subarray(ends[2]), size * MiB + ends[2]!);
+  expect(recover(diskWith(changed), configFor(size > 16))).toEqual(DAMAGED);
+});
 
 test("log damage: an unreadable entry is reported if its timestamp shows that it had been synced", () => {
   const writer = new HistoryWriter();

@@ -22,7 +22,7 @@ test("DIGEST-MD5 computes the example of RFC 2831, and checks the server's proof
   }
 });
 
-test("JAAS values have escapes and properties, and errors name the line but not its text", () => {
+test("JAAS: escapes and system properties in values are expanded, and errors name the line but not its text", () => {
   const jaas = parseJaas('A { m required a="x\\"//;y" b="${home}/k"; };', "f", new Map([["home", "/h"]]));
   expect([...jaas.get("A")![0]!.options.values()]).toEqual(['x"//;y', "/h/k"]);
   expect(() => parseJaas("A {\nm required p=my secret; };", "f")).toThrow(/^f:2: expected "="$/);

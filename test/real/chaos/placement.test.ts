@@ -154,7 +154,7 @@ test("an outage starts while a lock is held, outlasts the session timeout, and d
   ]);
 });
 
-test("fault coverage groups injection points without ids, and includes those in recovery from a fault", () => {
+test("fault coverage ignores the numbers in node paths, and counts requests made while recovering from a fault", () => {
   const { coverage } = search(LOCK).placer;
   expect(coverage["reply to delete /lock/_c_*-lock-*"]!["lost-reply"]).toBeGreaterThan(0);
   const recoveries = Object.entries(coverage).filter(([kind]) => kind.startsWith("after lost-reply, "));

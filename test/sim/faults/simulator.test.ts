@@ -38,7 +38,7 @@ test("a blocked link delivers bytes only after the fault ends, and connection at
   expect(start.log).toContainEqual(expect.stringMatching(/client closed 1 unreachable/));
 });
 
-test("a cut resets both sides of a connection; a half-open cut fails the second only when it sends", () => {
+test("a cut resets both sides of a connection; after a half-open cut, one side notices only when it sends", () => {
   const reset = during({ kind: "cut", from: "client", to: "server", how: "reset" }, 38);
   expect(after(reset, 35)).toEqual(["client closed 1 reset", "server closed 1 reset"]);
   const half = pair([{ when: { at: 35 }, fault: { kind: "cut", from: "server", to: "client", how: "half" } }]);
