@@ -130,7 +130,7 @@ test("run viewer: planted bugs and faults can be edited, are kept in the URL, an
   await text("header").toContain("2 faults");
   await eventually(() => address("scenario")).toContain("stepWall");
   await page.reload();
-  await text("header").toMatch(/leader-alone.*2 faults/);
+  await text("header").toMatch(/uncommitted-write-truncated.*2 faults/);
   const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Download").click()]);
   expect(vivarium(`replay ${await download.path()}`).stdout).toMatch(/failure reproduced: I6.*\nThe run is identical/);
   await enter("lasts", "soon", first);
