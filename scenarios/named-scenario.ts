@@ -1,4 +1,4 @@
-import type { MutantName } from "../core/pipeline/state.ts";
+import type { MutantName } from "../core/mutants.ts";
 import { waiversOf } from "../sim/faults/waivers.ts";
 import type { FactListener } from "../sim/faults/simulator.ts";
 import type { Fault } from "../sim/faults/table.ts";

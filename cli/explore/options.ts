@@ -2,8 +2,8 @@
 import { availableParallelism } from "node:os";
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
-import type { MutantName } from "../../core/pipeline/state.ts";
-import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
+import { MUTANT_NAMES } from "../../core/mutants.ts";
 import type { Choices } from "../../sim/explore/explore-seed.ts";
 import type { Seeds } from "../../sim/explore/report.ts";
 import type { Settings } from "../../sim/explore/settings.ts";

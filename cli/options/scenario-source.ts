@@ -3,8 +3,8 @@
  * the HTML page of a run, or the name of a built-in scenario. A mutant is a bug that is planted on purpose.
  */
 import { existsSync, readFileSync } from "node:fs";
-import type { MutantName } from "../../core/pipeline/state.ts";
-import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
+import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { decodeText } from "../../net/config/read-file.ts";
 import { SCENARIOS, findScenario } from "../../scenarios/catalogue.ts";
 import { MICROS_PER_MILLI } from "../../sim/base/time.ts";

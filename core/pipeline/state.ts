@@ -13,9 +13,6 @@ import type { PrepareStage } from "./prepare.ts";
 import type { Request } from "./request.ts";
 import type { ServerStats } from "./stats.ts";
 
-export type { MutantName, Mutants } from "../mutants.ts";
-export { MUTANT_NAMES, NO_MUTANTS } from "../mutants.ts";
-
 export interface ServerState {
   readonly config: ServerConfig;
   readonly limits: Limits;

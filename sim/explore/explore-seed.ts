@@ -4,7 +4,7 @@
  * more runs from a seed's first scenario by adding faults.
  */
 import { Prng } from "../../core/base/prng.ts";
-import type { MutantName } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
 import { PROCEDURE_FAULTS } from "../scenario/procedure.ts";
 import { findDivergence, formatDivergence } from "../replay/determinism.ts";
 import type { Scenario } from "../scenario/scenario.ts";

@@ -5,8 +5,8 @@
  */
 import * as v from "valibot";
 import type { Millis } from "../../core/actor.ts";
-import type { MutantName } from "../../core/pipeline/state.ts";
-import { MUTANT_NAMES } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
+import { MUTANT_NAMES } from "../../core/mutants.ts";
 import { FAULT_KINDS } from "../faults/table.ts";
 import { ENSEMBLE_SETTINGS, SERVER_SETTINGS } from "../scenario/settings.ts";
 import { parseJson } from "../base/json.ts";

@@ -1,5 +1,5 @@
 import type { Millis } from "../../core/actor.ts";
-import type { MutantName } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
 import type { DiskTruth } from "../checkers/disk-truth.ts";
 import type { Waivers } from "../faults/waivers.ts";
 import type { FactListener, Simulator } from "../faults/simulator.ts";

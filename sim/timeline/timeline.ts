@@ -1,4 +1,4 @@
-import type { MutantName } from "../../core/pipeline/state.ts";
+import type { MutantName } from "../../core/mutants.ts";
 import { waiversFor } from "../scenario/bounds.ts";
 import { MICROS_PER_MILLI } from "../base/time.ts";
 import type { ScheduledFault } from "../faults/table.ts";
@@ -7,8 +7,7 @@ import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf, serversOf } from "../scenario/scenario.ts";
 import type { Report, RunOptions, Violation } from "../run/report.ts";
 import { abridge } from "./abridge.ts";
-import type { RunEvent } from "./event-log.ts";
-import type { EventLog } from "./event-log.ts";
+import type { EventLog, RunEvent } from "./event-log.ts";
 import { Operations } from "./operations.ts";
 import type { Line, Weight } from "./interval.ts";
 import { ServerStates } from "./server-states.ts";

@@ -1,5 +1,5 @@
 /** Searches for one planted bug as `vivarium explore` would: seed after seed, until a check fails. */
-import type { MutantName } from "../../../core/pipeline/state.ts";
+import type { MutantName } from "../../../core/mutants.ts";
 import { STORAGE_MUTANTS } from "../../../core/mutants.ts";
 import { exploreSeed } from "../../../sim/explore/explore-seed.ts";
 import type { Scenario } from "../../../sim/index.ts";

@@ -1,6 +1,6 @@
 /** Drawn scenarios: the core keeps its promises in them, and a core with a bug put back does not. */
 import { expect, test } from "vitest";
-import type { MutantName } from "../../../core/pipeline/state.ts";
+import type { MutantName } from "../../../core/mutants.ts";
 import type { ScheduledFault } from "../../../sim/index.ts";
 import {
   drawScenario,

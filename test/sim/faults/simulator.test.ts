@@ -61,7 +61,7 @@ test("a partition separates its groups, one way if so set, and a host in no grou
   // What the client sends still arrives and is answered; the answers do not come through.
   expect(asked.server).toBe(asked.client);
   expect(oneWay.log.filter((line) => /^(3[6-9]|[456]\d) client got/.test(line))).toEqual([]);
-  const bridge = during({ ...apart, groups: [["client"], ["nobody"]] }, 75);
+  const bridge = during({ ...apart, groups: [["client"], ["absent"]] }, 75);
   expect(bridge.at(-1)).toMatch(/^7\d client got/);
 });
 
