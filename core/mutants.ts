@@ -3,7 +3,8 @@
  * checkers detect them. Only tests and the simulator plant them; no configuration of a real server does.
  *
  * Core tests for `commit-without-quorum` as `bugs.commitWithoutQuorum`, and in no other way. The list is closed,
- * because each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json.
+ * because each switch makes core harder to read: write a new bug as a patch in bench/search/bugs.json. The file is long
+ * because it is that one list.
  */
 
 export interface MutantRow {
@@ -539,3 +540,13 @@ function flagsOf(mutants: Mutants): Bugs {
 }
 
 export const NO_BUGS: Bugs = flagsOf(NO_MUTANTS);
+
+/** The form that `server.state` had in earlier releases. Core does not read it. */
+export interface BugsByName {
+  /** @deprecated Internal. */
+  readonly mutants: Mutants;
+}
+
+export function bugsByName(bugs: Bugs): BugsByName {
+  return { mutants: new Set(MUTANT_NAMES.filter((_, i) => bugs[FLAGS[i] as keyof Bugs])) };
+}

@@ -24,6 +24,7 @@ import type { Database } from "./database.ts";
 import { Reaper } from "./reaper.ts";
 import type { ServerParts } from "./server-parts.ts";
 import { Snapshots } from "./snapshots.ts";
+import { bugsByName } from "../mutants.ts";
 
 const NO_BODY = new Reader(new Uint8Array(0));
 
@@ -46,7 +47,7 @@ export class RoleState {
       mayRead: (watcher, acl) => checkAcl(auth, tree.aclOf(acl), Perms.READ, (watcher as Origin).ids, config.skipAcl),
     };
     const watches = new WatchTable(check, bugs);
-    this.state = { config, limits, tree, sessions, watches, auth, stats, bugs };
+    this.state = { config, limits, tree, sessions, watches, auth, stats, bugs, ...bugsByName(bugs) };
     this.apply = new ApplyStage(this.state, undefined, replies);
     this.reads = new Reads(this.state, replies);
     this.snapshots = new Snapshots(this.state, parts.disk, now);

@@ -4,7 +4,8 @@ import { showScenarios } from "../../cli/scenarios.ts";
 import { scenarioFrom } from "../../cli/options/scenario-source.ts";
 import { findScenario, SCENARIOS, storyNamed } from "../../scenarios/catalogue.ts";
 import { FORMER_NAMES } from "../../scenarios/former-names.ts";
-import { FAULT_KINDS, readScenario, runScenario, writeScenario } from "../../sim/index.ts";
+import { Peer } from "../../core/index.ts";
+import { Ensemble, FAULT_KINDS, readScenario, runScenario, writeScenario } from "../../sim/index.ts";
 import { EARLIER_TROUBLE_NAMES } from "../../sim/scenario/troubles.ts";
 import { simulate } from "../../testing/index.ts";
 import type { World } from "../../testing/index.ts";
@@ -47,4 +48,12 @@ test("the entries of FAULT_KINDS still have the deprecated members tell(), strik
   expect(row.tell(row.example)).toBe("server1's disk has room for 2000 more bytes for 500 ms");
   expect(row.costs!(row.example, [])).toEqual(["uptime"]);
   expect(row.strike).toBe(row.inject);
+});
+
+test("a server's state still has the names of its planted bugs in the field mutants", () => {
+  const mutants = new Set(["sync-is-local"] as const);
+  const ensemble = new Ensemble({ seed: 1, servers: 3, boot: (config, seed) => new Peer(config, seed, { mutants }) });
+  ensemble.start();
+  expect(ensemble.settle(5000)).toBe(true);
+  expect((ensemble.host("server1").actor as Peer).state.mutants).toEqual(mutants);
 });
