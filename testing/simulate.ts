@@ -37,7 +37,7 @@ import type { World } from "./world.ts";
 /** Options of {@link simulate}. Durations are in virtual milliseconds, except `shrinkFor`. */
 export interface SimulateOptions<Values = unknown> extends Omit<
   RunPlan,
-  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly" | "keepsContainers" | "search"
+  "seed" | "latencies" | "listeners" | "drawn" | "jobsOnly" | "keepsContainers" | "earlierTcp" | "search"
 > {
   /** Default: the test's name in vitest or jest. */
   readonly name?: string;
@@ -154,7 +154,14 @@ export async function runTest<Values>(
   }
   if (saved !== undefined || kind !== undefined) {
     const format = saved === undefined ? Infinity : (saved.version ?? 1);
-    const fixed = { ...plan, seed: from, ...saved, jobsOnly: format === 1, keepsContainers: format < 3 };
+    const fixed = {
+      ...plan,
+      seed: from,
+      ...saved,
+      jobsOnly: format === 1,
+      keepsContainers: format < 3,
+      earlierTcp: format < 4,
+    };
     const found = saved?.foundWith && { faults: saved.foundWith, drawn: true };
     // Values that could not be saved are generated and shrunk again from the seed.
     const bodyFor = async (seed: number): Promise<Body> =>
@@ -162,7 +169,8 @@ export async function runTest<Values>(
         saved?.values === undefined
           ? source === undefined
             ? given!
-            : (await runSeed({ seed, keepsContainers: fixed.keepsContainers, ...found })).values
+            : (await runSeed({ seed, keepsContainers: fixed.keepsContainers, earlierTcp: fixed.earlierTcp, ...found }))
+                .values
           : (decodeValues(saved.values) as Values),
       );
     if (kind === undefined) coverage.add(await replay(name, { ...fixed, ...saved! }, await bodyFor(fixed.seed)));

@@ -46,6 +46,7 @@ const NETWORK = exactly({
   segmentation: oneOf(["whole", "some", "bytes"]),
   window: count,
   connectTimeout: range,
+  synRetries: v.exactOptional(atMost(natural, 10)),
 });
 const DISK = exactly({
   append: range,

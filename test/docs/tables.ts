@@ -92,7 +92,8 @@ const SCENARIO_KEYS: Readonly<Record<keyof Scenario, string>> = {
   config: "server settings; an unknown name lists them",
   ensemble: "ensemble settings, such as `syncLimit`",
   oneVolume: "false: the log has its own disk",
-  network: "latency in microseconds, segmentation, and window in bytes",
+  network:
+    "latency in microseconds, segmentation, and window in bytes. An unanswered attempt to connect fails after `connectTimeout` microseconds; with `synRetries` (0 to 10; Linux has 6) its SYN is sent again after 1, 2, 4, … s instead",
   disk: "operation times in microseconds, and capacity in bytes",
   clocks: "per server: `drift` (parts per million), `monotonicOrigin`, `wallOrigin`, `timerSlack`",
   clients:

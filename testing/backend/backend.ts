@@ -23,6 +23,8 @@ export interface ProcessHost {
   readonly stopped: boolean;
   /** When its last pause ended, on the backend's clock; -Infinity if it was never paused. */
   readonly resumedAt: Micros;
+  /** See `BackendOptions.earlierTcp`. */
+  readonly earlierTcp?: boolean;
   /** Translates `host:port` of the test's network to the address that this host dials. */
   addressOf(address: Address): Address;
   /** Whether packets currently get to the address and back. */

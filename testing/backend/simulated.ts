@@ -17,6 +17,7 @@ import type { Boot, Backend, ProcessHost, ServerWatch } from "./backend.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import type { Origin } from "../../core/pipeline/request.ts";
 import { NO_CONN } from "../../sim/world/network/endpoint.ts";
+import { FAST_NETWORK, LINUX_NETWORK } from "../../sim/world/network/network.ts";
 import { hostLink } from "../runtime/link.ts";
 import type { ProcessActor } from "../runtime/process-actor.ts";
 import { SessionLog } from "./session-log.ts";
@@ -44,6 +45,11 @@ export interface BackendOptions {
   /** A second seed, which changes the network latencies and nothing else. */
   readonly latencies?: number | undefined;
   readonly listeners?: readonly FactListener[];
+  /**
+   * For saved runs of formats 1 to 3: a SYN is sent once, sockets send no keep-alive probe and no RST of their own, and
+   * the first write to a closed peer fails.
+   */
+  readonly earlierTcp?: boolean;
 }
 
 export class SimulatedBackend implements Backend {
@@ -58,10 +64,12 @@ export class SimulatedBackend implements Backend {
     () => this.onChange(),
   );
 
-  constructor({ seed, latencies, servers = 3, config, ensemble, names, listeners = [] }: BackendOptions) {
+  constructor(options: BackendOptions) {
+    const { seed, latencies, servers = 3, config, ensemble, names, listeners = [], earlierTcp = false } = options;
     this.#ensemble = new Ensemble({
       seed,
       latencies,
+      network: earlierTcp ? FAST_NETWORK : LINUX_NETWORK,
       servers,
       listeners,
       ...(config && { config }),
@@ -201,6 +209,9 @@ class SimulatedProcessHost implements ProcessHost {
   }
   get resumedAt(): Micros {
     return this.#host.resumedAt;
+  }
+  get earlierTcp(): boolean {
+    return this.#world.network.profile.synRetries === undefined;
   }
   addressOf(address: Address): Address {
     return address;

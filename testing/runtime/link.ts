@@ -76,33 +76,44 @@ export function hostLink(process: ProcessActor, target: Address | ConnId, events
 }
 
 const HEADER = 4;
+/** TCP's segments without data, as lengths that no write has. */
+const CONTROLS = { fin: 0, reset: 0xffff_ffff, keepAlive: 0xffff_fffe } as const;
 
-/** Links cannot half-close, so between processes each write has a length prefix, and an empty one stands for FIN. */
+/** Links carry only bytes and cannot half-close, so between processes each write has a length prefix. */
 export class Framing {
   #header: number[] = [];
   #remaining = 0;
 
-  static encode(data: Uint8Array = new Uint8Array()): Buffer {
+  static encode(data: Uint8Array): Buffer {
     const frame = Buffer.concat([Buffer.alloc(HEADER), data]);
     frame.writeUInt32BE(data.length);
     return frame;
   }
 
+  static control(kind: keyof typeof CONTROLS): Buffer {
+    const frame = Buffer.alloc(HEADER);
+    frame.writeUInt32BE(CONTROLS[kind]);
+    return frame;
+  }
+
   /** As in TCP, `data` need not line up with the sender's writes. */
-  decode(bytes: Buffer): { readonly data: Buffer; readonly fin: boolean } {
+  decode(bytes: Buffer): { readonly data: Buffer; readonly fin: boolean; readonly reset: boolean } {
     const parts: Buffer[] = [];
     let fin = false;
-    for (let at = 0; at < bytes.length && !fin;) {
+    let reset = false;
+    for (let at = 0; at < bytes.length;) {
       if (this.#remaining > 0) {
         const part = bytes.subarray(at, at + this.#remaining);
         parts.push(part);
         at += part.length;
         this.#remaining -= part.length;
       } else if (this.#header.push(bytes[at++]!) === HEADER) {
-        this.#remaining = Buffer.from(this.#header.splice(0)).readUInt32BE();
-        fin = this.#remaining === 0;
+        const length = Buffer.from(this.#header.splice(0)).readUInt32BE();
+        fin ||= length === CONTROLS.fin;
+        reset ||= length === CONTROLS.reset;
+        if (length < CONTROLS.keepAlive) this.#remaining = length;
       }
     }
-    return { data: Buffer.concat(parts), fin };
+    return { data: Buffer.concat(parts), fin, reset };
   }
 }

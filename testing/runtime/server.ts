@@ -20,6 +20,9 @@ interface Server extends net.Server {
   _emitCloseIfDrained(): void;
   readonly allowHalfOpen: boolean;
   readonly pauseOnConnect: boolean;
+  readonly keepAlive: boolean;
+  /** In seconds. */
+  readonly keepAliveInitialDelay: number;
 }
 
 const ANY = "0.0.0.0";
@@ -92,7 +95,13 @@ function listen(actor: ProcessActor, server: Server, args: readonly unknown[]): 
 
 function acceptorOf(actor: ProcessActor, server: Server, port: number, isLocal: boolean): Acceptor {
   const announce = bound((socket: SimulatedSocket) => {
-    if (!server.listening || server._connections >= (server.maxConnections ?? Infinity)) return void socket.destroy();
+    if (!server.listening) return void socket.destroy();
+    if (server._connections >= (server.maxConnections ?? Infinity)) {
+      const { localAddress, localPort, localFamily, remoteAddress, remotePort, remoteFamily } = socket;
+      server.emit("drop", { localAddress, localPort, localFamily, remoteAddress, remotePort, remoteFamily });
+      return void socket.destroy();
+    }
+    if (server.keepAlive) socket.setKeepAlive(true, server.keepAliveInitialDelay * 1000);
     server._connections++;
     socket.once("close", () => {
       server._connections--;

@@ -19,6 +19,8 @@ export interface ConnectTo {
   readonly port: number;
   readonly allowHalfOpen?: boolean;
   readonly timeout?: Millis;
+  readonly keepAlive?: boolean;
+  readonly keepAliveInitialDelay?: Millis;
   readonly signal?: AbortSignal;
   /** Called instead of `dns.lookup`. */
   readonly lookup?: (host: string, options: LookupOptions, found: Found) => void;
@@ -36,6 +38,8 @@ const SEND_BUFFER = 64 * 1024;
 const HOST = "localhost";
 /** Interval at which a FIN is retransmitted. */
 const FIN_REPEATED: Millis = 200;
+/** `tcp_keepalive_time` in tcp(7). */
+const KEEP_ALIVE_TIME: Millis = 7_200_000;
 /** Node's error for each cause of a close. */
 const CAUSES: Readonly<Partial<Record<CloseCause, readonly [code: string, call: string]>>> = {
   refused: ["ECONNREFUSED", "connect"],
@@ -58,6 +62,11 @@ export class SimulatedSocket extends Duplex {
   #unflushed = 0;
   #peerEnded = false;
   #peerClosed = false;
+  /** A write has reached the closed peer, whose kernel answered with RST. */
+  #isBroken = false;
+  /** The idle time before a keep-alive probe; 0 if there are none. */
+  #keepAlive: Millis = 0;
+  #keepAliveTimer: number | undefined;
   readonly #handle: Handle = { description: "", ref: true, dispose: () => releaseParser(this) };
   #timeout: Millis = 0;
   #idleTimer: number | undefined;
@@ -74,10 +83,11 @@ export class SimulatedSocket extends Duplex {
   readonly remoteFamily = "IPv4";
   readonly localFamily = "IPv4";
 
-  constructor({ allowHalfOpen = false, signal, onread }: Partial<ConnectTo> = {}) {
+  constructor({ allowHalfOpen = false, signal, onread, keepAlive, keepAliveInitialDelay }: Partial<ConnectTo> = {}) {
     super({ allowHalfOpen, emitClose: false, ...(signal && { signal }) });
     this.#process = running()!;
     this.#onread = onread;
+    this.setKeepAlive(keepAlive, keepAliveInitialDelay);
   }
 
   /** As `net.Socket.connect`: options, or port and host, and a listener for `connect`. */
@@ -130,6 +140,7 @@ export class SimulatedSocket extends Duplex {
     this.pending = false;
     this.#framing = new Framing();
     this.#link = attach(this.#newEvents());
+    this.#resetKeepAlive();
   }
   #open(description: string, remoteAddress: string, remotePort: number, localPort: number): void {
     const localAddress = isLoopback(remoteAddress) ? LOOPBACK : this.#process.ip;
@@ -147,11 +158,14 @@ export class SimulatedSocket extends Duplex {
   get timeout(): Millis {
     return this.#timeout;
   }
-  // These options have no effect on a simulated network.
+  // The simulated network never delays small segments.
   setNoDelay(): this {
     return this;
   }
-  setKeepAlive(): this {
+  setKeepAlive(enable: boolean = false, delay: Millis = 0): this {
+    // Node passes whole seconds to the kernel, and 0 keeps the earlier value.
+    this.#keepAlive = enable ? Math.floor(delay / 1000) * 1000 || this.#keepAlive || KEEP_ALIVE_TIME : 0;
+    this.#resetKeepAlive();
     return this;
   }
   ref(): this {
@@ -164,18 +178,33 @@ export class SimulatedSocket extends Duplex {
   }
   get readyState(): string {
     if (this.connecting) return "opening";
-    return this.destroyed ? "closed" : this.writableEnded ? "readOnly" : "open";
+    if (this.readable) return this.writable ? "open" : "readOnly";
+    return this.writable ? "writeOnly" : "closed";
+  }
+  get bufferSize(): number {
+    return this.writableLength;
   }
   address(): object {
+    if (this.localPort === undefined) return {};
     return { address: this.localAddress, family: "IPv4", port: this.localPort };
   }
   resetAndDestroy(): this {
+    if (this.#isToProcess && !this.#process.host.earlierTcp) this.#link!.send(Framing.control("reset"));
     return this.destroy();
   }
   destroySoon(): void {
     if (this.writable) this.end();
     if (this.writableFinished) this.destroy();
     else this.once("finish", () => this.destroy());
+  }
+
+  override write(chunk: unknown, ...rest: unknown[]): boolean {
+    if (!this.readableEnded || !this.writableEnded || this.allowHalfOpen) return super.write(chunk, ...(rest as []));
+    const error = Object.assign(new Error("This socket has been ended by the other party"), { code: "EPIPE" });
+    const done = rest.at(-1);
+    if (typeof done === "function") process.nextTick(done, error);
+    this.destroy(error);
+    return false;
   }
 
   override _read(): void {
@@ -191,7 +220,7 @@ export class SimulatedSocket extends Duplex {
     this.#resetIdleTimer();
     if (this.#framing === undefined) this.#link!.send(Buffer.from(chunk));
     else if (chunk.length > 0) {
-      if (this.#peerClosed) return done(systemError("EPIPE", "write"));
+      if (this.#peerClosed) return done(this.#writeToClosedPeer());
       this.#process.hasPeers = true;
       this.#unflushed += chunk.length;
       if (this.#unflushed > SEND_BUFFER) {
@@ -207,7 +236,7 @@ export class SimulatedSocket extends Duplex {
     // A link to a server closes both ways at once, which suits ZooKeeper clients. After a four-letter word it stays
     // open for the answer, and the server closes it.
     const isFourLetterWord = this.bytesWritten >= 4 && this.bytesWritten <= 6;
-    if (this.#framing !== undefined) this.#link!.send(Framing.encode());
+    if (this.#framing !== undefined) this.#link!.send(Framing.control("fin"));
     else if (!isFourLetterWord) this.#link?.close();
     done();
   }
@@ -215,10 +244,34 @@ export class SimulatedSocket extends Duplex {
     this.connecting = false;
     this.#link?.close();
     if (this.#idleTimer !== undefined) this.#process.clearTimer(this.#idleTimer);
+    this.#resetKeepAlive();
     this.#process.handles.delete(this.#handle);
     done(error);
     // After `error`, and with the `hadError` argument that streams do not pass.
     process.nextTick(() => this.emit("close", error !== null));
+  }
+
+  /** A FIN does not say that the peer has stopped reading, so writes succeed until its RST is back. */
+  #writeToClosedPeer(): Error | undefined {
+    if (this.#isBroken || this.#process.host.earlierTcp) return systemError("EPIPE", "write");
+    const events = this.#events;
+    this.#process.later(() => void (this.#isBroken ||= this.#events === events));
+    return undefined;
+  }
+  /** Connected to another process, and not closed. */
+  get #isToProcess(): boolean {
+    return this.#framing !== undefined && !this.pending && !this.destroyed;
+  }
+  /** A probe finds out that the peer has lost the connection. ZooKeeper's clients send pings instead. */
+  #resetKeepAlive(): void {
+    if (this.#keepAliveTimer !== undefined) this.#process.clearTimer(this.#keepAliveTimer);
+    this.#keepAliveTimer = undefined;
+    if (this.#keepAlive === 0 || !this.#isToProcess || this.#peerClosed || this.#process.host.earlierTcp) return;
+    this.#keepAliveTimer = this.#process.setTimer(() => {
+      this.#link!.send(Framing.control("keepAlive"));
+      this.#resetKeepAlive();
+    }, this.#keepAlive);
+    this.#process.refTimer(this.#keepAliveTimer, false);
   }
 
   /** Defers a write until the socket connects, and fails it if the socket closes first. */
@@ -238,7 +291,7 @@ export class SimulatedSocket extends Duplex {
     // Node's own sockets call this method, which its types omit.
     (this as unknown as { _undestroy(): void })._undestroy();
     this.#framing = this.#events = this.#exchanges = undefined;
-    this.#peerEnded = this.#peerClosed = false;
+    this.#peerEnded = this.#peerClosed = this.#isBroken = false;
     this.#unsent = undefined;
     this.#paused = false;
     this.pending = true;
@@ -261,10 +314,11 @@ export class SimulatedSocket extends Duplex {
       connected: () => deliver(() => this.#onConnected()),
       received: (bytes) =>
         deliver(() => {
-          const { data, fin } = this.#framing?.decode(bytes) ?? { data: bytes, fin: false };
+          const { data, fin, reset } = this.#framing?.decode(bytes) ?? { data: bytes, fin: false, reset: false };
           if (data.length > 0 && this.#exchanges?.receiving() === false) return;
           if (data.length > 0) this.#onReceived(data);
-          if (fin) this.#onEnd();
+          if (reset) this.#onClosed("reset");
+          else if (fin) this.#onEnd();
         }),
       closed,
     };
@@ -280,6 +334,7 @@ export class SimulatedSocket extends Duplex {
     this.connecting = false;
     this.pending = false;
     this.#resetIdleTimer();
+    this.#resetKeepAlive();
     this.emit("connect");
     this.emit("ready");
     this.#unsent?.();
@@ -289,6 +344,7 @@ export class SimulatedSocket extends Duplex {
     if (this.destroyed) return;
     this.bytesRead += bytes.length;
     this.#resetIdleTimer();
+    this.#resetKeepAlive();
     if (this.#onread !== undefined) return this.#fill(bytes, this.#onread);
     if (this.push(bytes)) return;
     this.#paused = true;

@@ -11,7 +11,7 @@ import type { Outcome, RunPlan } from "../run.ts";
 import type { ProcessPoint, RunSearch } from "./schedule.ts";
 
 /** What distinguishes a run from the others of its test. */
-export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "keepsContainers">;
+export type NextRun = Pick<RunPlan, "seed" | "search" | "faults" | "drawn" | "keepsContainers" | "earlierTcp">;
 
 export interface SearchOptions {
   /** The first seed, the distance between two, and their number. */

@@ -203,7 +203,7 @@ export class Side implements Subject {
       case Kind.reset:
         return this.#end("reset");
       case Kind.arrive:
-        return this.#network.arrive(this);
+        return this.#network.arrive(this, n);
       case Kind.connected:
         return this.#onConnected();
       case Kind.failed:

@@ -27,6 +27,11 @@ export interface NetworkProfile {
   readonly highWater?: number;
   /** How long a connection attempt to an unreachable host takes to fail. */
   readonly connectTimeout: Range;
+  /**
+   * As `tcp_syn_retries` in tcp(7): an unanswered SYN is sent again after 1, 2, 4, … seconds, this many times. It
+   * replaces `connectTimeout`. Absent: the SYN is sent once.
+   */
+  readonly synRetries?: number;
 }
 
 /** The default network, with a latency of 50 to 300 microseconds. */
@@ -36,6 +41,11 @@ export const FAST_NETWORK: NetworkProfile = Object.freeze<NetworkProfile>({
   window: 64 * 1024,
   connectTimeout: [1_000_000, 3_000_000],
 });
+
+/** Linux's defaults: an attempt to connect fails after 127 s. */
+export const LINUX_NETWORK: NetworkProfile = Object.freeze<NetworkProfile>({ ...FAST_NETWORK, synRetries: 6 });
+/** The initial retransmission timeout (RFC 6298). */
+const SYN_TIMEOUT: Micros = 1_000_000;
 
 /** Sees bytes as an actor sends them, before any fault applies. */
 export type Tap = (from: Side, to: string, bytes: Uint8Array, start: number, end: number) => void;
@@ -94,7 +104,7 @@ export class Network {
     return side;
   }
 
-  /** Bytes from one host to another wait until {@link unblock}; attempts to connect fail. Blocks of a pair add up. */
+  /** Bytes from one host to another wait until {@link unblock}; a SYN gets no answer. Blocks of a pair add up. */
   block(from: string, to: string): void {
     const key = `${from}>${to}`;
     this.#blocks.set(key, (this.#blocks.get(key) ?? 0) + 1);
@@ -160,22 +170,31 @@ export class Network {
   portAt(address: Address): Port | undefined {
     return this.#listeners.get(address)?.port;
   }
-  arrive(side: Side): void {
+  /** The SYN of `side` is due at its destination, after `retries` earlier ones were lost. */
+  arrive(side: Side, retries: number): void {
     if (!side.open) return;
     const listener = this.#listeners.get(side.to);
     if (listener !== undefined) {
       const { host, port } = listener;
       const refusal = this.#impairments.refusalOf(host.name, port);
       if (refusal === "refused") return this.#refused(side);
-      if (refusal === "unreachable" || !this.reaches(side.host, host) || !this.reaches(host, side.host)) {
-        const timeout = drawFrom(this.#prng, this.profile.connectTimeout);
-        return this.agenda.schedule(this.agenda.now + timeout, side, Kind.failed, CAUSES.indexOf("unreachable"));
-      }
+      if (refusal === "unreachable" || !this.reaches(side.host, host) || !this.reaches(host, side.host))
+        return this.#unanswered(side, retries);
       const other = new Side(this, host, NO_CONN, side.to);
       this.#sides.add(other);
       return side.meet(other);
     }
+    // The RST of a closed port does not cross a partition either.
+    const [from, to] = [side.host.name, side.to.slice(0, side.to.lastIndexOf(":"))];
+    const isBlocked = this.#blocks.has(`${from}>${to}`) || this.#blocks.has(`${to}>${from}`);
+    if (isBlocked && this.profile.synRetries !== undefined) return this.#unanswered(side, retries);
     this.#refused(side);
+  }
+  #unanswered(side: Side, retries: number): void {
+    const { synRetries, connectTimeout } = this.profile;
+    const wait = synRetries === undefined ? drawFrom(this.#prng, connectTimeout) : SYN_TIMEOUT * 2 ** retries;
+    if (retries < (synRetries ?? 0)) this.agenda.schedule(this.agenda.now + wait, side, Kind.arrive, retries + 1);
+    else this.agenda.schedule(this.agenda.now + wait, side, Kind.failed, CAUSES.indexOf("unreachable"));
   }
   #refused(side: Side): void {
     this.agenda.schedule(this.agenda.now + this.#latency(), side, Kind.failed, CAUSES.indexOf("refused"));
