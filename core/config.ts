@@ -3,7 +3,7 @@
  * zoo.cfg key, or its comment gives the key. Times are milliseconds and sizes are bytes.
  */
 import type { Millis } from "./actor.ts";
-import type { Sizes } from "./limits.ts";
+import type { Limits, Sizes } from "./limits.ts";
 import type { SaslAcceptor } from "./protocol/sasl.ts";
 
 /** The JDK's names. */
@@ -94,6 +94,8 @@ export interface ServerConfig {
   /** Facts about the host, which four-letter words print. */
   readonly description: ServerDescription;
   readonly sizes?: Sizes;
+  /** Only the simulator sets them. They prevail over `sizes`. */
+  readonly limits?: Partial<Limits>;
   /** Undefined: a standalone server. */
   readonly ensemble: EnsembleConfig | undefined;
 }

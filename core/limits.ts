@@ -120,7 +120,11 @@ export interface Limits {
   readonly committedTxns: number;
 }
 
-export function limitsOf(config: { readonly sizes?: Sizes; readonly commitLogCount: number }): Limits {
+export function limitsOf(config: {
+  readonly sizes?: Sizes;
+  readonly limits?: Partial<Limits>;
+  readonly commitLogCount: number;
+}): Limits {
   const { batchBytes, queueBytes, snapshotNodes, committedTxns }: Partial<Sizes> = config.sizes ?? {};
   return {
     turnWork: batchBytes ?? TURN_WORK,
@@ -141,6 +145,7 @@ export function limitsOf(config: { readonly sizes?: Sizes; readonly commitLogCou
     watchesRemovedAtOnce: snapshotNodes ?? WATCHES_REMOVED_AT_ONCE,
     childListCachedFrom: snapshotNodes ?? CHILD_LIST_CACHED_FROM,
     committedTxns: committedTxns ?? Math.max(COMMITTED_TXNS_MIN, config.commitLogCount),
+    ...config.limits,
   };
 }
 

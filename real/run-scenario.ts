@@ -170,8 +170,9 @@ class RealRun {
   }
 
   #client(name: string, ports: ReadonlyMap<string, number>, program: Program, plan: typeof READER): RealClient {
-    const { pipeline, sessionTimeout, readOnly = false } = plan;
+    const { pipeline, sessionTimeout, readOnly = false, dialect } = plan;
     const client = new SimClient({
+      dialect,
       name,
       pipeline,
       sessionTimeout,

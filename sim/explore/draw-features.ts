@@ -54,7 +54,7 @@ export function withFeatures(base: Scenario): Scenario {
  * Adds a backup and one or two restores, often just before a fault. Scenarios whose clients run a recipe such as a lock
  * (`plays`) get none, because a restore breaks the recipe's guarantees.
  */
-function withRestores(base: Scenario, prng: Prng): Scenario {
+export function withRestores(base: Scenario, prng: Prng): Scenario {
   if (!prng.chance(1, RESTORES_ONE_IN) || base.clients.some(({ plays }) => plays !== undefined)) return base;
   const faultTimes = base.faults.flatMap(({ when }) => ("at" in when ? [when.at] : []));
   const drawTime = (): number =>

@@ -14,7 +14,7 @@ export function withLibraryClients(scenario: Scenario, prng: Prng): Scenario {
 }
 
 /** Drops the steps that the library cannot take. A multi only loses the `stat` of its creates. */
-function onLibrary(plan: ClientPlan): ClientPlan {
+export function onLibrary(plan: ClientPlan): ClientPlan {
   const steps = plan.steps.map((step): Step =>
     step.op === "multi" ? { ...step, ops: step.ops.map(withoutStat) } : step,
   );

@@ -40,7 +40,17 @@ export const REQUEST_KINDS = [
   "visit",
   "emptied",
 ] as const;
-type Kind = (typeof REQUEST_KINDS)[number] | "reconfig";
+/** Requests that depend on each other. Only dense runs have them. */
+export const SEQUENCE_KINDS = [
+  "replace",
+  "family",
+  "failedMulti",
+  "readBack",
+  "watchAndMove",
+  "manyWatches",
+  "login",
+] as const;
+type Kind = (typeof REQUEST_KINDS)[number] | (typeof SEQUENCE_KINDS)[number] | "reconfig" | "wrongPassword";
 
 /** `reconfigs`: the mix includes reconfig, which needs `skipAcl`, so all ACLs are open. */
 export function drawRequestMix(prng: Prng, extendedTypes: boolean, reconfigs: boolean): RequestMix {
@@ -156,7 +166,68 @@ const KINDS: Readonly<Record<Kind, (prng: Prng, mix: RequestMix, servers: readon
     },
     /** The shortest possible session. */
     visit: (prng, mix) => [{ op: "create", path: somePath(prng, mix), mode: "ephemeral" }, { op: "closeSession" }],
+    /** A node is deleted and created again, perhaps with another mode, owner or ACL. */
+    replace: (prng, mix) => {
+      const create = drawCreate(prng, mix);
+      return together(prng, [{ op: "delete", path: create.path }, create]);
+    },
+    /** A parent and its child come or go together. */
+    family: (prng, mix) => {
+      const path = `/d${prng.below(mix.directories)}/n${prng.below(mix.names)}`;
+      const come: MultiStep[] = [
+        { op: "create", path },
+        { ...drawCreate(prng, mix), path: `${path}/x` },
+      ];
+      const go: MultiStep[] = [
+        { op: "delete", path: `${path}/x` },
+        { op: "delete", path },
+      ];
+      return together(prng, pick(prng, [come, go, [...go, ...come], [...come, ...go]]));
+    },
+    /** A multi fails at its end, and the next write needs the state from before it. */
+    failedMulti: (prng, mix) => {
+      const ops = Array.from({ length: 1 + prng.below(3) }, () => drawPart(prng, mix));
+      return [
+        { op: "multi", ops: [...ops, { op: "check", path: ops[0]!.path, version: 1000 }] },
+        { op: "multi", ops: [pick(prng, ops)] },
+      ];
+    },
+    /** Reads between the writes to one node. */
+    readBack: (prng, mix) => {
+      const path = somePath(prng, mix);
+      return Array.from({ length: 1 + prng.below(3) }).flatMap((): Act[] => [
+        prng.chance(1, 2) ? { op: "setData", path, data: someData(prng, mix) } : { ...drawCreate(prng, mix), path },
+        { op: pick(prng, ["getData", "getChildren2"] as const), path, ...(prng.chance(1, 2) && { watch: true }) },
+      ]);
+    },
+    /** The sync makes it likely that the watches are set before the client leaves. */
+    watchAndMove: (prng, mix, servers) => [
+      ...drawWatches(prng, () => somePath(prng, mix)),
+      { op: "sync", path: "/d0" },
+      { op: "reconnect", to: pick(prng, servers) },
+    ],
+    /** Watches of several kinds on one path, of which some are removed again. */
+    manyWatches: (prng, mix) => {
+      const path = somePath(prng, mix);
+      const removal: Act = { op: "removeWatches", path, type: pick(prng, WATCHER_TYPES) };
+      return [...drawWatches(prng, () => path), ...(prng.chance(1, 2) ? [removal] : [])];
+    },
+    login: (prng) => [{ op: "addAuth", user: pick(prng, ["alice", "bob"]) }, { op: "whoAmI" }],
+    wrongPassword: (prng, _mix, servers) => ({ op: "reconnect", to: pick(prng, servers), wrongPassword: true }),
   };
+
+/** One multi, or one request each. */
+function together(prng: Prng, ops: readonly MultiStep[]): readonly Act[] {
+  return prng.chance(1, 2) ? [{ op: "multi", ops }] : (ops as readonly Act[]);
+}
+
+function drawWatches(prng: Prng, drawPath: () => string): Act[] {
+  return Array.from({ length: 2 + prng.below(3) }, (): Act => {
+    const op = pick(prng, ["getData", "exists", "getChildren", "addWatch"] as const);
+    const path = drawPath();
+    return op === "addWatch" ? { op, path, ...(prng.chance(1, 2) && { recursive: true }) } : { op, path, watch: true };
+  });
+}
 
 function drawWrites(prng: Prng, mix: RequestMix): Act[] {
   return Array.from({ length: 1 + prng.below(5) }, () => drawCreate(prng, mix));

@@ -1,7 +1,7 @@
 /**
  * Generates, runs and checks the scenarios of one seed. The same seed and choices give the same outcome on every
  * machine and in every thread; the last run of every hundredth seed is repeated to verify that. The planner derives
- * more runs from a seed's first scenario by adding faults.
+ * more runs from a seed's first scenario by adding faults, and dense runs follow those.
  */
 import { Prng } from "../../core/base/prng.ts";
 import type { MutantName } from "../../core/mutants.ts";
@@ -14,6 +14,7 @@ import type { Coverage } from "../search/coverage.ts";
 import { BUSY_FROM, drawBusy } from "./draw-busy.ts";
 import { drawConformance } from "./draw-conformance.ts";
 import { drawDeadSession } from "./draw-dead-session.ts";
+import { drawDense } from "./draw-dense.ts";
 import { drawProcedure } from "./draw-procedure.ts";
 import type { DrawOptions } from "./draw-scenario.ts";
 import { drawScenario } from "./draw-scenario.ts";
@@ -59,6 +60,8 @@ const BUSY_EVERY = 19;
 const RANDOM_ONE_IN = 2;
 /** The planner's budget of simulator events: about four runs of a small scenario. */
 const EVENTS_PER_SEED = 10_000;
+/** No dense run starts once a seed's dense runs have had this many events. They then have about two thirds of its time. */
+const DENSE_EVENTS = 9000;
 
 /** The seed's first scenario, from which the planner derives the others. */
 export function scenarioOf(seed: number, choices: Choices): Scenario {
@@ -71,7 +74,7 @@ function generate(
 ): Pick<SearchOptions, "from" | "events" | "only"> & { scenario: Scenario } {
   const { servers, planner = true, ...rest } = choices;
   const prng = new Prng(seed).fork("servers");
-  const options = { ...rest, ...(servers && { servers: servers[0] + prng.below(servers[1] - servers[0] + 1) }) };
+  const options = { ...rest, ...drawServers(prng, servers) };
   const probe = drawConformance(seed, options, choices.standalone === true);
   if (probe !== undefined) return { scenario: probe, from: 0, events: 0 };
   const events = planner ? EVENTS_PER_SEED : 0;
@@ -92,6 +95,19 @@ function generate(
   return { scenario: drawScenario(seed, options), from: OPERATION_FROM, events: isDerived ? events : 0 };
 }
 
+/** Adds dense runs to a seed's other runs, until they have spent their budget or one fails. */
+function runDense(search: SeedSearch, seed: number, { servers, ...rest }: Choices): void {
+  const prng = new Prng(seed).fork("dense servers");
+  for (let nth = 0, spent = 0; spent < DENSE_EVENTS && !search.hasFailed; nth++) {
+    search.runDense(drawDense(seed, nth, { ...rest, ...drawServers(prng, servers) }));
+    spent += search.reports.at(-1)!.events;
+  }
+}
+
+function drawServers(prng: Prng, range: Choices["servers"]): Pick<DrawOptions, "servers"> {
+  return range === undefined ? {} : { servers: range[0] + prng.below(range[1] - range[0] + 1) };
+}
+
 /** The scenario that fails in this seed with these planted bugs, or else its first one. */
 export function scenarioToReplay(seed: number, choices: Choices, mutants: ReadonlySet<MutantName>): Scenario {
   return (
@@ -110,6 +126,7 @@ export function exploreSeed(
     const { scenario: first, ...limits } = generate(seed, choices);
     search = new SeedSearch(first, { ...options, only: choices.only, ...limits });
     search.run();
+    if (choices.planner !== false && choices.standalone !== true) runDense(search, seed, choices);
     const { reports, scenario, coverage, triggered } = search;
     const last = reports.at(-1)!;
     const violation =

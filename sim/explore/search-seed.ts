@@ -1,6 +1,6 @@
 /**
- * Runs one seed: its scenario, and then variants to which the planner adds faults. They depend on the seed alone. A
- * point is a protocol step, disk operation or message at which a fault can be injected. "Struck" means injected.
+ * Runs one seed: its scenario, variants to which the planner adds faults, and dense runs. They depend on the seed
+ * alone. A point is a protocol step, disk operation or message at which a fault can be injected. "Struck" means injected.
  */
 import type { Millis } from "../../core/actor.ts";
 import { Prng } from "../../core/base/prng.ts";
@@ -13,9 +13,12 @@ import { waiversFor } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { serversOf } from "../scenario/scenario.ts";
 import type { Coverage } from "../search/coverage.ts";
+import { addCoverage } from "../search/coverage.ts";
+import { DensePlanner } from "../search/dense-planner.ts";
+import type { DenseRun } from "./draw-dense.ts";
 import type { Placement } from "../search/planner.ts";
 import { Planner } from "../search/planner.ts";
-import { DISK_ERROR, faultNames, faultsAt } from "../search/server-faults.ts";
+import { denseFaultNames, DISK_ERROR, faultNames, faultsAt } from "../search/server-faults.ts";
 import type { ServerPoint } from "../search/server-points.ts";
 import { ServerPoints } from "../search/server-points.ts";
 import { deriveScenario } from "./derive-scenario.ts";
@@ -38,6 +41,9 @@ export interface Triggered {
 /** How many more faults may follow the first one of a derived run. */
 const FOLLOWING = [0, 2, 4, 6, 8];
 
+/** Only in this last part of a dense run may a server stay down for longer than that. */
+const LAST_STRETCH: Millis = 200;
+
 /** The ids of the invariants with time limits (liveness, expiry, staleness), which depend on the fault schedule. */
 const TIMED = ["C8", "E2", "L1", "L3", "L5", "L7", "W11"];
 
@@ -48,6 +54,7 @@ export class SeedSearch {
   scenario: Scenario;
   readonly #options: SearchOptions;
   readonly #prng: Prng;
+  readonly #denseCoverage: Coverage = {};
   readonly #planner: Planner<Scenario, ServerPoint>;
 
   constructor(scenario: Scenario, options: SearchOptions) {
@@ -58,10 +65,35 @@ export class SeedSearch {
   }
 
   get coverage(): Coverage {
-    return this.#planner.coverage;
+    return addCoverage(addCoverage({}, this.#planner.coverage), this.#denseCoverage);
   }
 
-  /** Stops at the first violation. */
+  get hasFailed(): boolean {
+    return this.reports.at(-1)?.violation !== undefined;
+  }
+
+  /** Runs a scenario once, and places faults while it lasts. */
+  runDense({ scenario, pace }: DenseRun): void {
+    const prng = new Prng(scenario.seed).fork("dense faults");
+    const planner = new DensePlanner(prng, pace, denseFaultNames(serversOf(scenario).length, this.#options.only));
+    this.scenario = scenario;
+    const recorder = this.#run((point, world) => {
+      const name = planner.choose(point, point.at);
+      if (name === undefined) return;
+      // A server that stays down would leave most of the run without a quorum.
+      const isEarly = point.at < scenario.calmAt - LAST_STRETCH;
+      const added = faultsAt(point, name, scenario, prng).map(({ when, fault }) => ({
+        when,
+        fault: isEarly && fault.kind === "crash" ? { ...fault, down: Math.min(fault.down, LAST_STRETCH) } : fault,
+      }));
+      this.#strike(added, world);
+    });
+    this.#count(this.scenario.faults, recorder);
+    addCoverage(this.#denseCoverage, planner.coverage);
+    if (this.scenario !== scenario) this.#confirm();
+  }
+
+  /** The first scenario and those derived from it. Stops at the first violation. */
   run(): void {
     const { reports } = this;
     this.#runFirst();
@@ -101,15 +133,19 @@ export class SeedSearch {
       const fault = choose(point);
       // It is too late to fail an operation that has taken effect.
       if (fault === undefined || fault === DISK_ERROR) return;
-      const added = faultsAt(point, fault, derived, this.#prng);
-      for (const one of added) world.strikeAfterEvent(one.fault);
-      this.scenario = { ...this.scenario, faults: [...this.scenario.faults, ...added] };
+      this.#strike(faultsAt(point, fault, derived, this.#prng), world);
       tried.push([point, fault]);
     });
     this.#count([...placed, ...this.scenario.faults.slice(derived.faults.length)], recorder);
     this.#planner.record(this.scenario, points);
     if (recorder.hasStruck(placed[0]!.fault)) for (const one of tried) this.#planner.countTried(...one);
     if (this.scenario !== derived) this.#confirm();
+  }
+
+  /** Injects faults into the run that lasts, and adds them to its scenario. */
+  #strike(added: readonly ScheduledFault[], world: Simulator): void {
+    for (const one of added) world.strikeAfterEvent(one.fault);
+    this.scenario = { ...this.scenario, faults: [...this.scenario.faults, ...added] };
   }
 
   /**
@@ -140,7 +176,7 @@ export class SeedSearch {
     let recorder: ServerPoints | undefined;
     const attach = (world: Simulator): void => {
       recorder = new ServerPoints(world, scenario, faults, (point) => onPoint(point, world));
-      if (this.#options.events === 0) recorder.stop();
+      if (this.#options.events === 0 && this.reports.length === 0) recorder.stop();
     };
     this.reports.push(runScenario(scenario, { ...this.#runOptions, attach }));
     return recorder!;

@@ -39,6 +39,7 @@ export interface AnyDisk {
 
 /** The operations that the simulator offers to a fault. */
 export interface FaultWorld extends AnyWorld {
+  readonly network: Network;
   host(name: string): SimHost;
   hosts(): Iterable<SimHost>;
 }

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { type Block, block } from "./kinds/block.ts";
 import { type Crash, crash } from "./kinds/crash.ts";
 import { type Cut, cut } from "./kinds/cut.ts";
+import { type CutFrame, cutFrame } from "./kinds/cut-frame.ts";
 import { type DiskError, diskError } from "./kinds/disk-error.ts";
 import { type DiskFull, diskFull } from "./kinds/disk-full.ts";
 import { type Drift, drift } from "./kinds/drift.ts";
@@ -37,6 +38,7 @@ export type Fault =
   | Block
   | Crash
   | Cut
+  | CutFrame
   | DiskError
   | DiskFull
   | Drift
@@ -75,7 +77,7 @@ const KINDS: { readonly [K in Fault["kind"]]: FaultKind<Extract<Fault, { kind: K
   crash, stop, pause, slowProcess, moveAddress, twin,
   partition, block, cut, refuse, slow, narrow, slowReader, garble,
   slowDisk, diskError, diskFull, rot, misdirect, lyingSync, loseFiles, loseDisk, oldDisk,
-  stepWall, drift, heal,
+  stepWall, drift, heal, cutFrame,
 };
 
 /** A {@link FaultKind}, with the names that its members had in earlier releases. */

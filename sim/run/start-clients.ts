@@ -1,6 +1,7 @@
 import type { ReportViolation } from "../base/report-violation.ts";
 import type { Ensemble } from "../ensemble/ensemble.ts";
 import { clientAddressOf } from "../ensemble/ensemble.ts";
+import { sessionTimeoutsOf } from "../scenario/bounds.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { clientsOf } from "../scenario/scenario.ts";
 import type { Admin } from "../workload/admin.ts";
@@ -22,7 +23,8 @@ export function startClients(
   const { world } = ensemble;
   const servers = new Map(ensemble.names.map((name) => [name, clientAddressOf(name)]));
   const names = clientsOf(scenario);
-  return scenario.clients.map(({ steps, plays, pipeline, sessionTimeout, readOnly = false, library }, i) => {
+  return scenario.clients.map((plan, i) => {
+    const { steps, plays, pipeline, sessionTimeout, readOnly = false, library, chroot, dialect } = plan;
     const name = names[i]!;
     const options = {
       name,
@@ -35,7 +37,10 @@ export function startClients(
       report,
       admin,
     };
-    const client = library === true ? new LibraryClient(options) : new SimClient({ ...options, readOnly });
+    const client =
+      library === true
+        ? new LibraryClient(options, chroot)
+        : new SimClient({ ...options, readOnly, dialect, timeouts: sessionTimeoutsOf(scenario) });
     world.addHost({ name, boot: () => client }).start();
     return client;
   });

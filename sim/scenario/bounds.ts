@@ -61,9 +61,17 @@ function isCancelled({ when, fault }: ScheduledFault, { faults, calmAt }: Scenar
 export function expiryLimitOf({ config, clients }: Pick<Scenario, "config" | "clients">, client: number): Millis {
   const tick = tickOf(config);
   const { minSessionTimeout = 2 * tick, maxSessionTimeout = 20 * tick } = config;
-  const negotiated = Math.min(Math.max(clients[client]!.sessionTimeout, minSessionTimeout), maxSessionTimeout);
+  const { sessionTimeout, dialect } = clients[client]!;
+  const asked = Math.max(sessionTimeout, dialect?.resumeTimeout ?? 0);
+  const negotiated = Math.min(Math.max(asked, minSessionTimeout), maxSessionTimeout);
   // Expiry is at most two buckets late, and a learner's ping may just have touched the session.
   return negotiated + 4 * tick + SLOWNESS;
+}
+
+/** The least and the greatest session timeout that the servers of an ensemble grant. */
+export function sessionTimeoutsOf({ config }: Pick<Scenario, "config">): readonly [least: Millis, most: Millis] {
+  const { minSessionTimeout, maxSessionTimeout } = { ...FAST_ENSEMBLE, ...config };
+  return [minSessionTimeout, maxSessionTimeout];
 }
 
 /** The time that a healthy learner needs to report a session touch, in its reply to the next ping. */

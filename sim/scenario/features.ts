@@ -6,11 +6,12 @@ import { DigestService } from "../../core/protocol/digest-md5.ts";
 import type { Peer } from "../../core/server/peer.ts";
 import { AuthenticatedPeer } from "../../core/server/quorum-auth/authenticated-peer.ts";
 import { probeAuth, seededSasl } from "./credentials.ts";
+import { QUEUE_LIMITS } from "./limits.ts";
 import type { Scenario } from "./scenario.ts";
 
 /** `audit` receives the servers' audit events if the scenario has probes (scripted test clients). */
 export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scenario, "config" | "network"> {
-  const { sizes, connectionTokens: tokens, probes, network, seed } = scenario;
+  const { sizes, limits, connectionTokens: tokens, probes, network, seed } = scenario;
   const config: Partial<ServerConfig> = {
     ...scenario.config,
     ...(sizes && {
@@ -21,6 +22,7 @@ export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scena
         committedTxns: sizes.txns,
       },
     }),
+    ...(limits && { limits }),
     ...(tokens !== undefined && {
       connectionThrottle: {
         ...DEFAULT_SERVER_CONFIG.connectionThrottle,
@@ -36,7 +38,10 @@ export function featureSettings(scenario: Scenario, audit: string[]): Pick<Scena
       audit: { user: "zookeeper", write: (event: string) => void audit.push(event) },
     }),
   };
-  return { config, network: sizes ? { ...network, window: sizes.bytes, highWater: 0 } : network };
+  if (sizes === undefined && limits === undefined) return { config, network };
+  // A server that waits for its send queue to drain is only told so if the queue did not fit into the window.
+  const queues = QUEUE_LIMITS.map((name) => limits?.[name] ?? Infinity);
+  return { config, network: { ...network, window: Math.min(sizes?.bytes ?? network.window, ...queues), highWater: 0 } };
 }
 
 export function withQuorumAuth({ quorumSasl }: Scenario, peer: Peer, seed: number): Actor {

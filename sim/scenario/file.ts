@@ -25,6 +25,8 @@ import {
   text,
   whole,
 } from "../base/schema.ts";
+import { dialectSchema } from "../workload/dialect.ts";
+import { limitsSchema } from "./limits.ts";
 import { parseJson } from "../base/json.ts";
 import { problemsOf } from "./validate.ts";
 import { procedureSchema } from "./procedure.ts";
@@ -99,6 +101,8 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
         plays: v.exactOptional(recipeSchema),
         readOnly: v.exactOptional(flag),
         library: v.exactOptional(flag),
+        chroot: v.exactOptional(v.pipe(text, v.regex(/^(\/[\w-]+)+$/, 'expected a path such as "/app"'))),
+        dialect: v.exactOptional(dialectSchema),
       }),
     ),
     [],
@@ -115,6 +119,7 @@ export const SCENARIO_FILE: Schema<ScenarioFile> = exactly({
   sizes: v.exactOptional(
     exactly({ bytes: v.pipe(count, v.minValue(128, "expected 128 or more")), nodes: count, txns: count }),
   ),
+  limits: v.exactOptional(limitsSchema),
   weights: v.exactOptional(v.array(atMost(count, 1000))),
   quorumSasl: v.exactOptional(flag),
   connectionTokens: v.exactOptional(count),

@@ -10,6 +10,8 @@ import { FAST_NETWORK } from "../world/network/network.ts";
 import type { EarlierTroubleName, TroubleName } from "./troubles.ts";
 import type { RecipePlan } from "../workload/recipes.ts";
 import type { Step } from "../workload/steps.ts";
+import type { Dialect } from "../workload/dialect.ts";
+import type { ScenarioLimits } from "./limits.ts";
 import type { Procedure } from "./procedure.ts";
 import type { ProbeName } from "./probe-names.ts";
 
@@ -27,6 +29,10 @@ export interface ClientPlan {
   readonly readOnly?: boolean;
   /** Uses the client library (core/client) instead of speaking the protocol itself. Default: false. */
   readonly library?: boolean;
+  /** With `library`: its chroot. Steps name full paths. Before a step outside it, the client starts over without one. */
+  readonly chroot?: string;
+  /** Without `library`: how its handshake and its re-registration of watches differ from the usual ones. */
+  readonly dialect?: Dialect;
 }
 
 /** The checks after the faults heal, if `phases` is absent. Saved scenarios rely on this list: do not change it. */
@@ -73,6 +79,8 @@ export interface Scenario {
   readonly trouble?: TroubleName | EarlierTroubleName;
   /** Small internal sizes: bytes of batches, reads and windows; nodes per snapshot slice; committed txns in memory. */
   readonly sizes?: { readonly bytes: number; readonly nodes: number; readonly txns: number };
+  /** Single internal limits of the servers. They prevail over `sizes`. */
+  readonly limits?: ScenarioLimits;
   /** The voters' weights, by id from 1; 1 beyond the list. */
   readonly weights?: readonly number[];
   /** Servers authenticate each other with DIGEST-MD5. */
@@ -88,7 +96,7 @@ export interface Scenario {
 }
 
 /** Optional fields that only the simulator honours. */
-export const FEATURES = ["probes", "sizes", "weights", "quorumSasl", "connectionTokens"] as const;
+export const FEATURES = ["probes", "sizes", "limits", "weights", "quorumSasl", "connectionTokens"] as const;
 
 /** The time after `calmAt` within which clients must finish. Recipes may have to wait for each other many times. */
 export const DONE_WITHIN: Millis = 60_000;

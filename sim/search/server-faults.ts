@@ -97,6 +97,48 @@ const SERVER_FAULTS: Readonly<Record<string, PlacedFault>> = {
   },
 };
 
+/** Only dense runs have these. Most act on the other end of a message, which may be a client. */
+const PERTURBATIONS: Readonly<Record<string, PlacedFault>> = {
+  "cut inside a frame": {
+    kind: "cutFrame",
+    weight: 2,
+    draw: (site) => {
+      const { prng } = site;
+      const lost = 1 + prng.below(pick(prng, [4, 20, 200]));
+      return [{ kind: "cutFrame", ...linkOf(site), lost, how: pick(prng, ["reset", "close"] as const) }];
+    },
+  },
+  "half-open connection": {
+    kind: "cut",
+    draw: (site) => {
+      const { from, to } = linkOf(site);
+      return [{ kind: "cut", how: "half", ...(site.prng.chance(1, 2) ? { from, to } : { from: to, to: from }) }];
+    },
+  },
+  // Delays the next few milliseconds of traffic in the opposite direction.
+  "late answer": {
+    kind: "slow",
+    draw: (site) => {
+      const { from, to } = linkOf(site);
+      return [{ kind: "slow", from: to, to: from, by: site.lasts, lasts: 1 + site.prng.below(4) }];
+    },
+  },
+  "blocked link": { kind: "block", draw: (site) => [{ kind: "block", ...linkOf(site), lasts: site.lasts }] },
+  "one slow disk operation": {
+    kind: "slowDisk",
+    weight: 2,
+    draw: ({ server, lasts }) => [{ kind: "slowDisk", host: server, by: lasts, lasts: 1 }],
+  },
+  "pause of a peer": { kind: "pause", draw: (site) => [{ kind: "pause", host: peerOf(site), lasts: site.lasts }] },
+};
+
+/** The faults of a dense run. It places them while it lasts, when it is too late to fail a point's own operation. */
+export function denseFaultNames(servers: number, only?: readonly string[]): readonly string[] {
+  const own = Object.entries(PERTURBATIONS).filter(([, { kind }]) => only?.includes(kind) ?? true);
+  const more = own.flatMap(([name, { weight = 1 }]) => Array<string>(weight).fill(name));
+  return [...faultNames(servers, only).elsewhere, ...more];
+}
+
 /** `only`: kinds of fault records; all if absent. */
 export function faultNames(servers: number, only?: readonly string[]): FaultNames {
   const allowed = Object.entries(SERVER_FAULTS).filter(
@@ -117,7 +159,9 @@ export function faultsAt(point: ServerPoint, name: string, scenario: Scenario, p
   const others = serversOf(scenario).filter((server) => server !== point.server);
   // A disk error is armed before the operation that it fails.
   const when = name === DISK_ERROR ? point.trigger("before") : point.trigger();
-  return SERVER_FAULTS[name]!.draw({ ...point, prng, others, lasts }).map((fault) => ({ when, fault }));
+  return (SERVER_FAULTS[name] ?? PERTURBATIONS[name]!)
+    .draw({ ...point, prng, others, lasts })
+    .map((fault) => ({ when, fault }));
 }
 
 /** Sometimes keeps the server down, so that the others must recover without it. */
@@ -136,4 +180,15 @@ function powerLoss({ prng, lasts }: Site, host: string): Fault {
 /** The other end of the message, or else the leader, or else any other server. */
 function otherServer({ peer, leader, others, prng }: Site): string {
   return [peer, leader].find((name) => name !== undefined && others.includes(name)) ?? pick(prng, others);
+}
+
+/** The other end of the message, or else another server. A standalone server has only clients. */
+function peerOf(site: Site): string {
+  return site.peer ?? (site.others.length === 0 ? "client1" : otherServer(site));
+}
+
+/** The direction of the point's message. At any other point, the direction from its server to a peer. */
+function linkOf(site: Site): { readonly from: string; readonly to: string } {
+  const [server, peer] = [site.server, peerOf(site)];
+  return site.isIncoming ? { from: peer, to: server } : { from: server, to: peer };
 }

@@ -27,6 +27,8 @@ export interface ServerPoint extends FaultPoint {
   readonly server: string;
   /** The other end of a message. */
   readonly peer: string | undefined;
+  /** The message goes from `peer` to `server`. */
+  readonly isIncoming: boolean;
   /** The server that was elected last. */
   readonly leader: string | undefined;
   /** For a disk operation, with its file as a fault names it. */
@@ -144,6 +146,7 @@ export class ServerPoints implements FactListener {
       at,
       server,
       peer,
+      isIncoming: "to" in event && event.to === server,
       leader: this.#leader,
       disk,
       trigger: (before) => this.#triggerOf(before ? this.#previous(index, server) : index),

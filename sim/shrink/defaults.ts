@@ -33,6 +33,7 @@ export function* defaultEnvironment({ scenario }: Failure): Iterable<Scenario> {
 }
 
 export function* defaultSettings({ scenario }: Failure): Iterable<Scenario> {
+  for (const limits of withoutEach(scenario.limits ?? {})) yield { ...scenario, limits };
   for (const key of ["config", "ensemble", "network", "disk"] as const) {
     const settings: Readonly<Record<string, unknown>> = { ...scenario[key] };
     const defaults: Readonly<Record<string, unknown>> = { ...DEFAULT_SCENARIO[key] };
@@ -57,7 +58,11 @@ export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
     yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout }) };
     const { readOnly, ...writer } = client;
     if (readOnly !== undefined) yield { ...scenario, clients: clients.with(i, writer) };
-    const { library, ...raw } = client;
+    const { dialect = {}, chroot, ...plain } = client;
+    if (chroot !== undefined || client.dialect !== undefined) yield { ...scenario, clients: clients.with(i, plain) };
+    for (const fewer of withoutEach(dialect))
+      yield { ...scenario, clients: clients.with(i, { ...plain, dialect: fewer }) };
+    const { library, ...raw } = plain;
     if (library !== undefined) yield { ...scenario, clients: clients.with(i, raw) };
     for (const rounder of rounderThan(client.sessionTimeout)) {
       yield { ...scenario, clients: clients.with(i, { ...client, sessionTimeout: rounder }) };
@@ -71,6 +76,11 @@ export function* defaultClients({ scenario }: Failure): Iterable<Scenario> {
       }
     }
   }
+}
+
+function withoutEach<Fields extends object>(fields: Fields): Partial<Fields>[] {
+  const entries = Object.entries(fields);
+  return entries.map((_, i) => Object.fromEntries(entries.toSpliced(i, 1)) as Partial<Fields>);
 }
 
 /** Rounder numbers near `value`: for 1887 they are 1000, 2000, 1900 and 1890. */

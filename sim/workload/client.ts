@@ -7,7 +7,6 @@
 import type { ConnId, Context, Millis } from "../../core/actor.ts";
 import type { SessionId } from "../../core/base/ids.ts";
 import { SESSION_NONE } from "../../core/base/ids.ts";
-import type { Zxid } from "../../core/base/zxid.ts";
 import { FrameBuffer } from "../../core/jute/frames.ts";
 import { Reader } from "../../core/jute/reader.ts";
 import { Writer } from "../../core/jute/writer.ts";
@@ -19,8 +18,12 @@ import {
   writeRequestHeader,
   Xids,
 } from "../../core/protocol/headers.ts";
+import { Code } from "../../core/protocol/codes.ts";
 import { OpCode } from "../../core/protocol/op-codes.ts";
-import { writeSetWatches2Request } from "../../core/protocol/requests.ts";
+import type { ConnectRequest } from "../../core/protocol/headers.ts";
+import type { Dialect } from "./dialect.ts";
+import { splitWatches } from "./dialect.ts";
+import { connectRequestOf, explainAcceptance, modesOf, writeSetWatches } from "./handshake.ts";
 import { typeOf, writeBody } from "./encode.ts";
 import { EXPECTED_RESULT, unmetExpectation } from "./expect.ts";
 import type { Call, Connection, KeepAlive, Rearmed } from "./history.ts";
@@ -32,6 +35,9 @@ import { ClientWatches } from "./watches.ts";
 
 export interface SimClientOptions extends ScenarioClientOptions {
   readonly readOnly: boolean;
+  readonly dialect?: Dialect | undefined;
+  /** The least and the greatest session timeout that the servers grant. Absent: any is accepted. */
+  readonly timeouts?: readonly [least: Millis, most: Millis];
 }
 
 const RECONNECT_DELAY: Millis = 30;
@@ -62,7 +68,13 @@ export class SimClient implements ScenarioClient {
   #eventZxid = 0;
   #xid = 0;
   #sent: Call[] = [];
-  #restoringWatches: Rearmed | undefined;
+  /** The unanswered setWatches requests, oldest first. */
+  #restoringWatches: Rearmed[] = [];
+  #connectRequest: ConnectRequest | undefined;
+  /** The next attempt to resume the session sends a wrong password. */
+  #hasWrongPassword = false;
+  /** How often it has forgotten the zxids that it saw. */
+  #forgotten = 0;
   /** The unanswered keep-alives on this connection, oldest first. */
   #keepAlives: KeepAlive[] = [];
   /** Set while connected to a read-only server. The program waits meanwhile. */
@@ -124,16 +136,18 @@ export class SimClient implements ScenarioClient {
   onConnected(cx: Context): void {
     const { resumed, now } = this.#options.history;
     if (!resumed.has(this.#session)) resumed.set(this.#session, now);
-    if (this.#session !== SESSION_NONE) this.#noteSent("resume");
-    writeConnectRequest(this.#begin(), {
-      protocolVersion: 0,
-      lastZxidSeen: Math.max(this.#lastZxid, this.#eventZxid) as Zxid,
-      timeOut: this.#options.sessionTimeout,
-      sessionId: this.#session,
-      passwd: this.#password,
-      readOnly: this.#options.readOnly,
-      hasReadOnly: true,
-    });
+    if (this.#session === SESSION_NONE) this.#hasWrongPassword = false;
+    else if (!this.#hasWrongPassword) this.#noteSent("resume");
+    const { sessionTimeout, readOnly, dialect = {} } = this.#options;
+    const password = this.#hasWrongPassword
+      ? this.#password.map((byte, i) => (i === 15 ? byte ^ 1 : byte))
+      : this.#password;
+    const lastZxid = Math.max(this.#lastZxid, this.#eventZxid);
+    this.#connectRequest = connectRequestOf(
+      { session: this.#session, password, lastZxid, sessionTimeout, readOnly },
+      dialect,
+    );
+    writeConnectRequest(this.#begin(), this.#connectRequest);
     this.#receivedAt = cx.now;
     this.#finish(cx);
   }
@@ -212,7 +226,9 @@ export class SimClient implements ScenarioClient {
     switch (act.op) {
       case "reconnect":
         this.#nextServer = this.#options.servers.has(act.to ?? "") ? act.to : undefined;
-        return this.#disconnect(cx);
+        this.#disconnect(cx);
+        this.#hasWrongPassword = act.wrongPassword === true;
+        return;
       case "abandon":
         this.#forgetSession();
         return this.#disconnect(cx);
@@ -261,9 +277,10 @@ export class SimClient implements ScenarioClient {
       this.#watches.onEvent(type, path ?? "");
       return this.#program.onEvent?.(type, path ?? "", cx.now - this.#origin);
     }
-    if (xid === Xids.setWatches && this.#restoringWatches !== undefined) {
-      heard.push({ kind: "rearmed", at, zxid, watches: this.#restoringWatches });
-      this.#restoringWatches = undefined;
+    if (xid === Xids.setWatches && this.#restoringWatches.length > 0) {
+      // A throttled request has set no watch, so the client starts over.
+      if (err === Code.THROTTLEDOP) return this.#disconnect(cx);
+      heard.push({ kind: "rearmed", at, zxid, watches: this.#restoringWatches.shift()! });
       this.#noteAnswered("setWatches");
       // The reply says that nothing changed up to this zxid, so no server behind it may serve this client from now on.
       this.#lastZxid = Math.max(this.#lastZxid, zxid);
@@ -288,7 +305,14 @@ export class SimClient implements ScenarioClient {
   }
 
   #onConnectResponse(cx: Context, r: Reader): void {
-    const { timeOut, sessionId, passwd, readOnly } = readConnectResponse(r);
+    const response = readConnectResponse(r);
+    const { timeOut, sessionId, passwd, readOnly } = response;
+    const { history, name, timeouts = [timeOut, timeOut] } = this.#options;
+    if (this.#hasWrongPassword) {
+      if (timeOut > 0) this.#report("P1", "resumed its session with a wrong password");
+      history.modes.add("wrong password");
+      return this.#disconnect(cx);
+    }
     if (timeOut <= 0) {
       if (readOnly) this.#report("E2", "had its session expired by a server without a quorum");
       if (this.#session !== SESSION_NONE) this.expired++;
@@ -296,6 +320,9 @@ export class SimClient implements ScenarioClient {
       cx.close(this.#conn!);
       return this.#onDisconnected(cx, true);
     }
+    const wrong = explainAcceptance(this.#connectRequest!, response, timeouts);
+    if (wrong !== undefined) this.#report("P1", wrong);
+    for (const mode of modesOf(this.#connectRequest!, response, this.#options.sessionTimeout)) history.modes.add(mode);
     const resumed = this.#session !== SESSION_NONE;
     if (resumed && this.#session !== sessionId) this.#report("C2", "had its session resumed as another one");
     if (readOnly) {
@@ -310,8 +337,7 @@ export class SimClient implements ScenarioClient {
     this.#password = passwd === null ? NO_PASSWORD : passwd.slice();
     this.#timeout = timeOut;
     this.#ready = true;
-    const { history, name } = this.#options;
-    this.#connection = history.connected(name, sessionId, this.#server);
+    this.#connection = history.connected(name, sessionId, this.#server, this.#forgotten);
     // Authentication ends with the connection, so client libraries repeat it first.
     for (const user of this.#users) this.#request(cx, { op: "addAuth", user });
     this.#restoreWatches(cx);
@@ -319,21 +345,20 @@ export class SimClient implements ScenarioClient {
   }
 
   #restoreWatches(cx: Context): void {
-    const watches = this.#watches.toRearm(this.#lastZxid);
+    const { dialect = {}, history } = this.#options;
+    const { watchesSince, watchesPerPacket = Infinity } = dialect;
+    const newest = watchesSince === "event" ? Math.max(this.#lastZxid, this.#eventZxid) : this.#lastZxid;
+    const watches = this.#watches.toRearm(watchesSince === "zero" ? 0 : newest);
     if (watches === undefined) return;
-    this.#restoringWatches = watches;
-    this.#noteSent("setWatches");
-    const out = this.#begin();
-    writeRequestHeader(out, Xids.setWatches, OpCode.setWatches2);
-    writeSetWatches2Request(out, {
-      relativeZxid: watches.seen as Zxid,
-      dataWatches: watches.data,
-      existWatches: watches.exist,
-      childWatches: watches.child,
-      persistentWatches: watches.persistent,
-      persistentRecursiveWatches: watches.recursive,
-    });
-    this.#finish(cx);
+    this.#restoringWatches = splitWatches(watches, watchesPerPacket);
+    for (const packet of this.#restoringWatches) {
+      this.#noteSent("setWatches");
+      if (writeSetWatches(this.#begin(), packet, dialect) === OpCode.setWatches) history.modes.add("setWatches");
+      this.#finish(cx);
+    }
+    if (this.#restoringWatches.length > 1) history.modes.add("watches in several packets");
+    if (watches.seen !== this.#lastZxid)
+      history.modes.add(watchesSince === "zero" ? "watches since zxid 0" : "watches since an event");
   }
 
   #noteSent(kind: KeepAlive["kind"]): void {
@@ -375,7 +400,8 @@ export class SimClient implements ScenarioClient {
     for (const call of this.#sent) this.#checkExpected(call);
     this.#sent = [];
     this.#keepAlives = [];
-    this.#restoringWatches = undefined;
+    this.#restoringWatches = [];
+    this.#hasWrongPassword = false;
     this.#readOnlyCheck = undefined;
     this.#frames.clear();
     this.#wakeAt = cx.now + this.#options.prng.below(RECONNECT_DELAY);
@@ -387,6 +413,10 @@ export class SimClient implements ScenarioClient {
     this.#password = NO_PASSWORD;
     this.#xid = 0;
     this.#watches = new ClientWatches();
+    if (this.#options.dialect?.forgetsZxid !== true || this.#lastZxid === 0) return;
+    this.#lastZxid = this.#eventZxid = 0;
+    this.#forgotten++;
+    this.#options.history.modes.add("new session from zxid 0");
   }
 
   #checkExpected(call: Call): void {

@@ -61,6 +61,8 @@ export interface Connection {
   readonly session: bigint;
   readonly server: string;
   readonly began: Micros;
+  /** How often the client had forgotten its last zxid before. Its view is monotonic while this stays the same. */
+  readonly forgotten?: number;
   readonly heard: ReceivedPacket[];
 }
 
@@ -83,6 +85,24 @@ export interface KeepAlive extends Pick<Call, "session" | "server" | "epoch" | "
   readonly kind: "ping" | "resume" | "setWatches";
 }
 
+/** Unusual behaviour of clients that the recorded packets do not show. */
+export const CLIENT_MODES = [
+  "other protocol version",
+  "handshake without readOnly",
+  "handshake without a password",
+  "wrong password",
+  "resume with another timeout",
+  "timeout below the minimum",
+  "timeout above the maximum",
+  "new session from zxid 0",
+  "setWatches",
+  "watches in several packets",
+  "watches since zxid 0",
+  "watches since an event",
+  "event under a chroot",
+] as const;
+export type ClientMode = (typeof CLIENT_MODES)[number];
+
 const SYNC = 9;
 const NONE: readonly number[] = [];
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -92,6 +112,7 @@ export class ClientHistory {
   readonly connections: Connection[] = [];
   readonly visits: Visit[] = [];
   readonly keepAlives: KeepAlive[] = [];
+  readonly modes: Set<ClientMode> = new Set();
   /** One log for each session of a client that uses the client library. */
   readonly callers: CallerLog[] = [];
   /** When a client first tried to resume each session, successfully or not. */
@@ -117,8 +138,8 @@ export class ClientHistory {
     return this.#now();
   }
 
-  connected(client: string, session: bigint, server: string): Connection {
-    const connection: Connection = { client, session, server, began: this.#now(), heard: [] };
+  connected(client: string, session: bigint, server: string, forgotten = 0): Connection {
+    const connection: Connection = { client, session, server, began: this.#now(), forgotten, heard: [] };
     this.connections.push(connection);
     return connection;
   }

@@ -83,8 +83,11 @@ export type Request =
 /** What a client does in a {@link Step}: a request, a change of connection or session, or an admin command. */
 export type Act =
   | Request
-  /** Closes its connection without waiting for replies, and resumes the session on another (at `to`, if given). */
-  | { readonly op: "reconnect"; readonly to?: string }
+  /**
+   * Closes its connection without waiting for replies, and resumes the session on another (at `to`, if given).
+   * With `wrongPassword`, its first attempt must be refused.
+   */
+  | { readonly op: "reconnect"; readonly to?: string; readonly wrongPassword?: boolean }
   /** Drops its session as a crashed process would, and opens a new one. The old session must expire. */
   | { readonly op: "abandon" }
   /** Through its server's AdminServer, without waiting: takes a backup, or restores the latest (else an empty tree). */
@@ -198,7 +201,7 @@ const STEPS = {
   whoAmI: {},
   addAuth: { user: text },
   closeSession: {},
-  reconnect: { to: v.exactOptional(text) },
+  reconnect: { to: v.exactOptional(text), wrongPassword: v.exactOptional(flag) },
   abandon: {},
   backup: {},
   restore: {},
@@ -299,7 +302,7 @@ export function formatAct(act: Act | MultiStep): string {
     case "closeSession":
       return "closes its session";
     case "reconnect":
-      return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}`;
+      return `leaves its server${act.to === undefined ? "" : ` for ${act.to}`}${act.wrongPassword === true ? ", and first sends a wrong password" : ""}`;
     case "abandon":
       return "abandons its session and opens a new one";
     case "backup":

@@ -15,8 +15,9 @@ import type { Micros } from "../../base/time.ts";
 import { MICROS_PER_MILLI } from "../../base/time.ts";
 import type { FactListener } from "../../faults/simulator.ts";
 import type { FactName } from "../../world/host/facts.ts";
-import { clockRateOf, touchDelayOf } from "../../scenario/bounds.ts";
+import { clockRateOf, sessionTimeoutsOf, touchDelayOf } from "../../scenario/bounds.ts";
 import type { Scenario } from "../../scenario/scenario.ts";
+import { clientsOf } from "../../scenario/scenario.ts";
 import type { Health } from "../health.ts";
 import type { ClientHistory } from "../../workload/history.ts";
 
@@ -42,7 +43,7 @@ export class Terms implements FactListener {
 /** Returns how many sessions expired. `Terms` and `Health` must have watched the whole run. */
 export function checkExpiry(
   txns: readonly TxnEntry[],
-  { calls, keepAlives }: Pick<ClientHistory, "calls" | "keepAlives">,
+  { calls, keepAlives, connections }: Pick<ClientHistory, "calls" | "keepAlives" | "connections">,
   { leaders, proposed }: Terms,
   health: Health,
   scenario: Scenario,
@@ -55,6 +56,13 @@ export function checkExpiry(
   const packets = [...calls.filter(({ request }) => request.op !== "addAuth"), ...keepAlives];
   // A learner resumes a global session only after the leader has renewed it.
   const leaderValidates = scenario.ensemble.localSessionsEnabled !== true;
+  /** A resume may lower the timeout, and servers that do not hear of it keep the earlier one. So either may apply. */
+  const resumedTimeoutOf = (session: bigint, by: Micros): Millis => {
+    if (!keepAlives.some((one) => one.kind === "resume" && one.session === session && one.asked <= by)) return Infinity;
+    const client = connections.find((one) => one.session === session)?.client ?? "";
+    const asked = scenario.clients[clientsOf(scenario).indexOf(client)]?.dialect?.resumeTimeout ?? Infinity;
+    return Math.max(asked, sessionTimeoutsOf(scenario)[0]);
+  };
   let expired = 0;
   for (const { header, txn } of txns) {
     const { clientId, zxid, cxid } = header;
@@ -86,8 +94,9 @@ export function checkExpiry(
       if (isHeard) heard = Math.max(heard, packet.asked);
     }
     const silentFor = ((at - heard) / MICROS_PER_MILLI) * clockRate;
-    if (Math.ceil(silentFor) >= session.timeout) continue;
-    const what = `session ${formatSession(clientId)} with a timeout of ${session.timeout} ms expired (${formatZxid(zxid)})`;
+    const timeout = Math.min(session.timeout, resumedTimeoutOf(clientId, at));
+    if (Math.ceil(silentFor) >= timeout) continue;
+    const what = `session ${formatSession(clientId)} with a timeout of ${timeout} ms expired (${formatZxid(zxid)})`;
     report(
       "E2",
       `${what} only ${Math.floor(silentFor)} ms after ${leader.host} became leader or last heard from it`,

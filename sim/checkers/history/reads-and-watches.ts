@@ -9,6 +9,7 @@ import type { Zxid } from "../../../core/base/zxid.ts";
 import { Code, codeName } from "../../../core/protocol/codes.ts";
 import type { Acl } from "../../../core/protocol/data.ts";
 import type { ReportViolation } from "../../base/report-violation.ts";
+import { DefaultMap } from "../../base/default-map.ts";
 import { formatZxid } from "../../base/names.ts";
 import type { Micros } from "../../base/time.ts";
 import { explainRead } from "../../model/reply-model.ts";
@@ -44,9 +45,11 @@ export class ReadsAndWatches {
     this.#options = options;
     this.#report = options.report;
     this.#count = count;
-    this.#cursors = Array.from(new Set(connections.map(({ client }) => client)), (client) => ({
-      client,
-      connections: connections.filter((connection) => connection.client === client),
+    const views = new DefaultMap<string, Connection[]>(() => []);
+    for (const one of connections) views.of(`${one.client} ${one.forgotten ?? 0}`).push(one);
+    this.#cursors = Array.from(views.values(), (own) => ({
+      client: own[0]!.client,
+      connections: own,
       at: 0,
       next: 0,
       watches: new WatchModel(options),

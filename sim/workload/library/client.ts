@@ -15,6 +15,7 @@ import { isFinal } from "../../../core/client/events.ts";
 import type { Program } from "../program.ts";
 import type { ScenarioClient, ScenarioClientOptions } from "../scenario-client.ts";
 import type { Act, Step } from "../steps.ts";
+import { isPossibleUnder } from "./chroot.ts";
 import { credentialsFor, LibrarySession } from "./session.ts";
 import type { Caller, Traffic } from "./traffic.ts";
 
@@ -49,7 +50,11 @@ export class LibraryClient implements ScenarioClient {
   /** The connection that a `reconnect` step left. Until the next attempt, the library knows only the step's server. */
   #left: Traffic | undefined;
 
-  constructor(options: ScenarioClientOptions) {
+  /** Empty for none. */
+  #chroot: string;
+
+  constructor(options: ScenarioClientOptions, chroot = "") {
+    this.#chroot = chroot;
     const { name, history } = options;
     this.#options = options;
     this.#program = options.program;
@@ -128,6 +133,10 @@ export class LibraryClient implements ScenarioClient {
       this.#updateServers(cx, session, [...this.#options.servers.values()]);
     }
     for (let step = this.#nextStep(); step !== undefined && step.at <= this.#now; step = this.#nextStep()) {
+      if (!isPossibleUnder(this.#chroot, step)) {
+        this.#chroot = "";
+        return this.#runStep(cx, session, { op: "abandon" });
+      }
       this.#program.taken(this.#now);
       this.#runStep(cx, session, step);
     }
@@ -140,7 +149,9 @@ export class LibraryClient implements ScenarioClient {
     const step = this.#program.next();
     if (step === undefined || this.#isConnected) return step;
     // A recipe starts over on each connection.
-    return NEED_CONNECTION.has(step.op) || this.#program.onSession !== undefined ? undefined : step;
+    return NEED_CONNECTION.has(step.op) || !isPossibleUnder(this.#chroot, step) || this.#program.onSession !== undefined
+      ? undefined
+      : step;
   }
 
   #runStep(cx: Context, session: LibrarySession, act: Act): void {
@@ -179,6 +190,7 @@ export class LibraryClient implements ScenarioClient {
     const config: ClientConfig = {
       ...DEFAULT_CLIENT_CONFIG,
       servers: [...servers.values()],
+      chroot: this.#chroot || "/",
       sessionTimeout,
       connectTimeout: Infinity,
       reconnectDelayMax: Math.ceil(sessionTimeout / RECONNECT_DELAYS_PER_TIMEOUT),

@@ -13,10 +13,14 @@ import {
   readGetDataResponse,
   readWhoAmIResponse,
 } from "../../../core/protocol/responses.ts";
+import { callerPath } from "./chroot.ts";
 import type { Call } from "../history.ts";
 
-/** `outcome`: the call's value, or its error. `sent`: its request, if that went out. Undefined if the outcome is right. */
-export function explainOutcome(outcome: unknown, sent: Call | undefined): string | undefined {
+/**
+ * `outcome`: the call's value, or its error. `sent`: its request, if that went out. `root`: the caller's chroot.
+ * Undefined if the outcome is right.
+ */
+export function explainOutcome(outcome: unknown, sent: Call | undefined, root = ""): string | undefined {
   const error = outcome instanceof ZooKeeperError ? outcome : undefined;
   if (sent === undefined || sent.answered === Infinity) {
     if (error?.errno !== Code.CONNECTIONLOSS && error?.errno !== Code.SESSIONEXPIRED)
@@ -25,17 +29,20 @@ export function explainOutcome(outcome: unknown, sent: Call | undefined): string
     return `gets ${error.code} with outcomeUnknown ${error.outcomeUnknown}, but the request was ${sent ? "" : "not "}sent`;
   }
   if (error?.outcomeUnknown === true) return `gets ${error.code} although the reply has arrived`;
-  const [found, expected] = [formatValue(outcome), formatValue(expectedOf(sent))];
+  const [found, expected] = [formatValue(outcome), formatValue(expectedOf(sent, root))];
   return found === expected ? undefined : `gets ${found}, but the reply says ${expected}`;
 }
 
-function expectedOf({ request, err, body }: Call): unknown {
+function expectedOf({ request, err, body }: Call, root: string): unknown {
   if (request.op === "exists" && err === Code.NONODE) return null;
   if (err !== Code.OK) return { error: codeName(err) };
   const r = new Reader(body);
   switch (request.op) {
-    case "create":
-      return request.stat === true ? readCreate2Response(r) : r.string();
+    case "create": {
+      if (request.stat !== true) return callerPath(root, r.string()!);
+      const created = readCreate2Response(r);
+      return { ...created, path: callerPath(root, created.path!) };
+    }
     case "exists":
     case "setData":
     case "setACL":
@@ -44,8 +51,9 @@ function expectedOf({ request, err, body }: Call): unknown {
     case "reconfig":
       return readGetDataResponse(r);
     case "getChildren":
-    case "getEphemerals":
       return readStringVector(r) ?? [];
+    case "getEphemerals":
+      return (readStringVector(r) ?? []).map((path) => callerPath(root, path!));
     case "getChildren2":
       return readGetChildren2Response(r);
     case "getACL":
@@ -55,12 +63,14 @@ function expectedOf({ request, err, body }: Call): unknown {
     case "whoAmI":
       return readWhoAmIResponse(r).clientInfo?.map(({ authScheme, user }) => ({ scheme: authScheme, user }));
     case "multiRead":
-      return readMultiResponse(r)?.map(partOf);
+      return readMultiResponse(r)?.map((one) => partOf(one, root));
     case "multi": {
       const results = readMultiResponse(r) ?? [];
       const index = results.findIndex((one) => one.type === OpCode.error && one.err !== Code.OK);
       const failed = results[index];
-      return failed?.type === OpCode.error ? { error: codeName(failed.err), index } : results.map(partOf);
+      return failed?.type === OpCode.error
+        ? { error: codeName(failed.err), index }
+        : results.map((one) => partOf(one, root));
     }
     case "delete":
     case "sync":
@@ -75,11 +85,11 @@ function expectedOf({ request, err, body }: Call): unknown {
   }
 }
 
-function partOf(result: MultiResult): unknown {
+function partOf(result: MultiResult, root: string): unknown {
   switch (result.type) {
     case OpCode.create:
     case OpCode.create2:
-      return { type: "create", path: result.path };
+      return { type: "create", path: callerPath(root, result.path!) };
     case OpCode.delete:
       return { type: "delete" };
     case OpCode.check:

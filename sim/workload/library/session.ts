@@ -12,6 +12,7 @@ import type { ClientState } from "../../../core/client/events.ts";
 import { isFinal } from "../../../core/client/events.ts";
 import { encodeUtf8 } from "../../../core/jute/utf8.ts";
 import { Code } from "../../../core/protocol/codes.ts";
+import { callerPath, callerRequest, fullPath } from "./chroot.ts";
 import { explainOutcome } from "./results.ts";
 import { credentialsOf } from "../encode.ts";
 import type { StepResult } from "../expect.ts";
@@ -47,6 +48,8 @@ export class LibrarySession {
   /** The session's id, from the first connection on. */
   id: bigint | undefined;
   readonly #caller: Caller;
+  /** The chroot; empty for none. */
+  readonly #root: string;
   readonly #servers: ReadonlyMap<string, Address>;
   readonly #observer: SessionObserver;
   readonly #log: Observation[] = [];
@@ -70,6 +73,7 @@ export class LibrarySession {
     observer: SessionObserver,
   ) {
     this.#caller = caller;
+    this.#root = config.chroot === "/" ? "" : config.chroot;
     this.#servers = servers;
     this.#observer = observer;
     this.#listeners = new Listeners(caller, this.#log);
@@ -137,7 +141,13 @@ export class LibrarySession {
         case "removeWatches": {
           const settled = this.#listeners.remove(request.path, request.type);
           const completion = this.#track(this.#local, request, (outcome) => settled(outcome === undefined));
-          return this.client.removeWatches(tapped, request.path, request.type, undefined, completion);
+          return this.client.removeWatches(
+            tapped,
+            callerPath(this.#root, request.path),
+            request.type,
+            undefined,
+            completion,
+          );
         }
         case "closeSession":
           this.#isClosing = true;
@@ -172,12 +182,14 @@ export class LibrarySession {
 
   #submit(cx: Context, request: Request): void {
     let listener: Listener | undefined;
-    const operation = operationOf(request, (event) => {
+    const operation = operationOf(callerRequest(this.#root, request), (given) => {
+      const event = typeof given.path === "string" ? { ...given, path: fullPath(this.#root, given.path) } : given;
+      if (event.path !== given.path) this.#caller.history.modes.add("event under a chroot");
       const type = this.#listeners.onEvent(listener, event);
       if (type !== undefined) this.#observer.onEvent(type, event.path!);
     });
     const completion = this.#track(this.#pending, request, (outcome, sent) => {
-      const wrong = explainOutcome(outcome, sent);
+      const wrong = explainOutcome(outcome, sent, this.#root);
       if (wrong !== undefined) this.#reportCall(request, wrong);
       if (sent === undefined || sent.answered === Infinity) {
         this.#rejectedAsExpired ||= outcome instanceof ZooKeeperError && outcome.errno === Code.SESSIONEXPIRED;

@@ -70,6 +70,8 @@ export class Side implements Subject {
   /** The host that `peer` was or is on. */
   #other: NetworkUser | undefined;
   #retransmitting = false;
+  /** Set by the peer's {@link cutShort}: the connection ends when `left` more bytes have arrived. */
+  #cut: { left: number; readonly how: "reset" | "close" } | undefined;
   readonly to: Address;
 
   constructor(network: Network, host: NetworkUser, conn: ConnId, to: Address) {
@@ -192,6 +194,12 @@ export class Side implements Subject {
     if (peer !== undefined) peer.#schedule(Kind.reset);
   }
 
+  /** Ends the connection just before the last `lost` bytes in flight arrive. Does nothing with less than two in flight. */
+  cutShort(lost: number, how: "reset" | "close"): void {
+    const inFlight = this.#out.tail - this.#out.arrived;
+    if (this.peer !== undefined && inFlight > 1) this.peer.#cut ??= { left: Math.max(1, inFlight - lost), how };
+  }
+
   happen(kind: number, n: number): void {
     switch (kind) {
       case Kind.segment:
@@ -261,7 +269,14 @@ export class Side implements Subject {
 
   #onSegment(length: number): void {
     const input = this.#in!;
-    input.arrived += length;
+    const cut = this.#cut;
+    if (cut?.left === 0) return;
+    const arriving = Math.min(length, cut?.left ?? length);
+    input.arrived += arriving;
+    if (cut !== undefined && (cut.left -= arriving) === 0) {
+      this.#schedule(cut.how === "close" ? Kind.fin : Kind.reset);
+      if (this.peer !== undefined) this.peer.#schedule(Kind.reset);
+    }
     if (this.open) this.#onDeliver();
     else this.#discardInput();
   }

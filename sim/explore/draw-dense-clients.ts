@@ -1,0 +1,118 @@
+/** Generates the clients of a dense run: busy, pipelining, on a few nodes that they share, and with most features at once. */
+import type { Millis } from "../../core/actor.ts";
+import type { Prng } from "../../core/base/prng.ts";
+import { pick } from "../base/random.ts";
+import { sessionTimeoutsOf, tickOf } from "../scenario/bounds.ts";
+import type { ClientPlan, Scenario } from "../scenario/scenario.ts";
+import { serversOf } from "../scenario/scenario.ts";
+import type { Dialect } from "../workload/dialect.ts";
+import { isPossibleUnder } from "../workload/library/chroot.ts";
+import type { ModeName, MultiStep, Step } from "../workload/steps.ts";
+import { onLibrary } from "./draw-library-clients.ts";
+import type { RequestMix } from "./draw-steps.ts";
+import { drawSteps, REQUEST_KINDS, SEQUENCE_KINDS } from "./draw-steps.ts";
+
+type Kind = RequestMix["acts"][number];
+
+/** These end a connection or a session, and with it the requests in flight, so they are rarer than the others. */
+const DISRUPTIVE: ReadonlySet<Kind> = new Set<Kind>([
+  "reconnect",
+  "moveOn",
+  "abandon",
+  "visit",
+  "watchAndMove",
+  "wrongPassword",
+]);
+const CHROOT = "/d0";
+
+/** `periods`: when the clients are busy. */
+export function drawDenseClients(
+  prng: Prng,
+  base: Scenario,
+  periods: readonly (readonly [from: Millis, until: Millis])[],
+): ClientPlan[] {
+  const mix = drawMix(prng, base);
+  const count = 2 + prng.below(3);
+  const drawMoment = (): Millis => {
+    const [from, until] = pick(prng, periods);
+    return from + prng.below(until - from);
+  };
+  // Half of the bursts are at moments that all clients share, so that their requests race.
+  const bursts = Math.ceil((30 + prng.below(50)) / count);
+  const shared = Array.from({ length: bursts }, drawMoment);
+  return Array.from({ length: count }, () => {
+    const moments = Array.from({ length: bursts }, () => (prng.chance(1, 2) ? pick(prng, shared) : drawMoment()))
+      .flatMap((moment) => {
+        const spread = pick(prng, [1, 3, 12]);
+        return Array.from({ length: 1 + prng.below(3) }, () => moment + prng.below(spread));
+      })
+      .sort((a, b) => a - b);
+    const steps = drawSteps(prng, mix, moments, serversOf(base)).map(keepingDirectoriesUsable);
+    const plan = { sessionTimeout: drawTimeout(prng, base), pipeline: pick(prng, [1, 3, 8, 20]), steps };
+    return prng.chance(1, 3) ? asLibraryClient(prng, plan) : asRawClient(prng, plan, base);
+  });
+}
+
+function drawMix(prng: Prng, { config }: Scenario): RequestMix {
+  const often = (): boolean => prng.chance(2, 3);
+  const optional: ModeName[] = ["ephemeral", "ephemeral", "persistentSequential", "ephemeralSequential", "container"];
+  if (config.extendedTypesEnabled === true) optional.push("persistentWithTtl", "persistentSequentialWithTtl");
+  const acts: Kind[] = ["create", "create", "create", "setData", "setData", "delete", "delete", "multi", "watch"];
+  for (const kind of [...REQUEST_KINDS, ...SEQUENCE_KINDS, "wrongPassword"] as const) {
+    const times = DISRUPTIVE.has(kind) ? pick(prng, [0, 0, 1, 1, 2]) : pick(prng, [0, 1, 2, 2, 6]);
+    acts.push(...Array<Kind>(times).fill(kind));
+  }
+  if (config.reconfigEnabled === true) acts.push(...Array<Kind>(2 + prng.below(5)).fill("reconfig"));
+  const quota = prng.chance(1, 5);
+  return {
+    // A full quota refuses most writes to the first directory.
+    directories: quota || prng.chance(1, 4) ? 2 : 1,
+    names: 2 + prng.below(2),
+    modes: ["persistent", "persistent", ...optional.filter(often)],
+    acls: config.skipAcl !== true && often() ? ["open", "open", "open", "open", "read", "alice", "creator"] : ["open"],
+    versions: often(),
+    acts,
+    dataMax: pick(prng, [40, 300, 3000]),
+    quota,
+    deep: true,
+  };
+}
+
+/** A directory that is ephemeral or that nobody may write to would make most later requests fail. */
+function keepingDirectoriesUsable<One extends Step | MultiStep>(step: One): One {
+  if (step.op === "multi") return { ...step, ops: step.ops.map(keepingDirectoriesUsable) };
+  if (!("path" in step) || step.path.lastIndexOf("/") > 0) return step;
+  if (step.op === "setACL") return { ...step, path: `${step.path}/n0` };
+  if (step.op !== "create") return step;
+  const { acl: _acl, ...open } = step as One & { readonly acl?: string };
+  return { ...open, ...(step.mode === "ephemeral" && { mode: "persistent" }) } as One;
+}
+
+/** Sometimes outside the range that the servers grant. */
+function drawTimeout(prng: Prng, base: Scenario): Millis {
+  const [least, most] = sessionTimeoutsOf(base);
+  if (prng.chance(1, 6)) return prng.chance(1, 2) ? least - 1 : most + 1 + prng.below(most);
+  return least + prng.below(pick(prng, [2, 6, 12]) * tickOf(base.config));
+}
+
+function asLibraryClient(prng: Prng, raw: ClientPlan): ClientPlan {
+  const plan = onLibrary(raw);
+  if (prng.chance(1, 2)) return plan;
+  return { ...plan, chroot: CHROOT, steps: plan.steps.filter((step) => isPossibleUnder(CHROOT, step)) };
+}
+
+function asRawClient(prng: Prng, plan: ClientPlan, base: Scenario): ClientPlan {
+  const sometimes = (): boolean => prng.chance(1, 4);
+  const readOnly = base.config.readOnlyModeEnabled === true && prng.chance(2, 3);
+  const dialect: Dialect = {
+    ...(sometimes() && { protocolVersion: pick(prng, [1, -1]) }),
+    ...(sometimes() && !readOnly && { omitsReadOnly: true }),
+    ...(sometimes() && { firstPassword: pick(prng, ["empty", "null"] as const) }),
+    ...(sometimes() && { resumeTimeout: drawTimeout(prng, base) }),
+    ...(sometimes() && { forgetsZxid: true }),
+    ...(sometimes() && { oldSetWatches: true }),
+    ...(sometimes() && { watchesPerPacket: 1 + prng.below(3) }),
+    ...(sometimes() && { watchesSince: pick(prng, ["zero", "event"] as const) }),
+  };
+  return { ...plan, ...(readOnly && { readOnly }), ...(Object.keys(dialect).length > 0 && { dialect }) };
+}

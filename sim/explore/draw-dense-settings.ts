@@ -1,0 +1,96 @@
+/** Generates the settings of a dense run. Each threshold is low enough for a short run to cross it in a share of the runs. */
+import type { Prng } from "../../core/base/prng.ts";
+import type { EnsembleConfig, ServerConfig } from "../../core/config.ts";
+import { pick } from "../base/random.ts";
+import type { ScenarioLimits } from "../scenario/limits.ts";
+import { LIMIT_MINIMA, LIMIT_NAMES, QUEUE_LIMITS } from "../scenario/limits.ts";
+import type { NetworkProfile } from "../world/network/network.ts";
+import { FAST_NETWORK } from "../world/network/network.ts";
+
+/** `fixed`: the settings that the campaign has chosen. */
+export function drawDenseConfig(prng: Prng, fixed: Partial<ServerConfig> = {}): Partial<ServerConfig> {
+  const oneIn = (of: number): boolean => prng.chance(1, of);
+  const upTo = (most: number): number => 1 + prng.below(most);
+  const { tickTime = pick(prng, [25, 40, 60]), reconfigEnabled = oneIn(4) } = fixed;
+  return {
+    tickTime,
+    minSessionTimeout: 4 * tickTime,
+    maxSessionTimeout: 20 * tickTime,
+    snapCount: 1 + upTo(pick(prng, [8, 30, 100, 1000])),
+    ...(oneIn(6) && { snapSizeLimit: 2048 * upTo(3) }),
+    preAllocSize: oneIn(2) ? 0 : 1024 << prng.below(4),
+    ...(oneIn(3) && { purgeInterval: 20 + upTo(200), snapRetainCount: upTo(4) }),
+    ...(oneIn(4) && { txnLogSizeLimit: 300 + upTo(3000) }),
+    ...(oneIn(4) && { snapshotCompression: pick(prng, ["gz", "snappy", "snappy"] as const) }),
+    ...(oneIn(5) && { flushDelay: upTo(6) }),
+    ...(oneIn(4) && { maxBatchSize: upTo(4) }),
+    ...(oneIn(5) && { globalOutstandingLimit: upTo(6) }),
+    ...(oneIn(6) && {
+      requestThrottleLimit: upTo(6),
+      requestThrottleStallTime: upTo(10),
+      ...(oneIn(3) && { requestThrottleDropStale: false }),
+      ...(oneIn(3) && { requestStaleConnectionCheck: false }),
+      ...(oneIn(3) && { requestStaleLatencyCheck: true }),
+      ...(oneIn(2) && { throttledOpWaitTime: upTo(10) }),
+    }),
+    ...(oneIn(10) && { largeRequestThreshold: 40 + upTo(40), largeRequestMaxBytes: 100 + upTo(600) }),
+    ...(oneIn(12) && { maxClientCnxns: 1 }),
+    ...(oneIn(20) && { sessionlessCnxnTimeout: 2 * tickTime }),
+    ...(oneIn(4) && { serializeLastProcessedZxid: false }),
+    ...(oneIn(8) && { digestEnabled: false }),
+    ...(oneIn(10) && { closeSessionTxnEnabled: false }),
+    ...(oneIn(2) && { extendedTypesEnabled: true }),
+    ...(oneIn(2) && { enforceQuota: true }),
+    ...(oneIn(10) && { readOnlyModeEnabled: true }),
+    // Only a superuser may reconfigure, unless ACLs are skipped.
+    ...(reconfigEnabled && { reconfigEnabled, skipAcl: true }),
+    containerCheckInterval: 10 + upTo(150),
+    ...(oneIn(3) && { containerMaxPerMinute: 2000 + upTo(4000) }),
+    ...(oneIn(3) && { containerMaxNeverUsedInterval: 10 + upTo(100) }),
+    ...fixed,
+  };
+}
+
+export function drawDenseEnsemble(prng: Prng, { reconfigEnabled }: Partial<ServerConfig>): Partial<EnsembleConfig> {
+  const oneIn = (of: number): boolean => prng.chance(1, of);
+  const upTo = (most: number): number => 1 + prng.below(most);
+  return {
+    initLimit: 5 + upTo(5),
+    syncLimit: 1 + upTo(pick(prng, [1, 3, 8])),
+    finalizeWait: upTo(pick(prng, [4, 20])),
+    minNotificationInterval: 10 + upTo(40),
+    leaderConnectRetryDelay: 2 + upTo(20),
+    observerElectionDelay: upTo(20),
+    ...(oneIn(8) && { observerReconnectDelay: upTo(30) }),
+    ...(oneIn(8) && { connectToLearnerMasterLimit: upTo(3) }),
+    ...(oneIn(6) && { maxTimeToWaitForEpoch: 20 + upTo(40) }),
+    ...(oneIn(12) && { forceSnapshotSync: true }),
+    ...(oneIn(4) && { localSessionsEnabled: true, localSessionsUpgradingEnabled: !oneIn(5) }),
+    // The zxid counter rolls over, which forces a new epoch (ZOOKEEPER-1277).
+    ...(oneIn(12) && { initialCounter: 0xffff_ffff - 10 - prng.below(60) }),
+    snapshotSizeFactor: pick(prng, [-1, 0.33, 100, 100]),
+    ...(oneIn(3) && { observerLogs: false }),
+    ...(oneIn(6) && { maxConcurrentSnapSyncs: 1, maxConcurrentDiffSyncs: 1 }),
+    ...(oneIn(8) && { learnerQueueBytes: 4000 + upTo(4000) }),
+    ...(reconfigEnabled === true && oneIn(2) && { standaloneEnabled: false }),
+  };
+}
+
+/** Each limit is low in half of the runs, independently: one low limit can keep a run from reaching another. */
+export function drawLimits(prng: Prng, config: Partial<ServerConfig>, { window }: NetworkProfile): ScenarioLimits {
+  const lowered = LIMIT_NAMES.filter((name) => {
+    if (QUEUE_LIMITS.includes(name)) return window < FAST_NETWORK.window && prng.chance(2, 3);
+    if (name === "committedTxns") return config.commitLogCount === undefined && prng.chance(3, 4);
+    // Unless closeSession lists its nodes, it cannot be replayed exactly over a fuzzy snapshot (ZOOKEEPER-3145).
+    const slicesSnapshots = ["snapshotNodesPerEvent", "catchUpBytesPerEvent"].includes(name);
+    return slicesSnapshots ? config.closeSessionTxnEnabled !== false && prng.chance(2, 3) : prng.chance(1, 2);
+  });
+  return Object.fromEntries(
+    lowered.map((name) => {
+      if (QUEUE_LIMITS.includes(name)) return [name, window + prng.below(200)];
+      const least = LIMIT_MINIMA[name];
+      const spread = least > 1 ? [8, 40] : name === "committedTxns" ? [3, 20] : [2, 4];
+      return [name, least + prng.below(least * pick(prng, spread))];
+    }),
+  );
+}

@@ -1,0 +1,34 @@
+import * as v from "valibot";
+import type { FaultKind } from "../fault-kind.ts";
+import { count, exactly, oneOf, text } from "../../base/schema.ts";
+
+/**
+ * Each connection with bytes in flight from one host to the other breaks before the last `lost` of them arrive. At least
+ * one byte does. `from` sees a reset. With `close`, `to` sees the end of the stream, as when a proxy closes it.
+ */
+export interface CutFrame {
+  readonly kind: "cutFrame";
+  readonly from: string;
+  readonly to: string;
+  readonly lost: number;
+  readonly how: "reset" | "close";
+}
+
+export const cutFrame: FaultKind<CutFrame> = {
+  kind: "cutFrame",
+  about: "a connection breaks when only a part of the bytes in flight has arrived",
+  schema: exactly({ kind: v.literal("cutFrame"), from: text, to: text, lost: count, how: oneOf(["reset", "close"]) }),
+  example: { kind: "cutFrame", from: "server1", to: "server2", lost: 3, how: "close" },
+  traits: { targets: "links", slows: "nothing", damagesDisk: false, restarts: false, isDeferred: false },
+  waives: undefined,
+  hostsOf: ({ from, to }) => [from, to],
+  inject({ network }, { from, to, lost, how }) {
+    for (const side of network.standing())
+      if (side.host.name === from && side.peer?.host.name === to) side.cutShort(lost, how);
+  },
+  format: ({ from, to, lost, how }) =>
+    `connections from ${from} to ${to} are ${how === "reset" ? "reset" : "closed"} ${lost} ${lost === 1 ? "byte" : "bytes"} before the end of what was sent`,
+  *simpler(fault) {
+    if (fault.lost > 1) yield { ...fault, lost: 1 };
+  },
+};

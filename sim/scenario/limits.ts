@@ -1,0 +1,42 @@
+/** The internal limits of a server (core/limits.ts) that a scenario can lower one by one, so that a short run crosses them. */
+import * as v from "valibot";
+import type { Limits } from "../../core/limits.ts";
+import type { Schema } from "../base/schema.ts";
+import { count, exactly } from "../base/schema.ts";
+
+export type LimitName = { [Name in keyof Limits]: Limits[Name] extends number ? Name : never }[keyof Limits];
+export type ScenarioLimits = Readonly<Partial<Record<LimitName, number>>>;
+
+/** The least value of each that a scenario may set. A limit of bytes must hold a file's header or a packet's. */
+export const LIMIT_MINIMA: Readonly<Record<LimitName, number>> = {
+  turnWork: 128,
+  replyBatchBytes: 32,
+  heldInputBytes: 32,
+  catchUpBytesPerEvent: 32,
+  learnerBacklogBytes: 32,
+  logChunkBytes: 32,
+  snapshotChunkBytes: 32,
+  compressedChunkBytes: 32,
+  sendQueueHighBytes: 128,
+  parkedReplyBytes: 32,
+  catchUpQueueBytes: 128,
+  staleTreeKeptBytes: 32,
+  snapshotNodesPerEvent: 1,
+  expiriesPerTurn: 1,
+  itemsPerTurn: 1,
+  watchesRemovedAtOnce: 1,
+  childListCachedFrom: 1,
+  committedTxns: 1,
+};
+export const LIMIT_NAMES: readonly LimitName[] = Object.keys(LIMIT_MINIMA) as LimitName[];
+/** The limits of send queues. The network's window is lowered to the least of them. */
+export const QUEUE_LIMITS: readonly LimitName[] = ["sendQueueHighBytes", "catchUpQueueBytes"];
+
+export const limitsSchema: Schema<ScenarioLimits> = exactly(
+  Object.fromEntries(
+    Object.entries(LIMIT_MINIMA).map(([name, least]) => [
+      name,
+      v.exactOptional(v.pipe(count, v.minValue(least, `expected ${least} or more`))),
+    ]),
+  ),
+);
